@@ -277,7 +277,7 @@ class _Teller:
             operations=tuple(list_operations(self._system, step, before, after)),
         )  # fmt: skip
         world = World({one.name: one for one in self._system.functions}, before)
-        return add_title(self._lanes, step, found, traffic, self._ledger.messages, world)
+        return add_title(self._lanes, step, found, self._ledger.messages, world)
 
     def _list_emits(self, events: Sequence[Event], lane: int | None) -> tuple[str, ...]:
         found = []

@@ -15,11 +15,11 @@ from dsmc.ir import system as y
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
-from dsmc.ir.show import show
 from dsmc.traces.explanation.lasso import Goal
 from dsmc.traces.minimal.budget import TICKS, Budget, Spent, weigh_state
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.following import Path
+from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs import ticks
 from dsmc.traces.runs.ticks import Ticks, list_targets
 
@@ -158,12 +158,6 @@ def _identify_step(step: TracedStep) -> Hashable:
 
 def _name_turn(step: TracedStep) -> Hashable:
     return step.action.name, name_node(step)
-
-
-def name_node(step: TracedStep) -> str:
-    """Return the node that takes a step, or nothing."""
-    node = step.action.origin.node
-    return next((show(of, value) for name, value, of in step.labels if name == node), "")
 
 
 def has_failure(step: TracedStep) -> bool:

@@ -12,13 +12,12 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression, find_statement
 from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
-from dsmc.traces.explanation.continuation import name_node
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.code import write_span, write_statement, write_title
 from dsmc.traces.record.components import describe_operations, list_operations
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
-from dsmc.traces.record.threads import find_thread
+from dsmc.traces.record.threads import find_thread, name_node
 
 
 def mark_interrupted(trace: AnyTrace, replays: Replays) -> AnyTrace:

@@ -6,7 +6,7 @@ from collections import deque
 from contextlib import suppress
 
 from dsmc.backends.python.machine import TracedStep
-from dsmc.traces.explanation.continuation import has_failure, name_node
+from dsmc.traces.explanation.continuation import has_failure
 from dsmc.traces.explanation.races import find_race, has_faults, is_same_thread
 from dsmc.traces.explanation.replays import Replays, find_actor
 from dsmc.traces.minimal.budget import Spent
@@ -15,7 +15,7 @@ from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Failure, Finding, Unfinished
 from dsmc.traces.record.following import Path
 from dsmc.traces.record.phrases import Name, select
-from dsmc.traces.record.threads import find_thread
+from dsmc.traces.record.threads import find_thread, name_node
 
 #: The search for the success of an operation visits at most so many states.
 _MOST_STATES = 300

@@ -17,7 +17,7 @@ from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.continuation import Continuation, has_failure, name_node
+from dsmc.traces.explanation.continuation import Continuation, has_failure
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.changes import changes
@@ -25,7 +25,7 @@ from dsmc.traces.record.data import Change, Message, Thread, TraceData
 from dsmc.traces.record.findings import Alternative
 from dsmc.traces.record.following import Follower, Path, encode_arguments, extend_paths
 from dsmc.traces.record.messages import takes_message
-from dsmc.traces.record.threads import find_thread
+from dsmc.traces.record.threads import find_thread, name_node
 from dsmc.traces.runs.ticks import Schedule, Wait, group_ticks, list_targets
 
 #: A step of the run by its number, the delivery of a message, or a step that the run does not take.

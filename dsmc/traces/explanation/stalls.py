@@ -10,16 +10,12 @@ from math import inf
 from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
-from dsmc.traces.explanation.continuation import (
-    has_failure,
-    is_tick,
-    list_timed_timeouts,
-    name_node,
-)
+from dsmc.traces.explanation.continuation import has_failure, is_tick, list_timed_timeouts
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Stall
+from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs.ticks import list_targets
 
 #: The most steps that are put before one tick. A thread that needs more may never wait.

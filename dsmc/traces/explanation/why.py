@@ -212,10 +212,7 @@ class Why:
         return Why(self._world, self._depth + 1).explain(function.body, inner, wanted)
 
     def _test(self, e: x.Expr, names: Names) -> bool | None:
-        try:
-            return bool(evaluate(e, self._world, names))
-        except RangeError:
-            return None
+        return decide(e, self._world, names)
 
     def _state(
         self, e: x.Expr, names: Names, details: list[Fact] | None = None, code: str = ""

@@ -12,6 +12,9 @@ from dsmc.ir import expr as x
 from dsmc.ir.system import Construct, Kind, Origin
 from dsmc.traces.record.phrases import Code, Part, Phrase, fill, join, list_parts, select
 
+#: The steps whose titles say what a statement does, instead of quoting it.
+_OUTCOMES = (Construct.LOOP_END, Construct.WAIT, Construct.WAKE)
+
 
 def write_span(span: Span) -> str:
     """Return the code of a span as a phrase, on one line."""
@@ -54,11 +57,7 @@ def write_code(origin: Origin) -> Code:
 
 def write_statement(origin: Origin) -> str:
     """Return the title of a step that is not taken: a test or timed wait without its outcome."""
-    if origin.is_false_edge or origin.construct in (
-        Construct.LOOP_END,
-        Construct.WAIT,
-        Construct.WAKE,
-    ):
+    if origin.is_false_edge or origin.construct in _OUTCOMES:
         return write_title(origin, write_span(find_head(origin.span)))
     return write_title(origin)
 

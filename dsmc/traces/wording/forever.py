@@ -25,6 +25,7 @@ from dsmc.traces.runs.lasso import States
 from dsmc.traces.wording.formulas import describe_time
 from dsmc.traces.wording.untaken import untaken
 from dsmc.traces.wording.waiting import waiting
+from dsmc.traces.wording.words import describe_route
 
 #: So many actions that are not taken are named; of more it is said how many.
 _MOST = 8
@@ -205,11 +206,8 @@ def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) ->
         if arrives_in_cycle(message, told.messages, told.run.start):
             continue
         if message.fate == "in flight" and message.sent <= (told.run.start or 0):
-            sender, receiver = (told.lanes[n].name for n in (message.sender, message.receiver))
             why = _why_not(machine, told, message, round_)
-            yield fill(
-                "{} from {} to {} is never delivered: {}", message.last_label, sender, receiver, why
-            )
+            yield fill("{} is never delivered: {}", describe_route(told.lanes, message), why)
 
 
 def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, round_: States) -> str:

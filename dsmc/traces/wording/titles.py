@@ -17,11 +17,11 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Construct, Kind, Origin, Variant
 from dsmc.traces.record.code import write_code, write_title
 from dsmc.traces.record.components import describe_operations
-from dsmc.traces.record.data import Cut, Lane, Message, Step
+from dsmc.traces.record.data import Lane, Message, Step
 from dsmc.traces.record.marks import find_mark
-from dsmc.traces.record.messages import Traffic
 from dsmc.traces.record.phrases import Argument, Arguments, Phrase, Updates, fill, join, quote
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.words import describe_route
 
 #: The statements of a process whose effects say more than their text.
 _SUMMARISED = (Construct.ATOMIC, Construct.EFFECT, Construct.LOOP_END)
@@ -30,6 +30,8 @@ _SPONTANEOUS = (Kind.ACTION, Kind.REQUEST, Kind.TIMEOUT)
 #: A title lists effects while it stays this short.
 _LONGEST = 64
 
+#: What a fault adds to the title of a receipt.
+_REMARKS = {"duplicate": "a copy stays in flight", BYZANTINE: "who is Byzantine"}
 #: How a message is lost.
 _LOST = {
     OMIT_SEND: "lost by a send omission", OMIT_RECEIVE: "lost by a receive omission",
@@ -38,12 +40,7 @@ _LOST = {
 
 
 def add_title(
-    lanes: tuple[Lane, ...],
-    traced: TracedStep,
-    step: Step,
-    traffic: Traffic,
-    messages: list[Message],
-    before: World,
+    lanes: tuple[Lane, ...], traced: TracedStep, step: Step, messages: list[Message], before: World
 ) -> Step:
     """Return the step with a title that says what happens in it."""
     origin = traced.action.origin
@@ -57,51 +54,39 @@ def add_title(
         thrown and origin.fault
     ):
         return replace(step, title=join("; ", [done, thrown]))
-    if (
-        done
-        and (origin.component_fault or origin.construct is Construct.ATOMIC)
-        and not origin.fault
-    ):
+    is_operation = origin.component_fault or origin.construct is Construct.ATOMIC
+    if done and is_operation and not origin.fault:
         text = Phrase(join(": ", [*origin.labels, done]), _list_arguments(traced))
         return replace(step, title=join("; ", [text, thrown]))
-    if title := _of_the_network(lanes, traced, traffic, messages, step.cut):
+    if title := _of_the_network(lanes, traced, step, messages):
         step = replace(step, title=title)
     else:
-        step = _title_by_code(lanes, traced, step, traffic, messages, before)
+        step = _title_by_code(lanes, traced, step, messages, before)
     return replace(step, title=join("; ", [step.title, done, thrown, _stops(traced)]))
 
 
 def _title_by_code(
-    lanes: tuple[Lane, ...],
-    traced: TracedStep,
-    step: Step,
-    traffic: Traffic,
-    messages: list[Message],
-    before: World,
+    lanes: tuple[Lane, ...], traced: TracedStep, step: Step, messages: list[Message], before: World
 ) -> Step:
     """Return a node's step with its code, its effects or the message that it receives as its title."""
     origin, stated = traced.action.origin, _summarise(lanes, traced, step, messages)
     text = join("; ", stated) or Phrase(write_code(origin), _show_subject(traced, before))
     plain = replace(origin, text=text)
-    origin = _of_a_node(lanes, traced, plain, traffic, messages)
+    origin = _of_a_node(lanes, traced, step, plain, messages)
     has_arguments = origin is plain or origin.construct is Construct.RECEIVE
     arguments = _list_arguments(traced) if has_arguments else ""  # they qualify the last effect
     title = Phrase(write_title(origin, origin.text), arguments)
     step = replace(step, title=title, stated=stated[:-1] if arguments else stated)
     if step.thread and not origin.labels:
+        is_if = isinstance(find_statement(origin.span), ast.IfStatement)
         is_summary = bool(stated) and not (step.said or step.sent)
-        is_branch = origin is plain and not stated and _is_if(origin)
+        is_branch = origin is plain and not stated and is_if
         step = replace(step, is_branch=is_branch, is_summary=is_summary)
     if origin.is_interrupted:
         others = tuple(one for one in origin.variants if one is not Variant.INTERRUPTED)
-        step = replace(
-            step, interrupted_in=write_title(replace(origin, variants=others), origin.text)
-        )
+        whole = write_title(replace(origin, variants=others), origin.text)
+        step = replace(step, interrupted_in=whole)
     return step
-
-
-def _is_if(origin: Origin) -> bool:
-    return isinstance(find_statement(origin.span), ast.IfStatement)
 
 
 def _show_subject(traced: TracedStep, before: World) -> str:
@@ -183,32 +168,26 @@ def place(span: Span, own: str) -> str:
 
 
 def _of_the_network(
-    lanes: tuple[Lane, ...], step: TracedStep, traffic: Traffic, messages: list[Message],
-    cut: Cut | None,
-) -> str:  # fmt: skip
+    lanes: tuple[Lane, ...], traced: TracedStep, step: Step, messages: list[Message]
+) -> str:
     """What happens to messages and links; empty if the step is something else."""
-    origin = step.action.origin
-    if cut is not None:
-        return Phrase("partition ", cut.text) if cut.pairs else "the partition heals"
-    if traffic.lost:
-        what = _travelling(lanes, messages[traffic.lost[0]])
-        if origin.fault == CORRUPT and traffic.sent:
-            return fill("{} becomes {}", what, messages[traffic.sent[-1]].label)
+    origin = traced.action.origin
+    if step.cut is not None:
+        return Phrase("partition ", step.cut.text) if step.cut.pairs else "the partition heals"
+    if step.lost:
+        what = describe_route(lanes, messages[step.lost[0]])
+        if origin.fault == CORRUPT and step.sent:
+            return fill("{} becomes {}", what, messages[step.sent[-1]].label)
         return fill("{} is {}", what, _LOST.get(origin.fault, "lost"))
-    for event in step.events:
+    for event in traced.events:
         if event.kind == DELAY:
             return Phrase(_reordered(lanes, event), " is delayed beyond its bound")
         if event.kind == "reorder":
-            copy = "a duplicate of " if traffic.sent else ""
+            copy = "a duplicate of " if step.sent else ""
             return Phrase(copy, _reordered(lanes, event), " overtakes earlier messages")
-    if origin.fault == "duplicate" and traffic.sent and not traffic.received:
-        return Phrase(_travelling(lanes, messages[traffic.sent[0]]), " is duplicated")
+    if origin.fault == "duplicate" and step.sent and not step.received:
+        return Phrase(describe_route(lanes, messages[step.sent[0]]), " is duplicated")
     return ""
-
-
-def _travelling(lanes: tuple[Lane, ...], message: Message) -> str:
-    sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
-    return fill("{} from {} to {}", message.last_label, sender, receiver)
 
 
 def _reordered(lanes: tuple[Lane, ...], event: Event) -> str:
@@ -221,32 +200,24 @@ def _reordered(lanes: tuple[Lane, ...], event: Event) -> str:
 
 
 def _of_a_node(
-    lanes: tuple[Lane, ...],
-    step: TracedStep,
-    origin: Origin,
-    traffic: Traffic,
-    messages: list[Message],
+    lanes: tuple[Lane, ...], traced: TracedStep, step: Step, origin: Origin, messages: list[Message]
 ) -> Origin:
     """Return the origin with a text that says what is received, from whom and how."""
     if origin.fault == "outage" and not origin.node:
         return replace(origin, text=f"outage of {origin.role}")
-    first = next((event.kind for event in step.events if event.kind in ("send", "receive")), "")
+    first = next((event.kind for event in traced.events if event.kind in ("send", "receive")), "")
     is_caller = first == "send" and origin.fault != BYZANTINE  # of a synchronous handler
-    if not (traffic.received and origin.receives) or is_caller:
+    if not (step.received and origin.receives) or is_caller:
         return origin
-    message = messages[traffic.received[0]]
+    message = messages[step.received[0]]
     verb = "receive" if origin.construct is Construct.RECEIVE else "on"
     text = fill("{} {} from {}", verb, message.last_label, lanes[message.sender].name)
-    remark = {"duplicate": "a copy stays in flight", BYZANTINE: "who is Byzantine"}.get(
-        origin.fault
-    )
+    remark = _REMARKS.get(origin.fault)
     if message.source != message.sender:
         remark = fill("{} by {}", message.forgery, lanes[message.source].name)
-    return (
-        replace(origin, text=join(", ", [text, remark]), variants=())
-        if remark
-        else replace(origin, text=text)
-    )
+    if remark:
+        return replace(origin, text=join(", ", [text, remark]), variants=())
+    return replace(origin, text=text)
 
 
 def _list_arguments(step: TracedStep) -> str:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 
 from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.record.data import Change, Message, Step, TraceData
+from dsmc.traces.record.data import Change, Lane, Message, Step, TraceData
 from dsmc.traces.record.phrases import (
     Contrast,
     Phrase,
@@ -82,16 +82,13 @@ def drop(trace: TraceData, message: Message) -> str:
     """Why a dropped message ends."""
     if message.sent == message.ended:
         return fill("{} to {} is undeliverable", message.last_label, who(trace, message.receiver))
-    return Phrase(_way(trace, message), " is dropped")
+    return Phrase(describe_route(trace.lanes, message), " is dropped")
 
 
-def _way(trace: TraceData, message: Message) -> str:
-    return fill(
-        "{} from {} to {}",
-        message.last_label,
-        who(trace, message.sender),
-        who(trace, message.receiver),
-    )
+def describe_route(lanes: Sequence[Lane], message: Message) -> str:
+    """Return `Ping from A to B`."""
+    sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
+    return fill("{} from {} to {}", message.last_label, sender, receiver)
 
 
 def change(trace: TraceData, one: Change, lane: int | None) -> str:
@@ -165,7 +162,7 @@ def _are(trace: TraceData, nodes: tuple[int, ...], what: str) -> list[str]:
 
 def in_flight(trace: TraceData) -> list[str]:
     """The messages that are still in flight at the end."""
-    return [_way(trace, m) for m in trace.messages if m.fate == "in flight"]
+    return [describe_route(trace.lanes, m) for m in trace.messages if m.fate == "in flight"]
 
 
 def title(trace: TraceData) -> str:
