@@ -80,6 +80,8 @@ def test_nothing_is_written_after_an_error():
 def test_the_commands_of_the_ci_page_work(monkeypatch):
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     for command in re.findall(r"(?m)^(?: +- (?:run: )?)?dsmc (.*)", read_page("integration")):
+        if "--watch" in command:  # it runs until it is interrupted
+            continue
         one_model = ["-k", "::peterson"] * command.startswith("test")
         assert CliRunner().invoke(main, [*command.split(), *one_model]).exit_code == 0, command
     assert {path.name for path in Path("reports").iterdir()} == {"junit.xml", "dsmc.sarif"}
