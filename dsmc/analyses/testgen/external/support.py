@@ -33,7 +33,8 @@ def check_start_blocks(program: Program, system: y.System, names: Vocabulary) ->
     received = {_name_message(mark) for mark in marks if mark.kind == "receive"}
     problems = Problems()
     for code in program.codes:
-        for pattern in (one.pattern for one in (*code.handlers, *code.quorum_handlers)):
+        patterns = [one.pattern for one in code.handlers]
+        for pattern in patterns + [one.pattern for one in code.quorum_handlers]:
             if pattern.kind in received and code.role.name in names.roles:
                 message = f"`{pattern.kind}` is handled before the program's nodes are created"
                 help = "send a synchronous message in `on start`, not in a `start` block"
