@@ -13,7 +13,6 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Probed, Vacuity
-from dsmc.checker.explaining import explain_run, record_run
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.ledger import (
     Bounded,
@@ -40,11 +39,8 @@ from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.traces.model import Trace
-from dsmc.traces.replay import retell
 from dsmc.traces.runs.validate import Artefact, validate
 from dsmc.traces.scenarios.matching import find_unmatchable
-from dsmc.traces.wording.beginning import beginning
-from dsmc.traces.wording.components import add_lanes
 
 SAFETY_REFINEMENT = "safety refinement; abstract fairness is not checked"
 PROBABILISTIC = "unless two fingerprints collided"
@@ -238,6 +234,8 @@ class Evidence:
         prop, entry = self.system.properties[number], self._searched.entries.get(number)
         if isinstance(entry, RunFound):
             self.find_artefacts(number)  # only a valid run has a trace
+            from dsmc.checker.explaining import record_run
+
             return record_run(self._job, self._machine, number, entry.run)
         return self._replay_scenario(number, prop) if isinstance(prop, y.Scenario) else None
 
@@ -328,10 +326,14 @@ class Evidence:
         artefacts = self.find_artefacts(number)
         # No lasso is promised to be the shortest, so the report does not single any out.
         shortest = entry.shortest or isinstance(prop, y.Temporal)
+        from dsmc.checker.explaining import explain_run
+
         explain = partial(
             explain_run, self._job, self._machine, number, tests_causes=self._options.minimise
         )
         if (found := explain(run)) is None:
+            from dsmc.traces.wording.beginning import beginning
+
             note = entry.note or beginning(self._machine, prop)
             return Result(prop, verdict, 0, note=note, shortest=shortest)
         trace = replace(found.trace, needs=self.findings.needs.get(number, ()))
@@ -352,6 +354,8 @@ class Evidence:
         enacted = self.findings.enacted[number]
         if enacted.stuck is not None and scenario.impossible:
             return None
+        from dsmc.traces.replay import retell
+
         return retell(
             self._machine,
             scenario,
@@ -368,6 +372,8 @@ class Evidence:
         if trace is None:
             vacuity = self._find_vacuity(scenario, enacted.undefined)
             return Result(scenario, verdict, vacuity=vacuity)
+        from dsmc.traces.wording.components import add_lanes
+
         trace = add_lanes(trace)
         return Result(scenario, verdict, trace.length if enacted.stuck is None else None, trace)
 

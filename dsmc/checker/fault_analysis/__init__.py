@@ -7,7 +7,6 @@ from collections.abc import Iterable
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.cache.last import retrace, taken
-from dsmc.checker.explaining import record_run
 from dsmc.checker.fault_analysis.needs import Ask, fault_count, needs
 from dsmc.checker.fault_analysis.words import describe_faultless
 from dsmc.checker.findings import FaultlessRun, Findings
@@ -15,7 +14,6 @@ from dsmc.checker.ledger import is_witness
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
-from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.runs.validate import validate
 
@@ -75,6 +73,8 @@ class _Settling:
         run = retrace(self._machine, number, trace, fair=fair) if fault_count(reported) else None
         if run is None:
             return None
+        from dsmc.traces.minimal import minimal
+
         run = minimal(self._machine, number, run, self._effort).run
         own = self._told(job, number, run)
         if fault_count(own) or validate(self._machine, number, run, fair=fair):
@@ -82,6 +82,8 @@ class _Settling:
         return FaultlessRun(run, describe_faultless(own, reported, self._runs[number].length))
 
     def _make_smaller(self, number: int) -> None:
+        from dsmc.traces.minimal import minimal
+
         found = minimal(self._machine, number, self._runs[number], self._effort)
         self._runs[number] = found.run
         self._spent = self._spent | {number} if found.spent else self._spent - {number}
@@ -100,6 +102,8 @@ class _Settling:
         return self._told(job, number, self._runs[number])
 
     def _told(self, job: Job, number: int, run: Run) -> Trace:
+        from dsmc.checker.explaining import record_run
+
         trace = record_run(job, self._machine, number, run)
         assert trace is not None
         return trace

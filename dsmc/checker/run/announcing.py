@@ -26,7 +26,6 @@ from dsmc.engine.outcome import NOT_TOLD, Run
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import catch_stop
 from dsmc.ir import system as y
-from dsmc.traces.minimal import minimal
 from dsmc.traces.runs.steps import ReplayError
 
 Listener: TypeAlias = Callable[[Result], None]
@@ -103,6 +102,8 @@ class Announcer:
                     continue
                 with phase("replaying a counterexample"), no_overtime(), suppress(ReplayError):
                     if self._options.minimise and not is_witness(self._properties[number]):
+                        from dsmc.traces.minimal import minimal
+
                         run = minimal(machine, number, run).run
                     self._announce(skip_search().add(record_runs({number: run})), number)
 

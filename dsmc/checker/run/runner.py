@@ -71,9 +71,7 @@ from dsmc.reduce.interface import describe
 from dsmc.search.api import open_space
 from dsmc.search.loop import explore
 from dsmc.search.result import Exhausted
-from dsmc.search.temporal.api import check_temporal, check_temporal_in_python
 from dsmc.search.temporal.result import TemporalResults
-from dsmc.traces.minimal import minimal
 
 if TYPE_CHECKING:
     from dsmc.checker.run.checkpointing import CheckFolder
@@ -407,6 +405,8 @@ class _Execution:
             with open_space(self._machine, goal, attempt.config, limits) as space:
                 found = explore(space, goal, limits, watch)
                 if attempt.liveness:
+                    from dsmc.search.temporal.api import check_temporal
+
                     found, checked = check_temporal(space, found, limits, fair=query.fair)
         with overtime():
             lassos = record_temporal(checked.found, shortest=isinstance(found.end, Exhausted))
@@ -415,6 +415,8 @@ class _Execution:
     def _check_graph(self, before: Statistics, limits: Limits, watch: Watcher) -> Outcome:
         """Check liveness in Python, on as many states as the search `before` has visited."""
         limits = replace(limits, states=before.states) if before.stopped else limits
+        from dsmc.search.temporal.api import check_temporal_in_python
+
         checked = check_temporal_in_python(
             self._machine.exact,
             fair=self._query.fair,
@@ -526,6 +528,8 @@ class _Execution:
         for number, run in runs.items():
             if query.minimise and not is_witness(self._machine.system.properties[number]):
                 with catch_stop(self._runner.notice):
+                    from dsmc.traces.minimal import minimal
+
                     runs[number] = minimal(self._machine, number, run).run
         return replace(found, ledger=record_runs(runs))
 

@@ -68,7 +68,6 @@ from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
-from dsmc.traces.minimal.budget import SPENT
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.wording import growth
 
@@ -271,8 +270,10 @@ def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
                 memory.keep(evidence.findings)
             if memory:
                 memory.remember(evidence.list_traces())
-        properties = target.system.properties
-        notes += (f"{properties[n].name}: {SPENT}" for n in sorted(evidence.findings.unminimised))
+        for number in sorted(evidence.findings.unminimised):
+            from dsmc.traces.minimal.budget import SPENT
+
+            notes.append(f"{target.system.properties[number].name}: {SPENT}")
     return notes
 
 

@@ -43,7 +43,6 @@ from dsmc.reports.document import (
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import render_text, table
 from dsmc.traces.render.text import render_for_terminal
-from dsmc.traces.wording.forever import UNFAIR
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
@@ -305,7 +304,10 @@ def _build_verdicts(
     notes += _explain_accepted_violations(report)
     failing = {surprise.property for surprise in report.surprises}
     traces = (r.shown for r in report.results if r.shown and r.name in failing)
-    notes += [_FAIRNESS] * any(UNFAIR in reason for trace in traces for reason in trace.reasons)
+    if reasons := [reason for trace in traces for reason in trace.reasons]:
+        from dsmc.traces.wording.forever import UNFAIR
+
+        notes += [_FAIRNESS] * any(UNFAIR in reason for reason in reasons)
 
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario

@@ -30,7 +30,6 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.names import own
 from dsmc.ir.temporal import Eventually, Now
-from dsmc.search.temporal.python_graph import explore_graph
 
 #: Lowering adds all fairness constraints only for a temporal property.
 _PROBE = y.Temporal(own("rest"), "eventually", Eventually(Now(x.FALSE)))
@@ -130,6 +129,8 @@ def _has_busy_cycle(sample: Sample) -> bool:
 
 def _find_fair_cycle(sample: Sample, fair: bool) -> list[State]:
     """Return the states of a fair cycle on which none is quiescent, or nothing."""
+    from dsmc.search.temporal.python_graph import explore_graph
+
     graph, _ = explore_graph(sample.machine, Limits(), fair=fair, only=frozenset(sample))
     expanded = (node for node in range(graph.size) if node not in graph.unexpanded)
     busy = [node for node in expanded if graph.get_state(node) in sample.busy]
