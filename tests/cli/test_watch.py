@@ -318,6 +318,14 @@ sys.addaudithook(report)
     assert re.findall(r".*(?:import of|fork with).*", output) == []
 
 
+@slow
+@pytest.mark.parametrize(("limit", "is_loaded"), [("200M", False), ("2G", True)])
+def test_unused_code_does_not_count_towards_a_small_memory_limit(tmp_path, spec, limit, is_loaded):
+    with Watcher(tmp_path, spec, "--max-memory", limit) as watcher:
+        assert "violated in 2 steps" in watcher.read_check()
+        assert any("libz3" in one.path for one in watcher.process.memory_maps()) is is_loaded
+
+
 @pytest.mark.parametrize(
     "args",
     [

@@ -214,6 +214,6 @@ def check(
 
     reporter = Reporter(build, as_data, as_json, out, write)
     if watch:
-        sys.exit(start_watching(files, out))
+        sys.exit(start_watching(files, out, max_memory))
     stay_connected(cluster, workers, load_quietly(files, model, overrides))
     sys.exit(run(files, model, overrides, options, reporter, None if no_cache else known_answers()))

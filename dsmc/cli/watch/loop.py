@@ -33,11 +33,15 @@ _IDLE_TICK = 0.5
 _SETTLED = 0.02
 #: The same if a file is missing or empty, as it is in the middle of a save by some editors.
 _SETTLED_EMPTY = 0.5
+#: Preloaded code counts towards `--max-memory`. Below this limit, that could change a result.
+_AMPLE_MEMORY = 1 << 30
 
 
-def watch(arguments: Sequence[str], files: Sequence[Path], out: Path | None) -> int:
+def watch(
+    arguments: Sequence[str], files: Sequence[Path], out: Path | None, max_memory: int | None
+) -> int:
     """Run dsmc with these arguments after each save. Return the exit code of the last check."""
-    if hasattr(os, "fork"):
+    if hasattr(os, "fork") and (max_memory is None or max_memory >= _AMPLE_MEMORY):
         preload()
     watcher = _Watcher(arguments, files, out)
     for number in SIGNALS:

@@ -33,7 +33,7 @@ _CONFLICTS = {
 }
 
 
-def start_watching(files: Sequence[Path], out: Path | None) -> int:
+def start_watching(files: Sequence[Path], out: Path | None, max_memory: int | None) -> int:
     """Repeat the current command after each save, until Ctrl-C. Return the exit code."""
     context = click.get_current_context()
     if errors := tuple(_find_errors(context, files)):
@@ -41,7 +41,8 @@ def start_watching(files: Sequence[Path], out: Path | None) -> int:
         return MISTAKE
     from dsmc.cli.watch.loop import watch
 
-    return watch([one for one in context.meta[ARGUMENTS] if one != FLAG], files, out)
+    arguments = [one for one in context.meta[ARGUMENTS] if one != FLAG]
+    return watch(arguments, files, out, max_memory)
 
 
 def is_watching() -> bool:
