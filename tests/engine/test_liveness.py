@@ -70,7 +70,7 @@ def test_is_decided_alike_without_fairness(job: Job) -> None:
 @pytest.mark.parametrize(
     ("engine", "where"),
     [
-        ("python", "checker.run.runner.check_temporal_in_python"),
+        ("python", "search.temporal.api.check_temporal_in_python"),
         ("c", "search.temporal.api._check_in_c"),
     ],
 )
