@@ -244,6 +244,8 @@ def _can_move(statement, code):
 
 
 def make_handler_wait(text, rng):
+    if find_nodes(parse_text(text), ast.Explore):
+        return None  # the bound could end a run between the new steps
     found = [
         (role, member)
         for role in parse_text(text).items
