@@ -103,6 +103,9 @@ TESTS = {
     "if 2 not in seen { stop }": "`2 not in seen` is false: 2 in {2}, so skips `stop`",
     "if not (n < 2) { stop }": "`n < 2`: 1 < 2, so skips `stop`",
     "let k = 1 - n; for i in 1..k { await other }": "`k` is 1 - 1 = 0",
+    "check: if n == 0 { await other }": "`n == 0` is false: 1 != 0, so skips `await other`",
+    "check: if not (n < 2) { stop }": "`n < 2`: 1 < 2",
+    "check: if n > 0 and n < 3 { await not other }": "`n < 3`: 1 < 3",
     "while n > 2 { await other }": "`n > 2` is false: 1 <= 2, so skips `await other`",
 }
 

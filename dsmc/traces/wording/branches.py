@@ -37,6 +37,7 @@ from dsmc.traces.wording.evaluations import (
 )
 
 _LONGEST = 44  # of quoted code; of a longer block only one statement is quoted
+_FULL = 120  # a longer explanation gets an ellipsis in place of further clauses
 
 
 def add_outcomes(trace: AnyTrace) -> AnyTrace:
@@ -92,7 +93,7 @@ class _Decisions:
         """All conditions count in a run that is not sliced, and in a handler that does nothing."""
         known: dict[Location, Definition] = {}
         shows_all = is_idle(step) or not self._run.accesses
-        test, guards, lines = find_test(self._trace, step), [], []
+        test, is_deciding, guards, lines = find_test(self._trace, step), False, [], []
         for access in accesses:
             if (at := access.evaluation) is None:
                 continue
@@ -108,18 +109,32 @@ class _Decisions:
             elif access.target is None and (at.decides or shows_all):
                 if at.statement:
                     lines.append(self._describe_inner(step, at.statement, scope))
-                elif not test and (syntax := _find_if(at.expr.span)):  # it follows a call
-                    holds = find_truth(at.expr, scope)
-                    facts = self._explain([(at.expr, scope)]) or _state(syntax, holds)
-                    lines.append(join(", so ", [facts, _describe_effect(syntax, holds)]))
-                else:
-                    guards += [(e, scope) for e in x.list_written_conjuncts(at.expr)]
-        is_deciding = bool(guards)  # every thread tests its program counter
-        guards = [(e, at) for e, at in guards if self._control.isdisjoint(variables_in([e]))]
+                    continue
+                is_deciding = True
+                for e in self._split(at.expr):
+                    if not test and (
+                        syntax := _find_if(e.span)
+                    ):  # it has a label, or follows a call
+                        holds = find_truth(e, scope)
+                        facts = self._explain([(e, scope)]) or _state(syntax, holds)
+                        lines.append(join(", so ", [facts, _describe_effect(syntax, holds)]))
+                    else:
+                        guards.append((e, scope))
         line = (
             self._describe_test(step, test, guards) if test else self._describe_guard(step, guards)
         )
         self.lines[step.number] += filter(None, [line, *lines] if is_deciding else lines)
+
+    def _split(self, guard: x.Expr) -> list[x.Expr]:
+        """Return the conditions that a guard joins, without the tests of a thread's position.
+
+        A conjunction that lowering has made has the span of its last part.
+        """
+        parts = x.list_written_conjuncts(guard)
+        is_whole = all(one.span != guard.span and is_inside(one.span, guard.span) for one in parts)
+        if parts and is_whole and _find_if(guard.span):
+            return [guard]
+        return [one for one in parts if self._control.isdisjoint(variables_in([one]))]
 
     def _describe_test(self, step: Step, syntax: Test, guards: Sequence[Definition]) -> str:
         origin = self._run.steps[step.number - 1].action.origin
@@ -179,7 +194,7 @@ class _Decisions:
         the only one, or assigns a variable of the property.
         """
         e = statement.condition
-        if (value := scope.show(e)) is None:
+        if not e.span.text or (value := scope.show(e)) is None:
             return ""
         holds = bool(value.value)
         if not holds and isinstance(syntax.orelse, ast.IfStatement) and _is_other_case(e, scope):
@@ -199,8 +214,11 @@ class _Decisions:
         return join(", so ", [Phrase("then " * is_later, facts), effect]) if facts else ""
 
     def _describe_guard(self, step: Step, guards: Sequence[Definition]) -> str:
-        if self._run.steps[step.number - 1].action.origin.kind is Kind.FAULT:
+        origin = self._run.steps[step.number - 1].action.origin
+        if origin.kind is Kind.FAULT:
             return ""
+        if step.thread and isinstance(find_statement(origin.span), Test):  # it has a label
+            return self._explain(guards)
         facts = self._explain(
             [one for one in guards if not self._is_evident(step, *one, is_guard=True)]
         )
@@ -240,8 +258,13 @@ class _Decisions:
 
     def _explain(self, conditions: Sequence[Definition]) -> str:
         self._describer.stated.clear()
-        clauses = (c for one in conditions for c in self._describer.describe_condition(*one))
-        return join("; ", dict.fromkeys(clauses))
+        found = (c for one in conditions for c in self._describer.describe_condition(*one))
+        clauses: list[str] = []
+        for clause in dict.fromkeys(found):
+            if sum(map(len, clauses)) > _FULL:
+                return join("; ", [*clauses, "…"])
+            clauses.append(clause)
+        return join("; ", clauses)
 
     def _define(self, name: x.Expr, value: x.Expr, scope: Scope) -> str:
         """Return how an earlier step has computed a local name. A statement of a thread is its own title."""

@@ -116,7 +116,8 @@ class Describer:
         for fact in facts:
             if isinstance(fact, Binding):
                 if clauses := list(self._describe_facts(fact.details, scope, depth)):
-                    yield from (*clauses[:-1], fill("{} ({})", clauses[-1], describe_binding(fact)))
+                    names = describe_binding(fact)
+                    yield from (*clauses[:-1], fill("{} ({})", clauses[-1], abbreviate(names)))
             elif isinstance(fact, Condition) and fact.value is not None:
                 yield from self._describe_fact(fact, scope.bind(fact.names), depth)
 
@@ -172,7 +173,11 @@ def _define(name: x.Expr, e: x.Expr, scope: Scope) -> str:
     if _write_formula(e, scope):
         return describe_definition(name, e, scope, quotes=True)
     code = write_span(e.span)
-    is_plain = isinstance(name, x.Call) or name.span.text in list_names(code).values()
+    is_plain = (
+        isinstance(name, x.Call)
+        or isinstance(e, x.Local)
+        or name.span.text in list_names(code).values()
+    )
     return "" if is_plain else fill("{} is {}", quote(write_span(name.span)), quote(code))
 
 
