@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+from functools import lru_cache
 
 #: Control characters other than tab and newline; bidirectional embeddings, overrides and isolates, which
 #: reorder the text that follows; lone surrogates; and XML's two noncharacters.
@@ -45,6 +46,7 @@ def escape_script_json(text: str) -> str:
     return text.replace("<", "\\u003c")
 
 
+@lru_cache(1024)  # the nodes of a graph repeat their attributes
 def escape_dot(text: str) -> str:
     """Return a quoted Graphviz string. A newline ends a left-justified line."""
     return f'"{show_controls(text).translate(_DOT_ESCAPES)}"'

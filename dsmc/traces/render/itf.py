@@ -107,22 +107,22 @@ def _assign_identifiers(names: dict[str, str]) -> dict[str, str]:
 
 def encode_value(type: Type, value: Value, for_python: bool = False) -> Any:
     """Return a value in ITF's JSON encoding."""
+    if isinstance(type, t.Int):  # timers and clocks, which change at every tick, come first
+        return {"#bigint": str(value)}
     encode = partial(encode_value, for_python=for_python)
     match type:
+        case t.Map(key, of) if not t.is_entry(of):
+            pairs = zip(_encode_keys(key, for_python), value, strict=True)
+            return {"#map": [[k, encode(of, v)] for k, v in pairs]}
         case t.Bool():
             return bool(value)
-        case t.Int():
-            return {"#bigint": str(value)}
         case t.Set(of):
             return {"#set": [encode(of, v) for v in sorted(value, key=lambda v: sort_key(of, v))]}
         case t.Record() if element := t.element_of(type):
             return encode(t.Set(element), value[1])
-        case t.Map(key, of) if t.is_entry(of):
+        case t.Map(key, of):
             present = ((k, v[1]) for k, v in zip(t.values(key), value, strict=True) if v[0])
             return {"#map": [[encode(key, k), encode(t.parts(of)[0], v)] for k, v in present]}
-        case t.Map(key, of):
-            pairs = zip(t.values(key), value, strict=True)
-            return {"#map": [[encode(key, k), encode(of, v)] for k, v in pairs]}
         case t.Seq(of) | t.Bag(of):
             return [encode(of, v) for v in value]
         case t.Tuple(items):
@@ -131,6 +131,11 @@ def encode_value(type: Type, value: Value, for_python: bool = False) -> Any:
             return _variant(type, value, for_python)
         case _:
             return show(type, value)
+
+
+@lru_cache
+def _encode_keys(type: Type, for_python: bool) -> list[Any]:
+    return [encode_value(type, key, for_python) for key in t.values(type)]
 
 
 def _variant(type: t.Option | t.Record | t.Message, value: Value, for_python: bool) -> Any:
