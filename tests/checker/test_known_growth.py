@@ -11,7 +11,7 @@ from dsmc.engine.outcome import Pump
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
 from dsmc.frontend.project import Overrides
-from dsmc.reduce.plan import NO_REDUCTIONS
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from tests.checker.test_plan import AT_ONCE, ERROR, RUN, STATIC, follow_log, searched
 from tests.support.common import words
 
@@ -105,3 +105,12 @@ def test_the_unreduced_search_agrees(spec, forgets, verdict):
     reduced, plain = decide(spec, *constants), decide(spec, *constants, reductions=NO_REDUCTIONS)
     assert words(reduced) == words(plain)
     assert words(reduced)["detected"] == verdict
+
+
+@pytest.mark.slow
+def test_a_lasso_beyond_the_bound_is_found_if_no_approximation_decides(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.checker.plan.searches.Budget", lambda *_: Budget(5))
+    monkeypatch.setattr("dsmc.checker.plan.variants.approximate", lambda *_: ())
+    report = decide(spec, "NODES=2", "FORGETS=true", reductions=Reductions(after=0))
+    assert words(report)["detected"] == "violated"
+    assert "a longer search for lassos" in {attempt.variant for attempt in report.attempts}

@@ -55,6 +55,8 @@ class Query(Frozen):
     shorten: bool = True
     #: Whether the system is an abstraction or refinement of the model.
     is_variant: bool = False
+    #: Whether the liveness search goes on although a channel is known to be unbounded.
+    is_patient: bool = False
     #: If the properties are searched in groups, those that the reduced system keeps.
     group: frozenset[int] = frozenset()
     #: Whether the counts of the explicit engines are asked for.

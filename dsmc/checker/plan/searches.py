@@ -58,6 +58,8 @@ _MOST_WITHOUT_GROUPS = 2
 #: A further search would end at once.
 _CUT_SHORT = (Cause.ABANDONED, Cause.TIME_LIMIT, Cause.INTERRUPTED)
 _OUT_OF_STATES = (Cause.STATE_BUDGET, Cause.STATE_LIMIT)
+#: The note on a liveness search that was given a budget. `plan.variants` may repeat it without one.
+BRIEF_SEARCH = "the search for lassos was kept short, because a channel is unbounded"
 #: These reductions need an explicit engine, or samples of its states.
 _NOT_SYMBOLIC = ("partial_order", "saturation")
 _NO_LIVENESS = Stop(Cause.UNSUPPORTED, detail="liveness, unless every run is proved to end")
@@ -185,7 +187,7 @@ def _check_unreduced(query: Query, attempt: Attempt, earlier: Sequence[Outcome])
     """
     unbounded = (one for one in earlier if one.statistics.cause is Cause.UNBOUNDED_CHANNEL)
     growing = next((one for one in unbounded if one.pump), None)
-    if growing is None:
+    if growing is None or query.is_patient:
         return (yield from _check_liveness(query, attempt))
     budget = Budget(2 * max(ENOUGH, growing.statistics.states))
     found = yield from _check_liveness(query, replace(attempt, budget=budget))
@@ -194,7 +196,8 @@ def _check_unreduced(query: Query, attempt: Attempt, earlier: Sequence[Outcome])
     stopped = growing.statistics.stopped
     cut = [n for n, entry in found.ledger.open.items() if cause_of(entry.note) in _OUT_OF_STATES]
     ledger = found.ledger.fill(record_stop(cut, stopped))
-    return replace(found.with_stop(stopped), ledger=ledger, pump=growing.pump)
+    notes = (*found.notes, BRIEF_SEARCH)
+    return replace(found.with_stop(stopped), ledger=ledger, pump=growing.pump, notes=notes)
 
 
 def _announce_safety(query: Query, found: Outcome) -> Steps[None]:

@@ -434,6 +434,7 @@ def _search(
     audit, note = check.options.audit_length, variant.note
     deadlines = (variant.deadline,) if variant.deadline else ()
     query = replace(query, audit=audit, supervisors=deadlines, only_hunt=variant.hunt)
+    query = replace(query, is_patient=variant.is_patient)
     if (folder := check.runner.folder) and not (check.optional or variant.is_side_check):
         config = replace(query.config, checkpoint=str(folder.path), resume=check.options.resume)
         query = replace(query, config=config, is_variant=bool(variant.label))

@@ -16,6 +16,7 @@ from dsmc.backends.python.piles import has_delays
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
 from dsmc.checker.plan import unordered
+from dsmc.checker.plan.searches import BRIEF_SEARCH
 from dsmc.checker.plan.variants.approximations import approximate, with_copies, without_losses
 from dsmc.checker.plan.variants.cut_off import decide_cut_off
 from dsmc.checker.plan.variants.decisions import (
@@ -30,7 +31,7 @@ from dsmc.checker.plan.variants.periodic import decide_periodic
 from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, plan_side_check, refine
 from dsmc.engine.stop import FIRST_FOUND, RESUMABLE, Cause, cause_of
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoError, Property, System
+from dsmc.ir.system import NoError, Property, System, Temporal
 
 __all__ = [
     "MOST_ALIKE",
@@ -48,6 +49,7 @@ __all__ = [
 #: leaves room for a reduced search, which decides properties that the unordered network cannot.
 STATES_IN_QUEUES, STATES_UNORDERED = 150_000, 500_000
 _UNORDERED = "checked on the unordered network, which has every run of the FIFO links"
+_LONGER = "a longer search for lassos"
 #: Audits that a program has every run of a system.
 Confirm: TypeAlias = Callable[[System, Program], bool]
 
@@ -69,9 +71,23 @@ def _decide(variant: Variant, first: Decision | None = None) -> Plan:
     decision = yield from refine(variant, first or (yield from check_variant(variant)))
     if decision.evidence.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
         return decision
-    if has_delays(decision.evidence.system):
-        return (yield from decide_periodic(variant, decision))
-    return (yield from _abstract(variant, decision))
+    approximate_growth = decide_periodic if has_delays(decision.evidence.system) else _abstract
+    last = yield from approximate_growth(variant, decision)
+    return (yield from _seek_lassos(variant, last)) if BRIEF_SEARCH in decision.notes else last
+
+
+def _seek_lassos(variant: Variant, decision: Decision) -> Plan:
+    """Repeat a brief liveness search in full, for the properties that no approximation has decided."""
+    names = [prop.name for prop in _list_open(decision) if isinstance(prop, Temporal)]
+    has_enough = decision.reported.stops_at_first and decision.has_counterexample
+    if not names or decision.is_interrupted or has_enough:
+        return decision
+    longer = replace(variant.select(names), label=_LONGER, wanted=frozenset(names), is_patient=True)
+    other = yield from plan_side_check(longer)
+    notes = tuple(note for note in decision.notes if note != BRIEF_SEARCH)
+    properties = other.evidence.system.properties
+    found = other.select([n for n in other.ledger.decided if properties[n].name in names])
+    return replace(decision.adopt(found, Relation.REFINEMENT), notes=notes)
 
 
 def _abstract(original: Variant, decision: Decision) -> Plan:

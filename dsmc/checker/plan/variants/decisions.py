@@ -45,6 +45,8 @@ class Variant(Frozen):
     wanted: frozenset[str] = frozenset()
     #: It is the original program, whose search continues although messages pile up.
     ignores_piles: bool = False
+    #: See `Query`.
+    is_patient: bool = False
     #: What its progress shows, if not the label.
     note: str = ""
     #: If it is an over-approximation: the original program, and an under-approximation of it.
