@@ -137,3 +137,9 @@ def test_a_stop_does_not_lose_a_cached_violation(spec, tmp_path, monkeypatch):
     monkeypatch.setattr(explaining, "record", Mock(side_effect=MemoryError))
     monkeypatch.setattr(explicit, "_search", Mock(side_effect=AssertionError))
     assert check(job, cache=cache).result("silent").word == "violated"
+
+
+def test_unrelated_work_that_makes_a_check_slow_does_not_hide_a_cause(spec):
+    ballast = "var ballast: 0..999\naction grow when ballast < 999 { ballast += 1 }\n"
+    report = check(load(spec(RACE + ballast))[0], Options(properties=("both",)))
+    assert "race on x" in report.result("both").trace.render()

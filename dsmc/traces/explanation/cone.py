@@ -1,4 +1,4 @@
-"""The cone of influence of a violated temporal property: the steps that could change its value."""
+"""The cone of influence of a violated property: the steps that could change its value."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ class Cone:
     """The variables that a property depends on, and the nodes that the `claims` of a violation read."""
 
     def __init__(
-        self, system: y.System, prop: y.Property, claims: Sequence[Claim], state: Values
+        self,
+        system: y.System,
+        prop: y.Property,
+        claims: Sequence[Claim] = (),
+        state: Values | None = None,
     ) -> None:
         functions = {function.name: function for function in system.functions}
         actions = [one for one in system.actions if one.origin.kind is not y.Kind.FAULT]
@@ -31,7 +35,7 @@ class Cone:
             added = set(looked_at(code, functions)) - self._variables
         self._nodes: dict[object, set[object]] = {}
         for now in (claim.formula for claim in claims if isinstance(claim.formula, Now)):
-            for read in list_reads(now.expr, World(functions, state), {}):
+            for read in list_reads(now.expr, World(functions, state or {}), {}):
                 if role := system.variable(read.variable).owner:
                     self._nodes.setdefault(role, set()).update(read.keys[:1] or range(role.size))
 

@@ -15,6 +15,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
+from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Goal
 from dsmc.traces.minimal.budget import TICKS, Budget, Spent, weigh_state
 from dsmc.traces.record.faulty import fault_in
@@ -112,7 +113,9 @@ class Continuation:
             if pending[identity]:
                 pending[identity] -= len(list_targets(step))
             left -= not is_tick(step.action)
-            if left < 0 or self._number in self.find_violated(path.state, step):
+            if left < 0:
+                return path if self._is_settled(steps) else None
+            if self._number in self.find_violated(path.state, step):
                 return None
             turns[_name_turn(step)], path = time, path.extend(step)
         return path if self._is_good_end(path.state) else None
@@ -135,6 +138,15 @@ class Continuation:
         work = [step for step in work if not has_failure(step)] or work
         due = (step for step in work if turns.get(_name_turn(step), -1) < since)
         return min(due, key=rank, default=None)
+
+    def _is_settled(self, enabled: Sequence[TracedStep]) -> bool:
+        """Is the property an invariant that depends on nothing which the enabled steps write?
+
+        These then enable no step that matters either, however long they go on.
+        """
+        system = self._machine.system
+        prop = system.properties[self._number]
+        return isinstance(prop, y.Invariant) and not any(map(Cone(system, prop).contains, enabled))
 
     def _is_good_end(self, state: State) -> bool:
         """A run that ends in a deadlock or a range error is only cut short."""

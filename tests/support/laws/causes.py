@@ -27,6 +27,7 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
+from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.record import findings as f
 from dsmc.traces.record.threads import find_thread
@@ -311,6 +312,8 @@ class Claim:
         require(not any(stuck), "the run ends in a deadlock")
         work = self.list_work(machine, end)
         due = [step for step in work if not is_failing(step)] or work
+        if isinstance(self.prop, y.Invariant):  # work outside its cone of influence may go on
+            due = due if any(map(Cone(machine.system, self.prop).contains, due)) else []
         if due:
             require(not isinstance(self.prop, y.AT_REST), "the run does not end")
             offered = self.finding.alternative
