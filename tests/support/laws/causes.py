@@ -38,6 +38,8 @@ from tests.support.laws.law import AGREES, Law, differ, skip
 _CONCLUSION = re.compile(r"would not have occurred$|could have ended without this violation$")
 _FLAG = "law_is_reversed"
 _MOST_STATES = 20_000
+#: The variables that say where a thread is. Other code gives them other names and values.
+_CONTROL = (y.Purpose.COUNTER, y.Purpose.LOOP, y.Purpose.LOCK, y.Purpose.RECEIVED)
 
 
 class Refuted(Exception):
@@ -391,7 +393,7 @@ class Guide:
     def __init__(self, machine, system):
         self.machine, self._visited = machine, 0
         same = set(machine.system.variables) & set(system.variables)
-        shared = (v for v in same if v.purpose is not y.Purpose.COUNTER)
+        shared = (v for v in same if v.purpose not in _CONTROL)
         numbered = {one.variable for one in system.observers}  # each system has its own numbers
         self._names = {v.name for v in shared if v.storage is not y.Storage.LOCAL} - numbered
 
