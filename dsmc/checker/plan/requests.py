@@ -17,6 +17,9 @@ from dsmc.search.goal import Goal
 Request = TypeVar("Request")
 T = TypeVar("T")
 
+#: The note on a liveness search that was given a budget. `plan.variants` may repeat it without one.
+BRIEF_SEARCH = "the search for lassos was kept short, because a channel is unbounded"
+
 
 class Query(Frozen):
     """What to decide about one system. Properties are given by number; `error` is `no_range_error`."""

@@ -20,6 +20,7 @@ from dsmc.checker.plan import totals
 from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.race import race
 from dsmc.checker.plan.requests import (
+    BRIEF_SEARCH,
     Announcement,
     Attempt,
     Budget,
@@ -58,8 +59,6 @@ _MOST_WITHOUT_GROUPS = 2
 #: A further search would end at once.
 _CUT_SHORT = (Cause.ABANDONED, Cause.TIME_LIMIT, Cause.INTERRUPTED)
 _OUT_OF_STATES = (Cause.STATE_BUDGET, Cause.STATE_LIMIT)
-#: The note on a liveness search that was given a budget. `plan.variants` may repeat it without one.
-BRIEF_SEARCH = "the search for lassos was kept short, because a channel is unbounded"
 #: These reductions need an explicit engine, or samples of its states.
 _NOT_SYMBOLIC = ("partial_order", "saturation")
 _NO_LIVENESS = Stop(Cause.UNSUPPORTED, detail="liveness, unless every run is proved to end")

@@ -16,7 +16,7 @@ from dsmc.backends.python.piles import has_delays
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
 from dsmc.checker.plan import unordered
-from dsmc.checker.plan.searches import BRIEF_SEARCH
+from dsmc.checker.plan.requests import BRIEF_SEARCH
 from dsmc.checker.plan.variants.approximations import approximate, with_copies, without_losses
 from dsmc.checker.plan.variants.cut_off import decide_cut_off
 from dsmc.checker.plan.variants.decisions import (
