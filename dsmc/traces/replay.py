@@ -48,6 +48,7 @@ from dsmc.traces.record.phrases import Name, Phrase, Start, StepRef, fill, join,
 from dsmc.traces.record.stretches import expand_stretches, find_stretches
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
+from dsmc.traces.record.timers import is_tick, list_ticking
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
 from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
@@ -127,6 +128,7 @@ class _Teller:
         self._spec, self._model = spec, model
         self._lanes = lanes(self._system)
         self._ledger = MessageLog()
+        self._ticking = list_ticking(self._system)
         self._goes_on_by_copies = False
 
     def tell_steps(self, first: State, steps: list[TracedStep]) -> Trace:
@@ -262,11 +264,13 @@ class _Teller:
             is_replay = forger != forged.sender and f"{SIGNED}.{forged.kind}" in before
             forged = replace(forged, forger=forger, replayed=is_replay)
             self._ledger.messages[forged.number] = forged
-        cut = self._cut(step)
+        cut, span = self._cut(step), where(step)
+        if is_tick(step) and after is not None:  # cite a timer that this tick changes
+            span = next((v.span for v in self._ticking if before[v.name] != after[v.name]), span)
         down, up = turned(self._system, before, after) if after is not None else ([], [])
         found = Step(
             number, self._lane_of(step), "", _sort(step),
-            fault_in(step), shown(step.action.name), place(where(step), self._system.file),
+            fault_in(step), shown(step.action.name), place(span, self._system.file),
             *_numbers(traffic),
             self._changes(step, before, after) if after is not None else (),
             tuple((shown(name), show(of, value)) for name, value, of in step.labels),

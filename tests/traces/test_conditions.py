@@ -160,3 +160,24 @@ def test_a_timeout_that_keeps_being_restarted_has_a_bar(claim):
     trace, drawn = read(BEATS + claim)
     assert "timeout 5, reset at t=" in drawn
     assert "`timeout after 5` can run `gave_up := true; stop`" in trace.render()
+
+
+def test_the_guard_of_a_component_is_not_quoted_by_the_name_of_its_instance():
+    trace, drawn = read("""import "std/rpc.dsm"
+    use stock: RemoteCall<Shop, Store, bool, bool>
+    role Shop { var failed: bool = false; process { failed := stock.call(Store, true) == none } }
+    role Store { on stock.serve(_, wanted) { return wanted } }
+    quiescent served { not Shop.failed }""")
+    text = trace.render("text")
+    assert "the late reply is discarded" in text
+    assert "`stock` is" not in text + drawn
+
+
+def test_a_tick_cites_a_timer_that_it_changes():
+    trace, _ = read("""role A {
+      timer idle: 0..3 = 0
+      timer lease: 0..1 = 1
+      action wake when lease == 0 { idle := 3 }
+    }
+    invariant leased { A.lease > 0 }""")
+    assert "time passes   [line 3]" in trace.render("text")

@@ -193,9 +193,12 @@ def find_truth(e: x.Expr, scope: Scope) -> bool:
 
 
 def is_written(e: x.Expr) -> bool:
-    """Is it an expression of the spec, and not one that lowering or a library has made?"""
+    """Is it an expression of the spec, and not one that lowering or a library has made?
+
+    The code of a component has the span of its instance's name, or of the handler that it calls.
+    """
     syntax = None if is_prelude(e.span.source) else find_expression(e.span)
-    return syntax is not None and not isinstance(syntax, ast.Assign)
+    return syntax is not None and not isinstance(syntax, ast.Assign | ast.Ident | ast.Pattern)
 
 
 def _is_operand(part: x.Expr, whole: x.Expr) -> bool:
