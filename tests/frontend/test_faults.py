@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from dsmc import Mistakes
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.frontend.project import Overrides
 from tests.support.common import size, words
@@ -671,3 +672,16 @@ reachable asked {{ B.1.got == {got} }}
 def test_copies_in_a_queue(checked: Checked, faults: str, got: str, verdict: str) -> None:
     """A copy stands right behind the message; without a limit too the space has an end."""
     assert words(checked(QUEUE.format(got=got), faults)) == {"asked": verdict}
+
+
+def test_an_unknown_message_of_an_instance_lists_those_that_it_has(checked):
+    text = """import "std/rpc.dsm"
+    use api: RemoteCall<A, B, bool, bool>
+    role A { process { api.call(B, true) } }
+    role B { on api.serve(_, asked) { return asked } }
+    faults { lose api.Request at most 1 }"""
+    with pytest.raises(Mistakes) as caught:
+        checked(text)
+    assert [one.help for one in caught.value.diagnostics] == [
+        "`api` has `api.Call` and `api.Reply`"
+    ]

@@ -193,7 +193,10 @@ def _find_guarded(scope: Scope) -> Iterator[tuple[str, t.Role | None]]:
 
 def _known(scope: Scope, word: ast.Word, what: str, known: list[str]) -> bool:
     if word.text not in known:
-        scope.unknown(word.text, word.span, what, known)
+        instance = word.text.rpartition(".")[0]
+        own = [f"`{name}`" for name in known if instance and name.rpartition(".")[0] == instance]
+        help = f"`{instance}` has {' and '.join(own)}" if own else ""
+        scope.unknown(word.text, word.span, what, known, help=help)
     return word.text in known
 
 
