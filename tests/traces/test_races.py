@@ -230,3 +230,33 @@ def test_a_trace_without_its_execution_is_drawn(format):
     """Its race and its reads are then stated without what only the execution knows."""
     trace = replace(explain(LOST_UPDATE), execution=None)
     assert "race: comes before step" in trace.render(format)
+
+
+LATE_UNLOCK = """
+message Unlock
+message Granted
+role Store {
+  var locked: bool
+  var used: bool
+  action grant when not locked and not used { locked := true; used := true; send Granted to Client.2 }
+  on Unlock { locked := false }
+}
+role Client[2] {
+  var working: bool
+  on Granted { working := true }
+  action unlock when self.index == 0 and not done { done := true; send Unlock to Store }
+  var done: bool
+}
+invariant held { forall c in Client where not c.done and c.working: Store.locked }
+"""
+
+
+def test_a_write_of_the_value_that_was_read_is_a_lost_write():
+    (result,) = check(load_text(LATE_UNLOCK), Options(threads=1)).results
+    assert "race: writes locked before" in result.trace.render("svg")
+
+
+def test_only_the_values_of_a_quantifiers_witness_refute_it():
+    (result,) = check(load_text(LATE_UNLOCK), Options(threads=1)).results
+    cited = {change.name for step in result.trace.steps for change in step.cited}
+    assert cited == {"working", "locked"}

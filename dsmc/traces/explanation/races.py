@@ -195,14 +195,20 @@ class _Search:
         return [c for c in found if not others or c.location.variable in others]
 
     def _choose_conflict(self, pair: _Pair, conflicts: list[Conflict]) -> Conflict | None:
-        """Prefer a row that the early step's operation names, then a variable of the property."""
+        """Prefer a row that the early step's operation names, then a stale read, then a variable of the
+        property. A read is not stale if the late step writes the value that it saw.
+        """
         trace, named = self._trace, {str(term) for term in list_terms(pair.early.title)}
         watched = {one.place.variable for one in trace.relevant if one.place}
 
-        def rank(conflict: Conflict) -> tuple[bool, bool, bool]:
+        def rank(conflict: Conflict) -> tuple[bool, ...]:
             place = describe_value(trace, conflict.location, 0).place
             keys = place.keys if place and pair.early.operations else ()
             is_other_row = any(str(key) not in named for key in keys)
-            return is_other_row, not conflict.early_reads, conflict.location.variable not in watched
+            ends = (pair.early.number - 1, pair.late.number)
+            seen, written = (describe_value(trace, conflict.location, n).now for n in ends)
+            is_harmless = conflict.early_reads and seen == written
+            is_unwatched = conflict.location.variable not in watched
+            return is_other_row, is_harmless, not conflict.early_reads, is_unwatched
 
         return min(conflicts, key=rank, default=None)

@@ -118,23 +118,35 @@ def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
                 yield from _read(child, world, names)
 
 
+class _Choice(NamedTuple):
+    """Values for the names of a quantifier, and the state that was read to admit them."""
+
+    names: Values
+    reads: tuple[Location, ...]
+
+
 def _read_fold(e: x.Fold, world: World, names: Values) -> Iterator[Location]:
-    bindings = [names]
+    bindings, reads = [_Choice(names, ())], list[Location]()
     for binder in e.binders:
-        inner: list[Values] = []
+        inner = []
         for outer in bindings:
-            yield from _read(binder.domain, world, outer)
-            values = members(binder.domain.type, evaluate(binder.domain, world, outer))
-            inner += [{**outer, binder.name: value} for value in values]
-        for one in inner:
-            yield from _read(binder.where, world, one)
-        bindings = [one for one in inner if evaluate(binder.where, world, one)]
+            domain = tuple(_read(binder.domain, world, outer.names))
+            reads += domain
+            for value in members(binder.domain.type, evaluate(binder.domain, world, outer.names)):
+                bound = {**outer.names, binder.name: value}
+                tested = tuple(_read(binder.where, world, bound))
+                reads += tested
+                if evaluate(binder.where, world, bound):
+                    inner.append(_Choice(bound, (*outer.reads, *domain, *tested)))
+        bindings = inner
     if e.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS):
         wanted = e.quantifier is x.Quantifier.EXISTS
-        witnesses = (one for one in bindings if bool(evaluate(e.body, world, one)) == wanted)
-        bindings = list(islice(witnesses, 1)) or bindings
+        found = (one for one in bindings if bool(evaluate(e.body, world, one.names)) == wanted)
+        if witness := next(found, None):
+            bindings, reads = [witness], list(witness.reads)
+    yield from reads
     for one in bindings:
-        yield from _read(e.body, world, one)
+        yield from _read(e.body, world, one.names)
 
 
 def _list_parts(of: Type, value: Value) -> Iterator[tuple[Type, Value]]:
