@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes, Problems, did_you_mean
+from dsmc.base.diagnostics.codes import CODES
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.prelude.library import SHIPPED
 
@@ -78,6 +79,8 @@ def render_page(name: str, section: str = "") -> str:
     pages = read_pages()
     name, _, anchor = name.partition("#")
     name = name.removeprefix("docs/").removesuffix(".md")
+    if f"{name}/README" in pages:
+        name += "/README"
     if name not in pages:
         raise _report_unknown(f"the manual has no page `{name}`", _suggest_page(name, pages))
     markdown = pages[name]
@@ -105,12 +108,15 @@ def _cut_section(name: str, markdown: str, anchor: str) -> str:
 
 
 def _suggest_page(name: str, pages: dict[str, str]) -> str:
-    """Point to the sections that have this title, or else to a page with a similar name."""
+    """Point to the diagnostic or the sections of this name, or else to a page with a similar one."""
+    if name.upper() in CODES:
+        return f"try `dsmc explain {name.upper()}`"
+    anchors = _make_anchor(name), _make_anchor(f"dsmc {name}")
     commands = [
         f"dsmc manual {page} {heading.anchor}"
         for page, markdown in pages.items()
         for heading in list_headings(markdown)
-        if heading.anchor == _make_anchor(name) and "/" not in page
+        if heading.anchor in anchors and "/" not in page
     ]
     if commands:
         return f"try {_quote_all(commands, ' or ')}"

@@ -65,11 +65,18 @@ def test_a_section_is_printed_with_its_subsections(args):
     assert "\n### Failure detectors\n" in text
 
 
+def test_a_folder_stands_for_its_index():
+    result = run("design")
+    assert (result.exit_code, result.stdout) == (0, run("design/README").stdout)
+
+
 @pytest.mark.parametrize(
     ("args", "help"),
     [
         (["fautls"], "did you mean `faults`?"),
         (["liveness"], "`dsmc manual properties liveness`"),
+        (["D313"], "`dsmc explain D313`"),
+        (["check"], "`dsmc manual cli dsmc-check`"),
         (["faults", "timer"], "did you mean `timers`?"),
         (["faults", "xyzzy"], "`node-faults`"),
         (["../ARCHITECTURE"], "`dsmc manual` lists the pages"),
