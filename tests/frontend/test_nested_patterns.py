@@ -153,6 +153,11 @@ def test_let_and_a_callback_take_tuples_apart(checked):
         ("(Answer, bool)", "some(v); else", "D313 `(_, _)`"),
         ("(Answer, bool)", "(a, _)", "D203 `a` shadows"),
         ("(Answer, bool)", "(nopes, true); else", "D828 resembles a case of `Answer`"),
+        ("option<Result>", "some(failed(nopes)); else", "D828 resembles a case of `Answer`"),
+        ("option<Answer>", "some(nopes); none", ""),
+        ("(0..1, bool)", "(0, _); (1, _)", "D313 an arm with a number"),
+        ("option<Result>", "some(ok(K)); none", "D313 an arm with a number"),
+        ("option<Result>", "some(ok(w: 1)); else", "D311 `ok` has no field `w`"),
     ],
 )
 def test_the_arms_are_checked(tmp_path, of, arms, expected):
@@ -278,6 +283,20 @@ def test_a_wrong_message_pattern_has_one_error(tmp_path, pattern, code):
     assert [problem.code for problem in list_problems(tmp_path, text)] == [code]
 
 
+@pytest.mark.parametrize(
+    ("handler", "expected"),
+    [
+        ("M(some(bussy)) { skip }", ["D828"]),
+        ("M(some(failed(nopes))) { skip }", ["D828"]),
+        ("M(some(failed(nopes))) { assert nopes == yes }", []),
+        ("M(some(okk(v))) { assert v > 0 }", ["D201"]),
+    ],
+)
+def test_a_misspelt_case_in_a_message_pattern_is_reported(tmp_path, handler, expected):
+    text = f"{TYPES}message M(r: option<Result>)\nrole R {{ on {handler} }}"
+    assert [problem.code for problem in list_problems(tmp_path, text)] == expected
+
+
 def test_properties_and_scenarios_take_wildcards_at_any_depth(checked):
     text = f"""{TYPES}
     message M(result: option<Result>)
@@ -384,6 +403,10 @@ def test_the_symbolic_engine_follows_nested_patterns(checked):
         ("let some(v) = o", "only names and tuples"),
         ("let (a, ok(v)) = o", "only names and tuples"),
         ("match o { some((a, b)) if a => { skip } }", "an arm has no guard"),
+        ("let n = match o { some((a, b)) if a => 1, else => 0 }", "an arm has no guard"),
+        ("match o { some((K + 1, b)) => { skip } }", "a pattern has no operators"),
+        ("match o { some((0..1, b)) => { skip } }", "a pattern has no operators"),
+        ("match o { some((a, yes | nope)) => { skip } }", "a pattern has no operators"),
     ],
 )
 def test_a_form_that_patterns_lack_gets_a_hint(code, help):

@@ -1117,7 +1117,7 @@ CODES: dict[str, Page] = {
     "D828": Page(
         "ambiguous name in a pattern",
         "The name binds every value, but the code never uses it, and it looks like a value: it is"
-        " capitalised, or an enum member that the pattern cannot compare with.",
+        " capitalised, an enum member that the pattern cannot compare with, or a misspelling of one.",
         "enum Cmd { noop, put(v: bool) }\nfun f(o: option<Cmd>) = match o { some(put) => 1, none => 0 }",
         "enum Cmd { noop, put(v: bool) }\nfun f(o: option<Cmd>) = match o { some(_) => 1, none => 0 }",
     ),

@@ -89,6 +89,11 @@ _HABITS = (
         "put the statements of each arm in braces: `a => { … }`",
     ),
     (r"[\w)]\) +(if)\b[^{}:]*=> *\{", "an arm has no guard; put the `if` inside its block"),
+    (r"[\w)]\) +(if)\b[^{}:]*=>", "an arm has no guard; write `if c then a else b` after `=>`"),
+    (
+        r"\([\w, ().]*?\w *(\|(?= *\w)|\.\.|[-+*<>])[\w, ().|+*-]*\) *=>",
+        "a pattern has no operators; write an arm for each case, or bind a name and test it with `if`",
+    ),
     (
         r"\blet +(?:\([\w, (]*?)?(\w+) *\([^=]*\) *=(?!=)",
         "a `let` takes only names and tuples; use `match` to take a constructor apart",

@@ -138,11 +138,14 @@ def _report_wrong_case(scope: Scope, found: Constructor, of: Type) -> None:
 
 def _report_wrong_fields(scope: Scope, found: Constructor, fields: list[str], of: Type) -> None:
     plural = "s" * (len(fields) != 1)
+    named = (one.name.text for one in found.arguments if isinstance(one, ast.NamedArgument))
     if found.name == TUPLE:
         message = f"`{t.show(of)}` has {len(fields)} component{plural}"
         help = "use `_` to ignore a component"
     else:
-        message = f"`{found.name}` has {len(fields)} field{plural}"
+        unknown = next((name for name in named if name not in fields), None)
+        problem = f"no field `{unknown}`" if unknown else f"{len(fields)} field{plural}"
+        message = f"`{found.name}` has {problem}"
         full = f"write `{found.name}({', '.join(fields)})`, with `_` for a field to ignore"
         help = full if fields else f"write `{found.name}`"
     scope.problems.add("D311", found.span, message, help=help)
@@ -195,10 +198,15 @@ def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor |
         case ast.Call(ast.Name(ast.Ident(name)), arguments):
             node = scope.declared[name].node if name in scope.declared else None
             is_declared = name in scope.members or isinstance(node, ast.Message | ast.Record)
+            is_likely = is_declared or _resembles_case(name, of)
             is_case = find_case(name, of) is not None
-            if is_case or (is_declared and not functions.candidates(scope, name, env)):
+            if is_case or (is_likely and not functions.candidates(scope, name, env)):
                 return Constructor(name, arguments, e.span)
     return None
+
+
+def _resembles_case(name: str, of: Type) -> bool:
+    return bool(did_you_mean(name, (case.name for case in list_cases(of) if case.fields)))
 
 
 def _pair(found: Constructor, of: Type) -> list[tuple[ast.Expr, Type]]:

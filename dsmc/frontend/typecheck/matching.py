@@ -26,6 +26,8 @@ from dsmc.ir.ops import Form
 from dsmc.ir.types import Type
 
 _EQUALS = (Form.INFIX, "==")
+_COMPLETE = "add the missing cases, or `else => …`"
+_UNCOUNTED = "an arm with a number, a constant or a repeated name does not cover a case"
 
 
 def match(scope: Scope, e: ast.MatchValue, env: Env, hint: Type | None) -> x.Expr:
@@ -84,6 +86,7 @@ def arms_of(
     # Released specs follow `some(yes)` and `some(no)` with an `else`, which they once needed.
     is_flat = all(_is_flat(one.pattern) for one in written)
     found, covered, excluded = [], list[Shape | None](), list[Shape | None]()
+    help = _COMPLETE
     for number, one in enumerate(written):
         arm = _ArmChecker(scope, env, one.value if isinstance(one, ast.Arm) else one.body)
         shape = None if isinstance(one.pattern, ast.ElsePattern) else arm.check(one.pattern, it)
@@ -91,6 +94,8 @@ def arms_of(
             continue
         if exhaustiveness.is_covered(shape, excluded, it.type):
             scope.problems.add("D314", one.pattern.span, "an earlier arm already covers this case")
+        if arm.compares_values:
+            help = f"{_COMPLETE}; {_UNCOUNTED}"
         if arm.is_exact:
             covered.append(shape)
             if not (is_flat and shape and any(shape.fields)):
@@ -98,7 +103,7 @@ def arms_of(
         found.append(MatchArm(number, x.conjunction(arm.tests), tuple(arm.bindings)))
     if len(found) == len(written) and (missing := exhaustiveness.list_missing(covered, it.type)):
         message = f"the match does not cover {', '.join(f'`{case}`' for case in missing)}"
-        scope.problems.add("D313", span, message, help="add the missing cases, or `else => …`")
+        scope.problems.add("D313", span, message, help=help)
     return found
 
 
@@ -132,8 +137,12 @@ class _ArmChecker:
         self.is_valid = True
         #: Whether the arm takes every value of its shape. A constant or a repeated name prevents that.
         self.is_exact = True
+        #: Whether it has a number, a constant or a repeated name.
+        self.compares_values = False
 
-    def check(self, pattern: ast.ConstructorPattern, value: x.Expr) -> Shape | None:
+    def check(
+        self, pattern: ast.ConstructorPattern, value: x.Expr, *, is_nested: bool = False
+    ) -> Shape | None:
         """Match a value with a constructor, and return the shape of the values that may fit."""
         checked = constructors.check(self._scope, _read_constructor(pattern), value.type)
         if checked is None:
@@ -141,30 +150,32 @@ class _ArmChecker:
             return None
         case, parts = checked
         self._test_case(value, case)
-        place = patterns.Place.COMPONENT if isinstance(value.type, t.Tuple) else patterns.Place.ARM
+        is_nested |= isinstance(value.type, t.Tuple | t.Record)
         fields, shapes = constructors.list_cases(value.type)[case].fields, []
         for index, part in enumerate(parts):
             field = x.Field(value, case, index, fields[index][1])
             if not isinstance(value.type, t.Option):  # with a place, it would read as a written `?`
                 field = field.at(part.span)
-            shapes.append(self._check_part(part, field, place))
+            shapes.append(self._check_part(part, field, is_nested=is_nested))
         return Shape(case, tuple(shapes))
 
-    def _check_part(self, part: Any, value: x.Expr, place: patterns.Place) -> Shape | None:
+    def _check_part(self, part: Any, value: x.Expr, *, is_nested: bool) -> Shape | None:
         match part:
             case ast.Ident():
-                return self._check_name(part, value, place)
+                return self._check_name(part, value, is_nested=is_nested)
             case _ if isinstance(part, ast.ConstructorPattern):
-                return self.check(part, value)
+                return self.check(part, value, is_nested=True)
         return self._compare(part, value)
 
-    def _check_name(self, name: ast.Ident, value: x.Expr, place: patterns.Place) -> Shape | None:
+    def _check_name(self, name: ast.Ident, value: x.Expr, *, is_nested: bool) -> Shape | None:
         scope, env, unique = self._scope, self._env, self._scope.fresh(name.text)
         if name.text in self._bound:
             scope.compares[name.span] = True
             self._test_equal(value, self._bound[name.text], name.span)
-            self.is_exact = False
-        elif patterns.is_compared(scope, name, value.type, env, place, [self._code]):
+            self.is_exact, self.compares_values = False, True
+        elif patterns.is_compared(
+            scope, name, value.type, env, patterns.Place.ARM, [self._code], is_nested=is_nested
+        ):
             return self._compare(ast.Name(name).at(name.span), value)
         else:
             self.bindings.append((name.text, unique, value))
@@ -181,6 +192,7 @@ class _ArmChecker:
             return Shape(case)
         other = expressions.infer(self._scope, written, self._env, value.type)
         self._test_equal(value, other, written.span)
+        self.compares_values |= not isinstance(written, ast.Truth)
         match written, value.type:
             case (ast.Truth(literal), t.Bool()) | (ast.Number(literal), t.Int()):
                 return Shape(int(literal))

@@ -222,6 +222,7 @@ def _fields(
     scope: Scope, receiver: ast.Receiver, kind: t.MessageKind, env: Env, bound: list[x.Expr]
 ) -> tuple[Env, list[_Part], list[s.NestedPart]]:
     """Return a part for each field and then for each nested part, and where the nested ones are."""
+    code = (receiver.when, receiver.body)
     outer, fields, nested = env, [_Part()] * len(kind.fields), dict[s.NestedPart, _Part]()
 
     def is_open(name: ast.Ident, of: Type) -> bool:
@@ -241,7 +242,8 @@ def _fields(
                     leaf.type,
                     env,
                     patterns.Place.FIELD,
-                    (receiver.when, receiver.body),
+                    code,
+                    is_nested=bool(leaf.path),
                 ):
                     part = _Part(equal=check_compared(scope, leaf.written, env, leaf.type))
                 case ast.Name(ident):

@@ -31,21 +31,27 @@ class Place(enum.Enum):
     SENDER = enum.auto()
     #: A field in an arm of `match`.
     ARM = enum.auto()
-    #: A component of a tuple in an arm of `match`.
-    COMPONENT = enum.auto()
     #: A parameter in the handler of a callback.
     PARAMETER = enum.auto()
 
 
 def is_compared(
-    scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place, code: Iterable[Node | None]
+    scope: Scope,
+    name: ast.Ident,
+    of: Type,
+    env: Env,
+    place: Place,
+    code: Iterable[Node | None],
+    *,
+    is_nested: bool = False,
 ) -> bool:
     """Decide whether a name compares with the value of type `of`, or else binds it in `code`.
 
-    Warns of a name that could be meant either way.
+    Warns of a name that could be meant either way. In a tuple or an inner constructor, which
+    `is_nested` says, that includes a name that resembles a case of its type.
     """
     compares = name.text != "_" and _names_value(scope, name, of, env, place)
-    doubt = "" if compares else _find_doubt(scope, name, of, place)
+    doubt = "" if compares else _find_doubt(scope, name, of, place, is_nested=is_nested)
     if doubt and name.text not in list_free_names(code):
         message = f"`{name.span.text}` would match every value, but {doubt}"
         help = "write `_` to match every value, or bind another name and test it"
@@ -69,12 +75,10 @@ def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place
     is_taken = bool(is_visible) and names.is_taken(scope, text, env)
     members = _list_members(of)
     match place:
-        case Place.ARM | Place.COMPONENT if (
-            is_taken
-        ):  # any other name is reported, because it shadows
+        case Place.ARM if is_taken:  # any other name is reported, because it shadows
             is_constant = isinstance(node, ast.Const) and not (is_own or _is_foreign(scope, name))
             return is_capitalised(text) and is_constant
-        case Place.ARM | Place.COMPONENT:
+        case Place.ARM:
             return not isinstance(of, t.Option) and members.get(text, False)
         case Place.SENDER:
             if is_taken or (is_capitalised(text) and not declared):  # perhaps a misspelt role
@@ -114,7 +118,7 @@ def _is_foreign(scope: Scope, name: ast.Ident) -> bool:
     return sides == {not is_library(name.span.source)}
 
 
-def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
+def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place, *, is_nested: bool) -> str:
     """Return why a name that binds looks like a value; empty if it does not."""
     if is_library(name.span.source):
         return ""
@@ -124,12 +128,11 @@ def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
             return f"`{member}` is a case of its type" + ("" if is_value else ", with fields")
     if place is Place.SENDER and is_capitalised(name.text):
         return "it is capitalised like a role"
-    is_arm = place in (Place.ARM, Place.COMPONENT)
-    if is_arm and is_capitalised(name.text):
+    if place is Place.ARM and is_capitalised(name.text):
         return "it is capitalised like a constant"
-    if is_arm and members and name.text in scope.members:
+    if place is Place.ARM and members and name.text in scope.members:
         return f"it is a member of `{scope.members[name.text][0][0]}`"
-    if place is Place.COMPONENT and did_you_mean(name.text, members):
+    if is_nested and did_you_mean(name.text, members):
         return f"it resembles a case of `{t.show(of)}`"
     return ""
 
