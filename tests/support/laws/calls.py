@@ -15,7 +15,7 @@ from dsmc.frontend.typecheck.traffic import inside
 from tests.support.common import TooLarge
 from tests.support.laws.law import Law, compare_verdicts, skip
 from tests.support.laws.subject import MAX_STATES, list_verdicts
-from tests.support.laws.waits import PLACE, PREFIX, Inexpressible, Machine
+from tests.support.laws.waits import PLACE, PREFIX, Inexpressible, Machine, compare_with_machine
 from tests.support.meaning.lowered import Lowered
 from tests.support.meaning.outcome import Outcome, compare_graphs, describe_rejection
 from tests.support.meaning.rewrites import edit_text, parse_text, replace_node
@@ -235,9 +235,7 @@ def compare_with_expansion(subject, _):
         is_cut = any(action.origin.is_interrupted for action in lowered[1].system.actions)
         parts = ("initial", "reachable", "quiescent", *(() if is_cut else ("steps",)))
         yield Outcome(tuple(compare_graphs({"the spec": spec, "its expansion": expansion}, parts)))
-        expected = list_verdicts(subject.check(text))
-        shared = {name: expected[name] for name in subject.verdicts if name in expected}
-        yield from compare_verdicts(shared, subject.verdicts)
+        yield from compare_with_machine(subject, text)
 
 
 LAWS = (

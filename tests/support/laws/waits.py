@@ -123,8 +123,18 @@ def _hide_control(valuation):
     )
 
 
+def compare_with_machine(subject, text):
+    """Compare the verdicts with those of a text in which a state machine replaces a process.
+
+    Deadlock is left out: a process that has ended is not blocked, and a state machine has no end.
+    """
+    expected = list_verdicts(subject.check(text))
+    names = (name for name in subject.verdicts if name in expected and name != "no_deadlock")
+    yield from compare_verdicts({name: expected[name] for name in names}, subject.verdicts)
+
+
 def compare_with_expansion(subject, _):
-    """Both have the same valuations, steps and verdicts. A state machine has no deadlock to check."""
+    """Both have the same valuations, steps and verdicts."""
     text = expand_waits(subject.text)
     if text is None or ".finished" in text or "scenario" in text or " by action" in text:
         return
@@ -140,9 +150,7 @@ def compare_with_expansion(subject, _):
     is_cut = any(action.origin.is_interrupted for action in lowered[1].system.actions)
     parts = ("initial", "reachable", "quiescent", *(() if is_cut else ("steps",)))
     yield Outcome(tuple(compare_graphs({"the spec": graphs[0], "its expansion": graphs[1]}, parts)))
-    expected = list_verdicts(subject.check(text))
-    shared = {name: expected[name] for name in subject.verdicts if name in expected}
-    yield from compare_verdicts(shared, subject.verdicts)
+    yield from compare_with_machine(subject, text)
 
 
 LAWS = (Law("expanded-waits", compare_with_expansion, rate=4.0),)
