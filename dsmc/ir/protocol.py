@@ -342,6 +342,8 @@ class Program(Frozen):
     promises: tuple[Promise, ...] = ()
     observers: tuple[Observer, ...] = ()
     alike: int = 1
+    #: Whether lowering adds the marks `HANDLES` and `HANDLED`.
+    marks_handlers: bool = False
     enough: int = 0
     #: The variables that count down, and the steps that time waits for.
     timers: tuple[str, ...] = ()

@@ -166,6 +166,8 @@ DESCRIBE = "describe"
 FAILURE_TYPES = {"failure": "component failure", "fault": "component fault"}
 #: The kind of a mark that is the whole body of an endless loop. Its text replaces that of the error.
 LIMIT = "limit"
+#: The kinds of the marks around the receiver's code in a synchronous exchange. The first follows the receipt.
+HANDLES, HANDLED = "handles", "handled"
 #: The kind of the mark of a message that gets another number: its ends, and its old and new content.
 RENUMBER = "renumber"
 #: The kind of the mark of a step that takes a message whose copies in flight are not counted exactly.

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from dsmc.analyses.testgen.probes import BEGIN, BRANCH, Probe, Routine
-from dsmc.analyses.testgen.steps import CHOICE, EITHER
+from dsmc.analyses.testgen.steps import CHOICE, EITHER, list_acting
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 
@@ -18,7 +19,7 @@ from dsmc.ir import types as t
 _Thread: TypeAlias = frozenset[tuple[str, tuple[int, ...]]]
 
 
-@dataclass
+@dataclass(eq=False)
 class Activation:
     """One execution of a routine, from the event of its beginning to that of its end."""
 
@@ -29,6 +30,18 @@ class Activation:
     #: For a handler, starting with the receipt.
     events: list[Event] = field(default_factory=list)
     end: Event | None = None
+
+
+class Part(NamedTuple):
+    """The share of one node in a step: the step's own code, or the handling of a synchronous message."""
+
+    #: The events that belong to no activation.
+    events: list[Event]
+    ended: list[Activation]
+    #: Whether it goes on with an activation that began earlier.
+    is_continued: bool
+    #: The activation in whose middle its node handles the message, if any.
+    interrupted: Activation | None = None
 
 
 class Tracker:
@@ -46,38 +59,77 @@ class Tracker:
         thread = self._find_thread(before, after) if self.running else frozenset()
         return next((one for one in self.running if one.thread & thread), None)
 
-    def split(self, before: State, step: TracedStep) -> tuple[list[Event], list[Activation]]:
-        """Return the events of a step that belong to no activation, and the activations that end."""
+    def split(self, before: State, step: TracedStep) -> list[Part]:
+        """Return the parts of a step: first its own code, then the synchronous receipts in order."""
         assert step.target is not None
-        current, others, ended = self.find_running(before, step.target), list[Event](), []
-        for original in step.events:
+        own_events, *receipts = _split_by_handler(step.events)
+        moved = self._find_thread(before, step.target) if self._driven else frozenset()
+        acting = list_acting(self._machine.system, step.action, [one[1] for one in step.labels])
+        moving = (one for one in self.running if one.thread & moved)
+        own = next((one for one in moving if one.node in acting or not acting), None)
+        parts = [self._follow(own_events, own, moved)]
+        senders = [own, *(one for one in self.running if one.node in acting)]
+        for events in receipts:
+            _, receiver, _ = events[0].values
+            waiting = [one for one in self.running if one.node == receiver]
+            woken = (one for one in waiting if one.thread & moved and one not in senders)
+            current = next(woken, None)
+            interrupted = next((one for one in waiting if one is not current), None)
+            parts.append(self._follow(events, current, moved)._replace(interrupted=interrupted))
+        return parts
+
+    def _follow(self, events: Sequence[Event], current: Activation | None, moved: _Thread) -> Part:
+        """Give the events of one part to the activation that it continues, and to those that it begins."""
+        part = Part([], [], current is not None)
+        for original in events:
             probe, event = self._probes.get(original.text), original
             if probe and probe.kind == BRANCH:
                 event = Event(CHOICE, (probe.branch,), (x.number(probe.branch).type,), EITHER)
             if current is None and probe and probe.kind == BEGIN and probe.routine in self._driven:
                 assert probe.routine is not None
-                thread = self._find_thread(before, step.target)
-                current = Activation(probe.routine, locate(event), event, thread)
+                node = locate(event)
+                thread = frozenset(one for one in moved if self._locate_counter(*one) == node)
+                current = Activation(probe.routine, node, event, thread)
                 if probe.routine.is_handler:
-                    receipt = max(n for n, one in enumerate(others) if one.kind == "receive")
-                    current.events.append(others.pop(receipt))
+                    receipt = max(n for n, one in enumerate(part.events) if one.kind == "receive")
+                    current.events.append(part.events.pop(receipt))
                 self.running.append(current)
             elif current is None:
-                others.append(event)
+                part.events.append(event)
             elif probe and probe.routine == current.routine:
                 current.end = event
                 self.running.remove(current)
-                ended.append(current)
+                part.ended.append(current)
                 current = None
             else:
                 current.events.append(event)
-        return others, ended
+        return part
 
     def _find_thread(self, before: State, after: State) -> _Thread:
         old, new = map(self._machine.decode, (before, after))
         return frozenset(
             (name, place) for name in self._counters for place in _compare(old[name], new[name])
         )
+
+    def _locate_counter(self, name: str, place: tuple[int, ...]) -> int:
+        role = self._counters[name].owner
+        assert role is not None
+        return role.first + place[0]
+
+
+def _split_by_handler(events: Sequence[Event]) -> list[list[Event]]:
+    """Return the events of the step's own code, and then those of each synchronous receipt."""
+    parts: list[list[Event]] = [[]]
+    stack = [parts[0]]
+    for event in events:
+        if event.kind == s.HANDLES:
+            parts.append([stack[-1].pop()])
+            stack.append(parts[-1])
+        elif event.kind == s.HANDLED:
+            stack.pop()
+        else:
+            stack[-1].append(event)
+    return parts
 
 
 def locate(event: Event) -> int:

@@ -56,6 +56,15 @@ class Op(enum.Enum):
         return self in (Op.CREATE, Op.START, Op.CRASH, Op.RESTART)
 
 
+class Effect(NamedTuple):
+    """A sent message, or an event if `to` is empty."""
+
+    node: str
+    to: str
+    name: str
+    fields: Mapping[str, Any]
+
+
 class Call(NamedTuple):
     """The part of a step that one node performs. Values are encoded by the adapter."""
 
@@ -66,6 +75,8 @@ class Call(NamedTuple):
     #: The fields of a message, or the parameters of an action or callback.
     arguments: Mapping[str, Any] = {}
     sender: str = ""
+    #: The messages that a routine has taken with `receive`.
+    received: Sequence[Effect] = ()
     #: The locals that a labelled statement sees.
     scope: Mapping[str, Any] = {}
     #: The values that the spec's variables have when the node is created or restarted.
@@ -79,15 +90,6 @@ class Call(NamedTuple):
     returns: t.Type | None = None
     #: The code does not need a counterpart for this call.
     is_optional: bool = False
-
-
-class Effect(NamedTuple):
-    """A sent message, or an event if `to` is empty."""
-
-    node: str
-    to: str
-    name: str
-    fields: Mapping[str, Any]
 
 
 class Reading(NamedTuple):

@@ -8,7 +8,7 @@ from contextlib import suppress
 from itertools import chain
 from typing import Any
 
-from dsmc.analyses.testgen.activations import Activation, Tracker, locate
+from dsmc.analyses.testgen.activations import Activation, Part, Tracker, locate
 from dsmc.analyses.testgen.adapter import (
     Adapter,
     AdapterError,
@@ -19,7 +19,7 @@ from dsmc.analyses.testgen.adapter import (
     Reading,
     SpecNode,
 )
-from dsmc.analyses.testgen.probes import HANDLED, STARTS, THROW, Probe, Routine
+from dsmc.analyses.testgen.probes import STARTS, THROW, Probe, Routine
 from dsmc.analyses.testgen.steps import describe_events, list_acting, list_arguments, list_choices
 from dsmc.analyses.testgen.vocabulary import Vocabulary, find_role, find_type, name_step
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
@@ -27,7 +27,8 @@ from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.faults import STOPPING
-from dsmc.ir.stmt import EMIT, assigned
+from dsmc.ir.protocol import NetworkKind
+from dsmc.ir.stmt import EMIT
 
 
 class Cluster:
@@ -41,20 +42,21 @@ class Cluster:
         driven: Collection[Routine] = (),
     ) -> None:
         self._machine, self._names, self._adapter = machine, names, adapter
-        system = machine.system
         self.tracker = Tracker(machine, names.probes, driven)
-        self._counters = y.Purpose.COUNTER.select(system.variables).keys()
-        self._is_fifo = any(
-            v.name in system.channels and not isinstance(v.type, t.Bag) for v in system.variables
-        )
         #: The nodes that have code and are up.
         self._running: set[SpecNode] = set()
         #: Those that were up at some point of the current step. What a Byzantine node sends is not compared.
         self._active: set[SpecNode] = set()
+        #: Those that have been called in the current step.
+        self._called: set[SpecNode] = set()
         self._initial: dict[str, t.Value] = {}
         self._before: State | None = None
         #: How many `messages`, `events`, `variables` and `results` have agreed with the spec.
         self.compared: Counter[str] = Counter()
+        #: The roles for which something has agreed, and the routines that have been called.
+        self.tested: set[str | Routine] = set()
+        #: Why correct code could differ from the spec in this run, if it could.
+        self.doubt = ""
 
     def start(self, state: State) -> None:
         """Create the nodes, and perform the `start` blocks of the spec."""
@@ -83,42 +85,17 @@ class Cluster:
 
     def perform(self, before: State, step: TracedStep) -> None:
         """Perform a step, and compare its effects and the resulting state."""
-        self._before, self._active = before, set(self._running)
-        is_continued = self.tracker.find_running(before, step.target)
-        events, ended = self.tracker.split(before, step)
-        compared = [*events, *(event for one in ended for event in one.events)]
-        self._adapter.begin_step(self._list_choices(compared))
-        own_events, *receipts = self._split_by_handler(events)
-        choices, origin = self._list_choices(own_events), step.action.origin
-        values = [value for _, value, _ in step.labels]
-        acting = [
-            self._names.nodes[n] for n in list_acting(self._machine.system, step.action, values)
+        self._before, self._active, self._called = before, set(self._running), set()
+        parts = self.tracker.split(before, step)
+        compared = [
+            event
+            for part in parts
+            for event in chain(part.events, *(one.events for one in part.ended))
         ]
-        passed = [(self._names.probes.get(event.text), event) for event in events]
-        labels = {probe: event for probe, event in passed if probe and probe.label}
-        if origin.fault in STOPPING and not origin.is_forgery:
-            for node in acting:
-                self._call(Call(Op.CRASH, node, choices=choices, is_optional=True))
-                self._running.discard(node)
-        elif origin.construct is y.Construct.RESTART:
-            self._bring_up(Op.RESTART, acting[0], self._machine.decode(before), choices)
-        elif origin.construct is y.Construct.LATE_QUORUM:
-            arguments = list_arguments(step, self._adapter.encode)
-            call = Call(Op.QUORUM, acting[0], origin.receives, arguments, choices=choices)
-            self._call(call._replace(is_optional=True))
-        elif not (origin.fault or origin.receives or is_continued):
-            self._call_step((acting or self._names.nodes)[-1], step, labels, choices)
-        for probe, event in labels.items():
-            if probe.waits:
-                node, scope = self._names.nodes[locate(event)], self._name_values(event)
-                self._call(
-                    Call(
-                        Op.LABEL, node, probe.label, scope=scope, choices=choices, is_optional=True
-                    )
-                )
-        self._carry_messages(events, receipts, choices if origin.receives else [])
-        for activation in ended:
-            self._call_routine(activation)
+        self._adapter.begin_step(self._list_choices(compared))
+        self._call_origin(before, step, parts[0])
+        for part in parts:
+            self._call_part(part)
         self._compare(compared, step.target)
 
     # ------------------------------------------------------------ calls
@@ -143,12 +120,13 @@ class Cluster:
             variables = {name: self._read(one, node, values) for name, one in own.items()}
             call = Call(op, node, variables=variables, choices=choices, is_optional=True)
             self._adapter.perform(self._add_observations(call))
-            self._running.add(node)
-            self._active.add(node)
+            for nodes in (self._running, self._active, self._called):
+                nodes.add(node)
 
     def _call(self, call: Call) -> Any:
         if call.node not in self._running:
             return None
+        self._called.add(call.node)
         return self._adapter.perform(self._add_observations(call))
 
     def _add_observations(self, call: Call) -> Call:
@@ -164,6 +142,28 @@ class Cluster:
         time = {one.short_name: self._read(one, node, values) for one in times}
         return call._replace(time=time, suspects=suspects if detectors else None)
 
+    def _call_origin(self, before: State, step: TracedStep, own: Part) -> None:
+        """Make the call that a step stands for, unless that is a delivery or a routine."""
+        choices, origin = self._list_choices(own.events), step.action.origin
+        values = [value for _, value, _ in step.labels]
+        acting = [
+            self._names.nodes[n] for n in list_acting(self._machine.system, step.action, values)
+        ]
+        if origin.fault in STOPPING and not origin.is_forgery:
+            for node in acting:
+                self._call(Call(Op.CRASH, node, choices=choices, is_optional=True))
+                self._running.discard(node)
+        elif origin.construct is y.Construct.RESTART:
+            self._bring_up(Op.RESTART, acting[0], self._machine.decode(before), choices)
+        elif origin.construct is y.Construct.LATE_QUORUM:
+            arguments = list_arguments(step, self._adapter.encode)
+            call = Call(Op.QUORUM, acting[0], origin.receives, arguments, choices=choices)
+            self._call(call._replace(is_optional=True))
+        elif not (origin.fault or origin.receives or own.is_continued):
+            self._call_step(
+                (acting or self._names.nodes)[-1], step, self._find_labels(own), choices
+            )
+
     def _call_step(
         self,
         node: SpecNode,
@@ -176,10 +176,9 @@ class Cluster:
         probes = (probe for probe in self._names.probes.values() if probe.label == name)
         if not name or self._is_played(node, name) or any(probe.waits for probe in probes):
             return
-        is_in_thread = not self._counters.isdisjoint(assigned(step.action.body))
         if origin.construct is y.Construct.START:
             self._call(Call(Op.START, node, choices=choices, is_optional=True))
-        elif origin.labels or not is_in_thread or self._claims(node, name):
+        elif origin.labels or not origin.starts or self._claims(node, name):
             op = Op.LABEL if origin.kind is y.Kind.STEP else Op.ACTION
             arguments = list_arguments(step, self._adapter.encode)
             scope = next((self._name_values(e) for p, e in labels.items() if p.label == name), {})
@@ -189,31 +188,45 @@ class Cluster:
         """Does the code perform this statement of a thread as a step of its own?"""
         return node in self._running and self._adapter.implements(Op.LABEL, node, label)
 
-    def _carry_messages(
-        self, events: Sequence[Event], receipts: list[list[Event]], earlier: list[dict[str, Any]]
-    ) -> None:
-        """Deliver and duplicate messages. The first receiver also makes the `earlier` choices."""
-        handlers = iter(receipts)
-        for one in self._describe(events):
+    def _call_part(self, part: Part) -> None:
+        """Perform the labelled statements and routines that end in a part, and carry its messages."""
+        choices = self._list_choices(part.events)
+        for probe, event in self._find_labels(part).items():
+            if probe.waits:
+                node, scope = self._names.nodes[locate(event)], self._name_values(event)
+                call = Call(Op.LABEL, node, probe.label, scope=scope, choices=choices)
+                self._call(call._replace(is_optional=True))
+        if part.interrupted:
+            routine = part.interrupted.routine
+            self.doubt = (
+                f"`{routine.role}` takes a synchronous message in the middle of `{routine.name}`, which"
+                " is one call at its end; label its statements, and let the code implement those"
+            )
+        for one in self._describe(part.events):
             if one["kind"] == "receive":
                 node = self._names.node_by_name[one["to"]]
-                choices, earlier = [*earlier, *self._list_choices(next(handlers))], []
                 if not self._is_played(node, one["name"]):
                     fields, sender = one["fields"], one["from"]
                     self._call(Call(Op.DELIVER, node, one["name"], fields, sender, choices=choices))
             elif one["kind"] == "duplicate":
                 self._adapter.duplicate(_make_effect(one))
+        for activation in part.ended:
+            self._call_routine(activation)
 
     def _call_routine(self, activation: Activation) -> None:
         """Perform a routine that has ended in the spec, and compare how the two end."""
         routine, end = activation.routine, activation.end
         assert end is not None
-        arguments, sender = self._name_values(activation.begin), ""
-        if routine.is_handler:
-            receipt = next(self._describe(activation.events))
-            arguments, sender = receipt["fields"], receipt["from"]
         node, choices = self._names.nodes[activation.node], self._list_choices(activation.events)
-        call = Call(_find_op(routine), node, routine.name, arguments, sender, choices=choices)
+        described = self._describe(activation.events)
+        receipts = [_make_effect(one) for one in described if one["kind"] == "receive"]
+        call = Call(_find_op(routine), node, routine.name, self._name_values(activation.begin))
+        if routine.is_handler:
+            first = receipts.pop(0)
+            call = call._replace(arguments=first.fields, sender=first.node)
+        received = [one for one in receipts if not self._is_played(node, one.name)]
+        call = call._replace(choices=choices, received=received)
+        self.tested.add(routine)
         if self._names.probes[end.text].kind == THROW:
             self._call_throwing(call)
         elif results := list(self._name_values(end).values()):
@@ -221,7 +234,7 @@ class Cluster:
             if found != results[0]:
                 wanted = f"`{routine.name}` returns {show(results[0])}"
                 raise Mismatch(f"spec: {wanted}\ncode: it returns {show(found)}")
-            self.compared["results"] += 1
+            self._count("results", node)
         else:
             self._call(call)
 
@@ -232,7 +245,8 @@ class Cluster:
         except AdapterError:
             raise
         except Exception:  # noqa: BLE001 - whatever the code under test raises
-            self.compared["results"] += call.op is Op.CALLBACK
+            if call.op is Op.CALLBACK:
+                self._count("results", call.node)
         else:
             if call.op is Op.CALLBACK:
                 raise Mismatch(f"spec: `{call.name}` throws\ncode: it returns")
@@ -271,18 +285,10 @@ class Cluster:
             parts[node].append(event)
         return parts
 
-    def _split_by_handler(self, events: Sequence[Event]) -> list[list[Event]]:
-        """Return the events outside handlers, and then those of each receipt, which may be nested."""
-        parts: list[list[Event]] = [[]]
-        stack = [parts[0]]
-        for event in events:
-            if event.kind == "receive" and event.types:
-                parts.append([])
-                stack.append(parts[-1])
-            stack[-1].append(event)
-            if event.kind == HANDLED:
-                stack.pop()
-        return parts
+    def _find_labels(self, part: Part) -> dict[Probe, Event]:
+        """Return the labelled statements that end in a part."""
+        passed = ((self._names.probes.get(event.text), event) for event in part.events)
+        return {probe: event for probe, event in passed if probe and probe.label}
 
     def _list_choices(self, events: Sequence[Event]) -> list[dict[str, Any]]:
         return list_choices(events, self._adapter.encode)
@@ -323,16 +329,32 @@ class Cluster:
     def _compare_effects(self, actual: list[Effect], expected: list[Effect]) -> None:
         left = list(actual)
         for effect in expected:
-            is_ordered = self._is_fifo or not effect.to
-            same = [one for one in left if (one.node, one.to) == (effect.node, effect.to)]
-            if effect in same[: 1 if is_ordered else None]:
+            channel = self._find_channel(effect)
+            same = [one for one in left if self._find_channel(one) == channel]
+            if effect in same[: None if channel[-1] is NetworkKind.UNORDERED else 1]:
                 left.remove(effect)
         if left or len(actual) != len(expected):
-            spec, code = (
-                "; ".join(map(self._show_effect, one)) or "nothing" for one in (expected, actual)
-            )
+            for effect in expected:
+                if self._names.node_by_name[effect.node] not in self._called:
+                    self.doubt = (
+                        f"`{effect.node}` produces `{effect.name}` in a step that does not call"
+                        " the code; label the statement"
+                    )
+            spec, code = map(self._show_effects, (expected, actual))
             raise Mismatch(f"spec: {spec}\ncode: {code}")
-        self.compared.update("messages" if one.to else "events" for one in actual)
+        for effect in actual:
+            self._count(
+                "messages" if effect.to else "events", self._names.node_by_name[effect.node]
+            )
+
+    def _find_channel(self, effect: Effect) -> tuple[str, str, NetworkKind | None]:
+        """Return what the effects have in common whose order is compared, unless they are unordered."""
+        return effect.node, effect.to, self._names.networks.get(effect.name) if effect.to else None
+
+    def _show_effects(self, effects: list[Effect]) -> str:
+        """List the messages before the events, since their order among each other is not compared."""
+        ordered = sorted(effects, key=lambda one: not one.to)
+        return "; ".join(map(self._show_effect, ordered)) or "nothing"
 
     def _show_effect(self, effect: Effect) -> str:
         show = self._adapter.show
@@ -351,7 +373,11 @@ class Cluster:
         if found != wanted:
             name, show = f"{node.name}.{variable.short_name}", self._adapter.show
             raise Mismatch(f"spec: {name} is {show(wanted)}\ncode: {name} is {show(found)}")
-        self.compared["variables"] += 1
+        self._count("variables", node)
+
+    def _count(self, what: str, node: SpecNode) -> None:
+        self.compared[what] += 1
+        self.tested.add(node.role)
 
     def _read(self, variable: y.Variable, node: SpecNode, values: dict[str, t.Value]) -> Any:
         value = values[variable.name]

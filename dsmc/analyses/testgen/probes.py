@@ -18,11 +18,11 @@ from dsmc.ir import types as t
 from dsmc.ir.build import me
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.names import RESULT, own, was_own, written
-from dsmc.ir.protocol import Handler, NetworkKind, Proc, Process, Program, RoleCode
+from dsmc.ir.protocol import Proc, Process, Program, RoleCode
 
 BEGIN, RETURN, THROW, LABEL, BRANCH = "begin", "return", "throw", "label", "branch"
-#: The kinds of the marks at the beginning of a `start` block, and at the end of a synchronous handler.
-STARTS, HANDLED = "starts", "handled"
+#: The kind of the mark at the beginning of a `start` block.
+STARTS = "starts"
 
 
 class Routine(NamedTuple):
@@ -57,11 +57,9 @@ class Prober:
         self.probes: dict[str, Probe] = {}
         self._original = {proc.name: proc for proc in program.procs}
         self._procs = dict(self._original)
-        self._synchronous = {
-            one.kind.name for one in program.messages if one.network is NetworkKind.SYNCHRONOUS
-        }
         codes = tuple(map(self._probe_role, program.codes))
-        self.program = replace(program, codes=codes, procs=tuple(self._procs.values()))
+        procs = tuple(self._procs.values())
+        self.program = replace(program, codes=codes, procs=procs, marks_handlers=True)
 
     def _probe_role(self, code: RoleCode) -> RoleCode:
         self._role = code.role
@@ -83,16 +81,8 @@ class Prober:
         return replace(
             code,
             start=tuple((starts, *block) for block in code.start),
-            handlers=tuple(map(self._probe_handler, code.handlers)),
             processes=tuple(map(self._probe_process, code.processes)),
         )
-
-    def _probe_handler(self, handler: Handler) -> Handler:
-        """Mark where the sender of a synchronous message continues."""
-        if handler.pattern.kind not in self._synchronous:
-            return handler
-        handled = s.Mark(HANDLED, ())
-        return replace(handler, body=(*_mark_exits(handler.body, handled), handled))
 
     def _probe_process(self, process: Process) -> Process:
         body, action = self._probe_labels(process.body, ()), process.action

@@ -40,6 +40,8 @@ class Failure(NamedTuple):
     error: Exception
     #: How many routines were still running. A shorter run may not leave more of them unfinished.
     running: int
+    #: Why correct code could fail in this way too, if it could.
+    doubt: str
 
 
 class Tester:
@@ -66,6 +68,8 @@ class Tester:
         #: The runs that have passed, and the calls and comparisons in them.
         self.runs = self.calls = 0
         self.compared: Counter[str] = Counter()
+        self._tested: set[str | Routine] = set()
+        self._unfinished: set[Routine] = set()
         #: The number of the step that the code is in; 0 while the nodes are created.
         self.step = 0
         #: The shortest failing run so far.
@@ -74,20 +78,34 @@ class Tester:
     def run(self, adapter: Adapter, watch: Callable[[], object] = lambda: None) -> None:
         """Replay runs until one fails, and minimise that one. `watch` is called before each replay.
 
-        Raises `AdapterError`.
+        Raises `AdapterError`, also if the only failures are those that correct code could have too.
         """
         if any(probe.routine for probe in self.names.probes.values()):
             self._driven = Cluster(self._machine, self.names, adapter).select_driven()
+        doubt = ""
         for run, _ in self._walker.generate_runs(self.names.probes, self._driven):
             watch()
             cluster = Cluster(self._machine, self.names, adapter, self._driven)
-            self.failure = self._replay(cluster, run)
-            if self.failure:
+            failure = self._replay(cluster, run)
+            if failure is None:
+                self.runs += 1
+                self.calls = adapter.calls
+                self.compared += cluster.compared
+                self._tested |= cluster.tested
+                self._unfinished.update(one.routine for one in cluster.tracker.running)
+            elif failure.doubt:
+                doubt = failure.doubt
+            else:
+                self.failure = failure
                 self._minimise(adapter, watch)
                 return
-            self.runs += 1
-            self.calls = adapter.calls
-            self.compared += cluster.compared
+        if doubt:
+            raise AdapterError(f"the code cannot be compared with the spec: {doubt}")
+
+    def list_untested(self) -> tuple[str, ...]:
+        """Return the roles of which nothing was compared, and the routines that began but never ended."""
+        routines = (f"{one.role}.{one.name}" for one in self._unfinished - self._tested)
+        return (*(role for role in self.names.roles if role not in self._tested), *sorted(routines))
 
     def list_uncovered(self) -> tuple[Point, ...]:
         """Return the code and the faults of the spec that no run has covered."""
@@ -96,7 +114,7 @@ class Tester:
     def explain_failure(self) -> Trace:
         """Return the failing run, with the difference as its reason."""
         assert self.failure is not None
-        (first, probed), error, _ = self.failure
+        (first, probed), error, *_ = self.failure
         probes = self.names.probes
         steps = [
             replace(step, events=tuple(event for event in step.events if event.text not in probes))
@@ -124,7 +142,7 @@ class Tester:
             raise
         except Exception as error:  # noqa: BLE001 - whatever the code under test raises
             failed = PassingRun(run.first, run.steps[: self.step])
-            return Failure(failed, error, len(cluster.tracker.running))
+            return Failure(failed, error, len(cluster.tracker.running), cluster.doubt)
         return None
 
     def _minimise(self, adapter: Adapter, watch: Callable[[], object]) -> None:
@@ -143,7 +161,7 @@ class Tester:
                     shorter = [*steps[:number], *_follow(machine, state, steps[number + 1 :])]
                     cluster = Cluster(machine, self.names, adapter, self._driven)
                     found = self._replay(cluster, PassingRun(first, shorter))
-                    if found and found.running <= self.failure.running:
+                    if found and not found.doubt and found.running <= self.failure.running:
                         self.failure = found
             if len(self.failure.run.steps) == length:
                 return

@@ -41,6 +41,7 @@ class Vocabulary:
         #: The types of the fields of each message, and of each event.
         self.messages = {one.kind.name: name_fields(one.kind.fields) for one in program.messages}
         self.events = {event.name: name_fields(event.fields) for event in system.events}
+        self.networks = {one.kind.name: one.network for one in program.messages}
         #: The variables of the roles that have code, by their full names.
         self.variables = {
             name: variable

@@ -864,8 +864,9 @@ CODES: dict[str, Page] = {
     "D790": Page(
         "spec cannot be driven",
         "`--role` or `--ignore` names something that the spec lacks, or the spec has something that no"
-        " request of `dsmc drive` can express: a fault that acts inside a step, a statement of a"
-        " process that sends or emits and has no label, or a synchronous message in a `start` block.",
+        " request of `dsmc drive` can express: a fault that acts inside a step, a statement that"
+        " sends or emits and needs a label, or a synchronous message that is handled in a `start` block"
+        " or in the middle of a callback or waiting handler of its receiver.",
     ),
     "D791": Page(
         "program cannot be started",

@@ -49,6 +49,7 @@ def build_document(report: DriveReport) -> Document:
     if not report.trace:
         places = (f"{one.sort.value} `{one.name}` at {one.span}" for one in report.uncovered)
         notes += (Alert(f"not covered: {place}", "yellow") for place in places)
+        notes += (Alert(f"nothing was compared for `{one}`", "yellow") for one in report.untested)
     text = click.style(_WORDS[verdict], fg=_COLOURS[verdict]) + _qualify_verdict(report)
     cell = Cell(text, verdict.value, report.results[0] if report.trace else None)
     table = Table(("roles", "verdict"), [(", ".join(target.roles), cell)], is_list=True)
@@ -79,6 +80,7 @@ def build_data(report: DriveReport) -> dict[str, Any]:
             {"name": one.name, "file": one.span.source.name, "line": one.span.line}
             for one in report.uncovered
         ],
+        "untested": list(report.untested),
         "seconds": report.seconds,
         "trace": report.trace and trace_data(report.trace),
     }

@@ -154,6 +154,7 @@ UNLABELLED = (
         (EARLY, [], "`M` is handled before the program's nodes are created"),
         (UNLABELLED.replace("BODY", "send M to B"), [], "produce `M`: this step has no name"),
         (UNLABELLED.replace("BODY", "b := true; emit e"), [], "produce `e`"),
+        (UNLABELLED.replace("process { BODY", "on start { await not b; emit e"), [], "produce `e`"),
     ],
 )
 def test_what_cannot_be_driven_is_rejected_before_the_start(spec, text, options, message):

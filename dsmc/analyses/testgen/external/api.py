@@ -58,6 +58,8 @@ class DriveReport(Frozen):
     calls: int
     compared: Mapping[str, int]
     uncovered: tuple[Point, ...]
+    #: The roles of which nothing was compared, and the waiting code that never reached its end.
+    untested: tuple[str, ...]
     #: The run in whose last step the program differs from the spec.
     trace: Trace | None
     #: Why the test ended early or, if there is a trace, why its minimisation did.
@@ -108,6 +110,7 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher) -> DriveReport:
         tester.calls,
         tester.compared,
         tester.list_uncovered(),
+        tester.list_untested(),
         trace,
         caught.reason or problem,
         time.monotonic() - began,
@@ -120,10 +123,14 @@ def _prepare_tester(job: Job, target: Target, plan: Plan) -> Tester:
     try:
         tester = Tester(job, faults, plan, target.roles, target.ignore)
     except AdapterError as error:
-        raise Mistakes((Diagnostic("D790", show_controls(str(error)), NOWHERE),)) from None
+        raise _reject_setup(error) from None
     check_start_blocks(unchosen(job), tester.system, tester.names)
-    check_processes(tester.system, tester.names)
+    check_processes(unchosen(job), tester.system, tester.names)
     return tester
+
+
+def _reject_setup(error: AdapterError) -> Mistakes:
+    return Mistakes((Diagnostic("D790", show_controls(str(error)), NOWHERE),))
 
 
 def _test_program(job: Job, tester: Tester, target: Target, watch: Watcher) -> str:
@@ -156,6 +163,8 @@ def _test_program(job: Job, tester: Tester, target: Target, watch: Watcher) -> s
             step = f"in step {tester.step}" if tester.step else "at the start"
             place = f"{step} of run {tester.runs + 1}"
         raise Mistakes((_describe_error(error, place, adapter.request, process),)) from None
+    except AdapterError as error:
+        raise _reject_setup(error) from None
     return ""
 
 

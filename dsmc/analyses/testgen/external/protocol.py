@@ -149,17 +149,22 @@ class ProgramAdapter:
             case Op.RESTART:
                 request |= {"disk": self._disks.get(node), "variables": call.variables}
             case Op.DELIVER:
-                request |= {"from": call.sender, "name": call.name, "fields": call.arguments}
-                message = Effect(call.sender, node.name, call.name, call.arguments)
-                if (payload := self._payloads.take(message)) is not None:
-                    request["payload"] = payload
+                request |= self._deliver(Effect(call.sender, node.name, call.name, call.arguments))
             case Op.ACTION | Op.QUORUM | Op.LABEL | Op.CALLBACK:
                 request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
+        if call.received:
+            request["received"] = list(map(self._deliver, call.received))
         if call.time:
             request["time"] = call.time
         if call.suspects is not None:
             request["suspects"] = call.suspects
         return request | {"choices": call.choices}
+
+    def _deliver(self, message: Effect) -> dict[str, Any]:
+        """Return a message as its receiver gets it, and take its payload out of the network."""
+        keys = {"from": message.node, "name": message.name, "fields": message.fields}
+        payload = self._payloads.take(message)
+        return keys if payload is None else keys | {"payload": payload}
 
     @contextmanager
     def _ask(self, request: dict[str, Any], seconds: float) -> Iterator[dict[str, Any]]:

@@ -8,10 +8,10 @@ from dsmc.analyses.testgen.tester import PERFORMABLE
 from dsmc.analyses.testgen.vocabulary import Vocabulary
 from dsmc.base.diagnostics import Mistakes, Problems
 from dsmc.checker.fault_lines import FaultLine
+from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir import types as t
 from dsmc.ir.protocol import Program
 
 
@@ -29,8 +29,7 @@ def check_faults(lines: Sequence[FaultLine]) -> None:
 
 def check_start_blocks(program: Program, system: y.System, names: Vocabulary) -> None:
     """Raise `Mistakes` for each message that a node with code would handle within the initial state."""
-    marks = (one for one in s.walk(system.init) if isinstance(one, s.Mark))
-    received = {_name_message(mark) for mark in marks if mark.kind == "receive"}
+    received = {told_kind(statement, "receive") for statement in s.walk(system.init)}
     problems = Problems()
     for code in program.codes:
         patterns = [one.pattern for one in code.handlers]
@@ -43,11 +42,22 @@ def check_start_blocks(program: Program, system: y.System, names: Vocabulary) ->
         raise Mistakes(problems.sorted())
 
 
-def check_processes(system: y.System, names: Vocabulary) -> None:
-    """Raise `Mistakes` for each step of a process that sends or emits, and has no name for a request."""
-    counters = y.Purpose.COUNTER.select(system.variables)
+def check_processes(program: Program, system: y.System, names: Vocabulary) -> None:
+    """Raise `Mistakes` for each step of a process that sends or emits, and has no name for a request.
+
+    An `on start` or `on restart` that waits is a process too.
+    """
+    hooks = {
+        (code.role, process.name)
+        for code in program.codes
+        for process in code.processes
+        if process.is_due != x.FALSE
+    }
     processes = {
-        name for name, one in counters.items() if not (one.is_hidden or names.find_instance(name))
+        name
+        for name, one in y.Purpose.COUNTER.select(system.variables).items()
+        if (not one.is_hidden or (one.owner, one.subject) in hooks)
+        and not names.find_instance(name)
     }
     problems = Problems()
     for action in system.actions:
@@ -71,16 +81,7 @@ def _list_compared(action: y.Action, names: Vocabulary) -> Iterator[str]:
     if any(mark.text in names.probes and names.probes[mark.text].waits for mark in marks):
         return  # it ends a labelled statement
     for mark in marks:
-        name = mark.text if mark.kind == s.EMIT and mark.text in names.events else ""
-        if mark.kind == "send":
-            name = _name_message(mark)
+        is_event = mark.kind == s.EMIT and mark.text in names.events
+        name = mark.text if is_event else told_kind(mark, "send")
         if name and name not in names.ignore and not names.find_instance(name):
             yield name
-
-
-def _name_message(mark: s.Mark) -> str:
-    message = mark.args[2]
-    assert isinstance(message.type, t.Message)
-    assert isinstance(message, x.Make | x.Lit)
-    case = message.case if isinstance(message, x.Make) else message.value[0]
-    return message.type.kinds[case].name

@@ -57,8 +57,10 @@ class Synchronous:
         if not self._depth:
             self._limit = self._choose_limit(decl.kind.name, to.type)
         self._depth += 1
-        handled = self._any_handler(decl, fields, sender, to, handling)
+        handled: s.Block = (self._any_handler(decl, fields, sender, to, handling),)
         self._depth -= 1
+        if self._program.marks_handlers:
+            handled = (s.Mark(s.HANDLES, ()), *handled, s.Mark(s.HANDLED, ()))
         passes = conj(self._program.delivery, self._program.awake)
         reached = between(passes, self._program, sender, to)
         marks = (
@@ -68,8 +70,8 @@ class Synchronous:
         lost = mark("drop", decl, self._program, sender, to, fields)
         checks = evaluate_for_errors((*fields, to), self._fresh)
         if reached == x.TRUE:
-            return (*checks, *marks, handled)
-        sent = s.If(reached, (*marks, handled), (marks[0], lost))
+            return (*checks, *marks, *handled)
+        sent = s.If(reached, (*marks, *handled), (marks[0], lost))
         return (*checks, sent, *self._unless_down(sender))
 
     def _choose_limit(self, kind: str, to: t.Type) -> int:
