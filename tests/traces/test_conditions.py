@@ -181,3 +181,41 @@ def test_a_tick_cites_a_timer_that_it_changes():
     }
     invariant leased { A.lease > 0 }""")
     assert "time passes   [line 3]" in trace.render("text")
+
+
+def test_a_count_names_what_it_counts():
+    _, drawn = read(HANDLER % "if count(v for v in seen if v > left) != 0 { done := true }")
+    assert "1 != 0 (counting v = 2)" in drawn
+
+
+def test_a_match_on_a_copy_says_nothing_about_a_source_that_has_changed():
+    trace, _ = read("""enum Mode { off, on_ }
+role A {
+  var mode: Mode = on_
+  var done: bool = false
+  process { let m = mode; mode := off; atomic { match m { off => { skip } on_ => { done := true } } } }
+}
+invariant p { not A.done }""")
+    assert "`mode` is on_" not in trace.render()
+    assert "`m` is on_" in trace.render()
+
+
+def test_a_loop_with_a_label_is_not_empty_when_it_ends():
+    trace, _ = read(THREAD % "each: for i in 1..n { await not other }")
+    assert "end of for" in trace.render()
+    assert "there is no" not in trace.render()
+
+
+def test_a_write_to_a_field_does_not_define_the_whole_record():
+    code = "var r: Pair = Pair(0, 0); r.a := n + 1; if r == Pair(0, 0) { stop }"
+    trace, _ = read("record Pair { a: 0..9, b: 0..9 }\n" + THREAD % code)
+    assert "`r == Pair(0, 0)` is false" in trace.render()
+    assert "`r` is 1 + 1" not in trace.render()
+
+
+def test_a_wait_repeats_an_equal_fact_for_each_value():
+    (trace,) = list_traces("""role A {
+  var cells: map<bool, 0..1>
+  process { await exists k in bool: cells[k] > 0; cells[true] := 1 }
+}""")
+    assert "with k = true: `cells[k] > 0` is false" in trace.render()

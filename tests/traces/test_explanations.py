@@ -74,7 +74,7 @@ GROWING = (
         ),
         (
             "sum(a.n for a in N) != 2 or N.2.big",
-            Witness("`sum(a.n for a in N)` is 2 (from N.1: 2), and N.2.big is false"),
+            Witness("`sum(a.n for a in N)` is 2 (a = N.1 adds 2), and N.2.big is false"),
         ),
     ],
 )

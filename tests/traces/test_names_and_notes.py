@@ -32,6 +32,8 @@ def test_a_deadlock_names_the_waiting_processes():
 }""")
     assert "Host (importer) waits for Host (exporter) waits for Host (importer)" in trace.render()
     assert "is held by Host (exporter)" in trace.render()
+    assert "b: free → held by Host (exporter)" in trace.render()
+    assert "(thread" not in trace.render() + trace.render("svg")
 
 
 def test_a_write_of_the_same_value_is_no_change():

@@ -18,7 +18,7 @@ from dsmc.traces.record.changes import Holder, find_lock, is_lock, list_lock_hol
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.phrases import Phrase, fill
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.record.threads import name_thread
+from dsmc.traces.record.threads import count_threads, list_threads, name_thread
 
 #: The point of a program counter at which a process has ended.
 _STOPPED = 0
@@ -57,7 +57,7 @@ def list_waits(
     firsts = []
     for counter in counters:
         firsts.append(totals[counter.owner])
-        totals[counter.owner] += _count_threads(counter)
+        totals[counter.owner] += count_threads(counter)
     # Locks name their holders by numbers that run through all processes of a node.
     has_locks = any(is_lock(of) for v in system.variables for of in t.inside(v.type))
     is_numbered = has_locks and any(total > 1 for total in totals.values())
@@ -67,12 +67,6 @@ def list_waits(
             if not any((one.action.name, wait.who.node) in enabled for one in wait.attempts):
                 waits.append(wait)
     return waits
-
-
-def _count_threads(counter: Variable) -> int:
-    assert isinstance(counter.type, t.Map)
-    of = counter.type.value
-    return (t.size(of.key) or 1) if isinstance(of, t.Map) else 1
 
 
 def _list_threads(
@@ -87,11 +81,7 @@ def _list_threads(
         else _STOPPED
     )
     idle = start[0] if isinstance(start, tuple) else start
-    every = [
-        Thread(one.subject, "", number, one.process_title)
-        for one in Purpose.COUNTER.select(system.variables).values()
-        for number in range(_count_threads(one) if one.owner == role else 0)
-    ]
+    every = list_threads(system, role)
     for node, held in enumerate(world.state[counter.name]):
         points = held if isinstance(held, tuple) else (held,)
         for thread, point in enumerate(points):

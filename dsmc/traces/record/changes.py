@@ -17,7 +17,7 @@ from dsmc.ir.stmt import Mark, walk
 from dsmc.ir.system import Action, Construct, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.data import Change
-from dsmc.traces.record.phrases import Name, Phrase, Place, Quorum, join
+from dsmc.traces.record.phrases import Name, Phrase, Place, Quorum, ThreadRef, join
 from dsmc.traces.record.terms import Shown
 
 Values = dict[str, Value]
@@ -224,7 +224,7 @@ class Holder(NamedTuple):
     @property
     def name(self) -> str:
         """What a sentence calls it."""
-        return self.node if self.thread is None else Phrase(self.node, f" (thread {self.thread})")
+        return Phrase(self.node, "" if self.thread is None else ThreadRef(self.node, self.thread))
 
 
 def list_lock_holders(of: t.Record, value: Value) -> list[Holder]:

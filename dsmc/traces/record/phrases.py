@@ -117,6 +117,16 @@ class Instance(NamedTuple):
         return f"{self.name}: "
 
 
+class ThreadRef(NamedTuple):
+    """The thread of a node that holds a lock. Its number runs through all processes of the node."""
+
+    node: str
+    number: int
+
+    def __str__(self) -> str:
+        return f" (thread {self.number})"
+
+
 class Contrast:
     """The `but` between two facts. A sentence that already has one replaces it."""
 
@@ -145,6 +155,7 @@ Part: TypeAlias = (
     | Arguments
     | Updates
     | Instance
+    | ThreadRef
     | Contrast
     | Start
 )

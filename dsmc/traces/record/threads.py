@@ -7,13 +7,14 @@ from functools import lru_cache
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.ir import expr as x
+from dsmc.ir import types as t
 from dsmc.ir.access import head_of
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op
 from dsmc.ir.stmt import assigned
-from dsmc.ir.system import Action, Purpose, System
+from dsmc.ir.system import Action, Purpose, System, Variable
 from dsmc.traces.record.data import Thread
-from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.phrases import Phrase, ThreadRef, list_parts, select
 from dsmc.traces.record.terms import Shown
 
 
@@ -38,6 +39,36 @@ def name_thread(thread: Thread, threads: Collection[Thread]) -> str:
         return f"thread {thread.number}"
     is_only = sum(one.process == thread.process for one in threads) == 1
     return thread.title if is_only else f"{thread.title} {thread.number}"
+
+
+def count_threads(counter: Variable) -> int:
+    """Return how many threads of a node have a program counter."""
+    assert isinstance(counter.type, t.Map)
+    of = counter.type.value
+    return (t.size(of.key) or 1) if isinstance(of, t.Map) else 1
+
+
+def list_threads(system: System, role: t.Role) -> list[Thread]:
+    """Return the threads of one node of a role, in the order in which locks number them."""
+    return [
+        Thread(counter.subject, "", number, counter.process_title)
+        for counter in Purpose.COUNTER.select(system.variables).values()
+        for number in range(count_threads(counter) if counter.owner == role else 0)
+    ]
+
+
+def name_holders(system: System, text: str) -> str:
+    """Return a text in which the threads that hold locks are named like their lanes."""
+    parts = list(list_parts(text))
+    for n, part in enumerate(parts):
+        if isinstance(part, ThreadRef):
+            (node,) = select(part.node, Shown)
+            of = node.type
+            role = t.node_role(of, node.value)[0] if isinstance(of, t.NodeId) else of
+            assert isinstance(role, t.Role)
+            threads = list_threads(system, role)
+            parts[n] = f" ({name_thread(threads[part.number], threads)})" if threads[1:] else ""
+    return Phrase(*parts)
 
 
 @lru_cache(maxsize=1024)

@@ -9,11 +9,7 @@ import math
 from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.traces.story.styles import (
-    INK,
-    RED,
-    Style,
-)
+from dsmc.traces.story.styles import INK, RED, Style
 
 Point = tuple[float, float]
 

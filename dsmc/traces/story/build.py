@@ -74,10 +74,8 @@ def build_story(trace: TraceData) -> Story:
 
 def build_full_story(trace: TraceData) -> Story:
     """Return the story of the viewer: a row for every step, every message, and a lane for each node."""
-    texts, groups = (
-        Texts(trace, captions.find_marked(trace)),
-        [[step] for step in trace.steps if not step.is_merged],
-    )
+    texts = Texts(trace, captions.find_marked(trace))
+    groups = [[step] for step in trace.steps if not step.is_merged]
     rows = _Rows(groups, [describe_row(trace, texts, group, ()) for group in groups])
     return _assemble(trace, texts, ThreadLanes(trace, ()), rows, ())
 
@@ -170,11 +168,10 @@ def _list_markers(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterato
     for step in trace.steps:
         n = step.number
         mark = "decisive" if n == trace.decisive else "cause" if n in marked else ""
-        lane, is_faulty = (
-            lanes.locate(step.lane, n),
-            not step.is_merged and words.is_faulty(trace, step),
+        is_faulty = not step.is_merged and words.is_faulty(trace, step)
+        yield Marker(
+            n, lanes.locate(step.lane, n), step.sent, is_faulty, mark, texts.axis.labels[n]
         )
-        yield Marker(n, lane, step.sent, is_faulty, mark, texts.axis.labels[n])
 
 
 def _list_timers(texts: Texts, rows: _Rows) -> Iterator[Timer]:

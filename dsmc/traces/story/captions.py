@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from itertools import dropwhile, groupby, islice, takewhile
+from itertools import dropwhile, groupby, islice
 
 from dsmc.ir.system import Construct
 from dsmc.traces.explanation.origins import Cause, find_origin
@@ -135,10 +135,8 @@ def describe_step(
     for read in step.reads:  # a handler does not repeat what its node knows of the shared state
         own = (one for one in trace.steps[: step.number] if one.lane == step.lane)
         if step.thread or read.owner is not None or not any(read in one.reads for one in own):
-            value, origin = (
-                words.change(trace, read, step.lane),
-                _name_origin(trace, texts, step, read),
-            )
+            value = words.change(trace, read, step.lane)
+            origin = _name_origin(trace, texts, step, read)
             if origin or not any(_states(text, read) for text in decisions):
                 yield Caption(Phrase("reads ", value, origin), DETAIL)
     for change in sorted(
@@ -152,9 +150,8 @@ def describe_step(
         text = words.brief(trace, change, step.lane)
         if not is_relevant(trace, change):
             yield Caption(text, Style(GREY, italic=True) if change.ghost else DETAIL)
-        elif step.number or (
-            change.place and change.place.keys
-        ):  # the initial state has whole variables
+        # The initial state already lists whole variables.
+        elif step.number or (change.place and change.place.keys):
             yield Caption(text, Style(BROWN, step.number == trace.decisive, change.ghost))
     yield from (
         Caption(Phrase("recovers ", equate(one.name, one.now)), DETAIL) for one in step.recovered
@@ -211,10 +208,15 @@ def _find_suspended(trace: TraceData, step: Step) -> Step | None:
     """Return the previous step of a thread, if its node has since taken steps outside any thread."""
     if step.thread is None or step.starts_thread or step.received or step.silent:
         return None
-    own = [s for s in trace.steps[: step.number] if s.lane == step.lane and not s.silent]
-    between = list(takewhile(lambda s: s.thread != step.thread, reversed(own)))
-    is_interrupted = any(s.thread is None for s in between) and not any(s.crashed for s in between)
-    return own[-len(between) - 1] if is_interrupted and len(between) < len(own) else None
+    is_interrupted = False
+    for earlier in (trace.steps[n] for n in reversed(range(step.number))):
+        if earlier.lane == step.lane and not earlier.silent:
+            if earlier.thread == step.thread:
+                return earlier if is_interrupted else None
+            if earlier.crashed:
+                break
+            is_interrupted |= earlier.thread is None
+    return None
 
 
 def _find_repeated(trace: TraceData, texts: Texts, step: Step) -> Iterator[Step]:

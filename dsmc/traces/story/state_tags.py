@@ -31,10 +31,8 @@ def list_state_tags(trace: TraceData, texts: Texts, steps: Sequence[Step]) -> It
         labels: dict[tuple[int | None, str], list[str]] = {}
         for change in find_tagged(trace, texts, step):
             emphasis = WITNESS if change in step.cited else STATE
-            lines, text = (
-                labels.setdefault((_find_lane(step, change), emphasis), []),
-                _describe(change),
-            )
+            lines = labels.setdefault((_find_lane(step, change), emphasis), [])
+            text = _describe(change)
             if lines and len(joined := join(", ", [lines[-1], text])) <= LONGEST:
                 lines[-1] = joined
             else:

@@ -25,7 +25,7 @@ from dsmc.traces.record.data import AnyTrace, Step, TraceData
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Phrase, fill, join, quote
 from dsmc.traces.record.timers import counts_down, list_ticking
-from dsmc.traces.wording.conditions import name_truth
+from dsmc.traces.wording.conditions import state_truth
 from dsmc.traces.wording.evaluations import (
     DEPTH,
     Definition,
@@ -33,7 +33,7 @@ from dsmc.traces.wording.evaluations import (
     Scope,
     describe_definition,
     find_truth,
-    is_written,
+    is_quotable,
 )
 
 _LONGEST = 44  # of quoted code; of a longer block only one statement is quoted
@@ -76,7 +76,7 @@ class _Decisions:
             v.name for v in variables if v.storage is Storage.LOCAL or v.purpose is Purpose.SCRATCH
         }
         self._definitions: dict[Location, Definition] = {}
-        #: The loops that a thread is in.
+        #: The `while` loops whose last test was true, each with its thread.
         self._entered: set[object] = set()
         self._describer = Describer()
         self.lines = defaultdict[int, list[str]](list)
@@ -90,12 +90,16 @@ class _Decisions:
                 self.lines[scope.step] += filter(None, [self._define(name, value, scope)])
 
     def _follow(self, step: Step, accesses: Sequence[Access]) -> None:
-        """All conditions count in a run that is not sliced, and in a handler that does nothing."""
+        """Note what a step assigns to local names, and describe the conditions that decide something.
+
+        All conditions count in a run that is not sliced, and in a handler that does nothing.
+        """
         known: dict[Location, Definition] = {}
         shows_all = is_idle(step) or not self._run.accesses
         test, is_deciding, guards, lines = find_test(self._trace, step), False, [], []
         for access in accesses:
             if (at := access.evaluation) is None:
+                self._forget(access.target)
                 continue
             world = World(self._functions, at.state, observe=lambda _name, _event, args: args[0])
             found = {one: known.get(one) or self._definitions.get(one) for one in access.sources}
@@ -103,7 +107,9 @@ class _Decisions:
             if access.target and not access.target.variable:
                 known[access.target] = at.expr, scope
             elif access.target and access.target.variable in self._locals:
-                self._definitions[access.target] = at.expr, scope
+                self._forget(access.target)
+                if access.replaces:
+                    self._definitions[access.target] = at.expr, scope
             elif access.target and access.target.variable in self._timers:
                 lines.append(self._describe_timeout(step, at.expr, scope))
             elif access.target is None and (at.decides or shows_all):
@@ -112,18 +118,25 @@ class _Decisions:
                     continue
                 is_deciding = True
                 for e in self._split(at.expr):
-                    if not test and (
-                        syntax := _find_if(e.span)
-                    ):  # it has a label, or follows a call
-                        holds = find_truth(e, scope)
-                        facts = self._explain([(e, scope)]) or _state(syntax, holds)
-                        lines.append(join(", so ", [facts, _describe_effect(syntax, holds)]))
+                    if not test and (syntax := _find_if(e.span)):
+                        lines.append(self._describe_merged_if(syntax, e, scope))
                     else:
                         guards.append((e, scope))
         line = (
             self._describe_test(step, test, guards) if test else self._describe_guard(step, guards)
         )
         self.lines[step.number] += filter(None, [line, *lines] if is_deciding else lines)
+
+    def _forget(self, target: Location | None) -> None:
+        """Drop the definitions that a write to a local name, or to a part of it, makes untrue."""
+        for location in [one for one in self._definitions if target and one.overlaps(target)]:
+            del self._definitions[location]
+
+    def _describe_merged_if(self, syntax: ast.IfStatement, e: x.Expr, scope: Scope) -> str:
+        """Return the outcome of an `if` in the guard of a step: it has a label, or follows a call."""
+        holds = find_truth(e, scope)
+        facts = self._explain([(e, scope)]) or _state_condition(syntax, holds)
+        return join(", so ", [facts, _describe_effect(syntax, holds)])
 
     def _split(self, guard: x.Expr) -> list[x.Expr]:
         """Return the conditions that a guard joins, without the tests of a thread's position.
@@ -137,30 +150,31 @@ class _Decisions:
         return [one for one in parts if self._control.isdisjoint(variables_in([one]))]
 
     def _describe_test(self, step: Step, syntax: Test, guards: Sequence[Definition]) -> str:
+        """Return the outcome of a step that is only the test of an `if`, `while` or `for`."""
         origin = self._run.steps[step.number - 1].action.origin
         holds = origin.construct is not Construct.LOOP_END and not origin.is_false_edge
-        loop = step.lane, step.thread, syntax.span
-        has_run = loop in self._entered
-        (self._entered.add if holds else self._entered.discard)(loop)
         if isinstance(syntax, ast.ForStatement):
-            parts = ((part, scope) for e, scope in guards for part in x.walk(e))
+            # Only the first test evaluates the domain. The later ones read the values that are left.
+            parts = [(part, scope) for e, scope in guards for part in x.walk(e)]
+            if holds or not any(is_inside(part.span, _find_binder(syntax)) for part, _ in parts):
+                return ""
             domain = next((one for one in parts if one[0].span == syntax.domain.span), None)
-            return "" if holds or has_run else self._describe_empty(syntax, domain)
-        effect: str
+            return self._describe_empty(syntax, domain)
+        loop = step.lane, step.thread, syntax.span
         if isinstance(syntax, ast.IfStatement):
-            effect = _describe_effect(syntax, holds) or "enters the " + (
-                "`if`" if holds else "`else`"
-            )
-        elif has_run:
-            effect = "the loop repeats" if holds else "the loop ends"
+            effect = _describe_effect(syntax, holds) or f"enters the `{'if' if holds else 'else'}`"
+        elif holds:
+            effect = "enters the `while`"
+            self._entered.add(loop)
         else:
-            effect = "enters the `while`" if holds else _skip(syntax.body)
-        return fill("{}, so {}", self._explain(guards) or _state(syntax, holds), effect)
+            effect = "the loop ends" if loop in self._entered else _skip(syntax.body)
+            self._entered.discard(loop)
+        return fill("{}, so {}", self._explain(guards) or _state_condition(syntax, holds), effect)
 
     def _describe_timeout(self, step: Step, ticks: x.Expr, scope: Scope) -> str:
         """Return when a `timeout after` of the spec is due and what it does, if a step starts it."""
         span = self._run.steps[step.number - 1].action.origin.span
-        for arm in list_syntax(span) if is_written(ticks) else ():
+        for arm in list_syntax(span) if is_quotable(ticks) else ():
             if isinstance(arm, ast.TimeoutArm) and arm.after and arm.after.span == ticks.span:
                 head = quote(Phrase("timeout after ", write_span(ticks.span)))
                 body = _quote_block(arm.body) if arm.body.items else ""
@@ -179,8 +193,9 @@ class _Decisions:
             return ""
         match statement.condition:
             case x.IsCase(subject) | x.Apply(Op.EQ, (subject, x.Lit())) if not statement.span.text:
-                subject, scope = scope.find_definition(subject) or (subject, scope)
-                is_news = is_written(subject) and not self._is_evident(step, subject, scope)
+                source = scope.find_definition(subject, must_hold_now=True)
+                subject, scope = source or (subject, scope)
+                is_news = is_quotable(subject) and not self._is_evident(step, subject, scope)
                 value = scope.show(subject) if is_news else None
                 return fill("{} is {}", quote(write_span(subject.span)), value) if value else ""
         if isinstance(statement, s.If) and isinstance(syntax, ast.IfStatement):
@@ -190,7 +205,9 @@ class _Decisions:
     def _describe_if(
         self, step: Step, statement: s.If, syntax: ast.IfStatement, scope: Scope
     ) -> str:
-        """The effects of a step show which branch it takes, so the skipped one is quoted only if it is
+        """Return the outcome of an `if` inside a step.
+
+        The step's effects show the branch that it takes. So the skipped one is quoted only if it is
         the only one, or assigns a variable of the property.
         """
         e = statement.condition
@@ -208,12 +225,15 @@ class _Decisions:
             parts = [
                 one for one in x.list_written_conjuncts(e) if not self._is_evident(step, one, scope)
             ]
-        facts = self._explain([(one, scope) for one in parts]) or (parts and _state(syntax, holds))
+        facts = self._explain([(one, scope) for one in parts]) or (
+            parts and _state_condition(syntax, holds)
+        )
         before = self._trace.states[step.number - 1]
         is_later = any(scope.world.state[v] != before[v] for v in variables_in([e]) - self._locals)
         return join(", so ", [Phrase("then " * is_later, facts), effect]) if facts else ""
 
     def _describe_guard(self, step: Step, guards: Sequence[Definition]) -> str:
+        """Return the parts of a step's guard that are not evident."""
         origin = self._run.steps[step.number - 1].action.origin
         if origin.kind is Kind.FAULT:
             return ""
@@ -252,11 +272,12 @@ class _Decisions:
         return False
 
     def _describe_empty(self, loop: ast.ForStatement, domain: Definition | None) -> str:
-        head = write_span(find_head(loop.span)._replace(start=loop.name.span.start))
+        head = write_span(_find_binder(loop))
         values = self._describer.describe_values(*domain) if domain else ""
         return fill("there is no {}, so {}", join(": ", [quote(head), values]), _skip(loop.body))
 
     def _explain(self, conditions: Sequence[Definition]) -> str:
+        """Return the facts behind the values of some conditions, as one sentence."""
         self._describer.stated.clear()
         found = (c for one in conditions for c in self._describer.describe_condition(*one))
         clauses: list[str] = []
@@ -283,8 +304,13 @@ def _is_other_case(e: x.Expr, scope: Scope) -> bool:
     return is_case and (value := scope.show(first)) is not None and not value.value
 
 
-def _state(syntax: ast.IfStatement | ast.WhileStatement, holds: bool) -> str:
-    return fill("{} is {}", quote(write_span(syntax.condition.span)), name_truth(holds))
+def _state_condition(syntax: ast.IfStatement | ast.WhileStatement, holds: bool) -> str:
+    return state_truth(write_span(syntax.condition.span), holds)
+
+
+def _find_binder(loop: ast.ForStatement) -> Span:
+    """Return the `x in domain where …` of a loop."""
+    return find_head(loop.span)._replace(start=loop.name.span.start)
 
 
 def _find_if(condition: Span) -> ast.IfStatement | None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.ir.evaluate import World
-from dsmc.ir.expr import Expr
+from dsmc.ir.expr import Expr, Fold
+from dsmc.ir.names import written
 from dsmc.traces.explanation.why import (
     Binding,
     Condition,
@@ -47,27 +48,28 @@ def flatten(facts: Iterable[Fact]) -> Iterator[Fact]:
 
 def describe_inline(facts: Iterable[Fact]) -> str:
     """Return facts and their details on one line."""
-    return join(" ", map(describe_fact, flatten(facts)))
+    return join_clauses(list(flatten(facts)))
 
 
 def join_clauses(clauses: Sequence[Fact | str]) -> str:
-    """Return distinct facts and sentences, without details, between semicolons. A binding needs none."""
-    distinct = {one if isinstance(one, str) else describe_fact(one): one for one in clauses}
+    """Return facts and sentences, without details, between semicolons. A binding needs none."""
     parts: list[str] = []
-    for text, clause in distinct.items():
-        parts += [text, " " if isinstance(clause, Binding) else "; "]
+    for clause in clauses:
+        parts += [describe_fact(clause), " " if isinstance(clause, Binding) else "; "]
     return Phrase(*parts[:-1])
 
 
-def describe_fact(fact: Fact) -> str:
-    """Return a fact without its details."""
+def describe_fact(fact: Fact | str) -> str:
+    """Return a fact without its details, or a sentence as it is."""
     match fact:
+        case str():
+            return fact
         case Binding():
             return Phrase(describe_binding(fact), ":")
         case Likewise(others):
             return f"and likewise for {others} other{'' if others == 1 else 's'}"
         case Condition():
-            truth = fill("{} is {}", quote(fact.code), name_truth(fact.value))
+            truth = state_truth(fact.code, fact.value)
             return join(": ", [truth, join(", ", list_operands(fact))])
 
 
@@ -83,6 +85,11 @@ def name_truth(value: bool | None) -> str:
     return "undefined" if value is None else "true" if value else "false"
 
 
+def state_truth(code: str, value: bool | None) -> str:
+    """Return that some code is true, false or undefined."""
+    return fill("{} is {}", quote(code), name_truth(value))
+
+
 def list_operands(condition: Condition) -> list[str]:
     """Return a clause on the value of each operand."""
     return [fill("{} is {}", quote(one.code), show_operand(one)) for one in condition.operands]
@@ -92,7 +99,16 @@ def show_operand(operand: Operand) -> str:
     """Return the value of an operand, and what a `count` or `sum` consists of."""
     if not operand.summands:
         return Phrase(operand.value)
-    return fill("{} (from {})", operand.value, describe_summands(operand.summands))
+    return fill("{} ({})", operand.value, describe_sum(operand))
+
+
+def describe_sum(operand: Operand) -> str:
+    """Return `counting a = 1, 2` for a `count`, or `a = 1 adds 5, 2 adds 7` for a `sum`."""
+    assert isinstance(operand.expr, Fold)
+    names = [one.span.text or written(one.name) for one in operand.expr.binders]
+    bound = names[0] if len(names) == 1 else fill("({})", join(", ", names))
+    is_count = all(one.amount == 1 for one in operand.summands)
+    return fill("{}{} = {}", "counting " * is_count, bound, describe_summands(operand.summands))
 
 
 def describe_summands(summands: Sequence[Summand]) -> str:
@@ -102,7 +118,7 @@ def describe_summands(summands: Sequence[Summand]) -> str:
     for one in summands[:_SUMMANDS]:
         text = join(", ", one.binders)
         text = fill("({})", text) if len(one.binders) > 1 else text
-        texts.append(text if is_count else Phrase(text, f": {one.amount}"))
+        texts.append(text if is_count else Phrase(text, f" adds {one.amount}"))
     if len(summands) > _SUMMANDS:
         texts.append(f"and {len(summands) - _SUMMANDS} more")
     return join(", ", texts)

@@ -8,15 +8,16 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression
 from dsmc.ir import expr as x
+from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import OPS, Op, RangeError
 from dsmc.ir.types import BOOL
-from dsmc.traces.explanation.why import Binding, Condition, Fact, Why
+from dsmc.traces.explanation.why import Binding, Condition, Fact, Why, is_bound
 from dsmc.traces.record.accesses import Location, Values, list_reads
 from dsmc.traces.record.code import is_inside, list_names, write_span
 from dsmc.traces.record.phrases import Phrase, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import describe_binding, describe_summands, name_truth
+from dsmc.traces.wording.conditions import describe_binding, describe_sum, state_truth
 from dsmc.traces.wording.values import abbreviate
 
 #: The sign between two values if a comparison is true, and if it is false.
@@ -48,7 +49,7 @@ class Scope:
     def show(self, e: x.Expr) -> Shown | None:
         """Return the value of an expression, or None if it has none here."""
         try:
-            is_closed = x.find_usage(e).free <= self.names.keys()
+            is_closed = is_bound(e, self.names)
             return Shown(e.type, evaluate(e, self.world, self.names)) if is_closed else None
         except RangeError:
             return None
@@ -57,8 +58,26 @@ class Scope:
         """Return the scope with further names, such as those of a quantifier."""
         return Scope(self.step, self.world, names, self._definitions)
 
-    def find_definition(self, e: x.Expr) -> Definition | None:
-        """Return the code of the spec that computes a local name or a call, if that is what `e` is."""
+    def find_definition(self, e: x.Expr, *, must_hold_now: bool = False) -> Definition | None:
+        """Return the code of the spec that computes a local name or a call, if that is what `e` is.
+
+        Copies are followed to their source. With `must_hold_now`, code whose variables have changed
+        since is not.
+        """
+        found, scope = None, self
+        while definition := scope._look_up(e):
+            e, scope = definition
+            then, now = scope.world.state, self.world.state
+            if must_hold_now and any(then[name] != now[name] for name in variables_in([e])):
+                break
+            if is_quotable(e) and not isinstance(e, x.Lit):
+                found = definition
+            if not (isinstance(e, x.Local) or _is_variable(e)):
+                break
+        return found
+
+    def _look_up(self, e: x.Expr) -> Definition | None:
+        """Return the body of a call or the last value of a local name; of a conditional, its branch."""
         e, found = _unwrap(e), None
         if isinstance(e, x.Call) and self.show(e):
             function = self.world.functions[e.function]
@@ -72,17 +91,10 @@ class Scope:
             found = self._definitions.get(reads.pop()) if len(reads) == 1 else None
         if found is None:
             return None
-        value, scope = _unwrap(found[0]), found[1]
-        while (
-            isinstance(value, x.Cond)
-            and value.type != BOOL
-            and (test := scope.show(value.condition))
-        ):
-            value = _unwrap(value.yes if test.value else value.no)
-        is_copy = isinstance(value, x.Local) or _is_variable(value)
-        return (is_copy and scope.find_definition(value)) or (
-            (value, scope) if is_written(value) and not isinstance(value, x.Lit) else None
-        )
+        e, scope = _unwrap(found[0]), found[1]
+        while isinstance(e, x.Cond) and e.type != BOOL and (test := scope.show(e.condition)):
+            e = _unwrap(e.yes if test.value else e.no)
+        return e, scope
 
 
 Definition = tuple[x.Expr, Scope]
@@ -129,19 +141,19 @@ class Describer:
                 reasons = self.describe_condition(*definition, depth + 1)
             else:
                 self.earlier.append((e, definition))
-        if not is_written(e) or isinstance(e, x.Lit) or (reasons and not isinstance(e, x.Call)):
+        if not is_quotable(e) or isinstance(e, x.Lit) or (reasons and not isinstance(e, x.Call)):
             return reasons
-        code, is_true = quote(write_span(e.span)), find_truth(e, scope)
-        truth = fill("{} is {}", code, name_truth(is_true))
+        code, is_true = write_span(e.span), find_truth(e, scope)
+        truth = state_truth(code, is_true)
         if reasons:
             return [fill("{}, as {}", truth, reasons[0]), *reasons[1:]]
         values = _compare(e, scope)
         if values is None:
             text = join(" with ", [truth, _list_inputs(e, scope)])
         else:
-            text = join(": ", [code if values and is_true else truth, values])
+            text = join(": ", [quote(code) if values and is_true else truth, values])
         for one in (one for one in fact.operands if one.summands):
-            text = fill("{} (from {})", text, describe_summands(one.summands))
+            text = fill("{} ({})", text, describe_sum(one))
         return [join(", where ", [text, self._define_operands(e, scope)])]
 
     def _define_operands(self, e: x.Expr, scope: Scope) -> str:
@@ -158,7 +170,7 @@ class Describer:
 
 
 def describe_definition(name: x.Expr, e: x.Expr, scope: Scope, *, quotes: bool) -> str:
-    """Return how the value of a local name or call comes about, and if it `quotes`, by which code."""
+    """Return how the value of a local name or call is computed. With `quotes`, include the code."""
     formula, value = _write_formula(e, scope), Phrase(scope.show(e) or "")
     inputs = formula or _list_inputs(e, scope)
     if not inputs or _is_long(inputs):
@@ -169,7 +181,10 @@ def describe_definition(name: x.Expr, e: x.Expr, scope: Scope, *, quotes: bool) 
 
 
 def _define(name: x.Expr, e: x.Expr, scope: Scope) -> str:
-    """Return the arithmetic behind an operand, or else the code of a local name that shadows no other."""
+    """Return the arithmetic behind an operand, or else the code that defines a local name.
+
+    Code that mentions the name itself, such as `x := f(x)`, is left out.
+    """
     if _write_formula(e, scope):
         return describe_definition(name, e, scope, quotes=True)
     code = write_span(e.span)
@@ -192,7 +207,7 @@ def find_truth(e: x.Expr, scope: Scope) -> bool:
     return bool(evaluate(e, scope.world, scope.names)) != is_cancelled
 
 
-def is_written(e: x.Expr) -> bool:
+def is_quotable(e: x.Expr) -> bool:
     """Is it an expression of the spec, and not one that lowering or a library has made?
 
     The code of a component has the span of its instance's name, or of the handler that it calls.
@@ -202,7 +217,7 @@ def is_written(e: x.Expr) -> bool:
 
 
 def _is_operand(part: x.Expr, whole: x.Expr) -> bool:
-    return part.span != whole.span and is_inside(part.span, whole.span) and is_written(part)
+    return part.span != whole.span and is_inside(part.span, whole.span) and is_quotable(part)
 
 
 def _is_variable(e: x.Expr) -> bool:

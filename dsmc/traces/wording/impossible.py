@@ -10,15 +10,12 @@ from dsmc.traces.explanation.why import Fact, Names, Why
 from dsmc.traces.record.code import write_span, write_statement
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, join, quote
-from dsmc.traces.wording.conditions import describe_fact, flatten
+from dsmc.traces.wording.conditions import describe_fact, flatten, join_clauses
 
 
 def impossible(world: World, action: Action, names: Names) -> list[str]:
     """Return a sentence for each obstacle of an action."""
-    obstacles = list_obstacles(world, action, names)
-    return list(
-        dict.fromkeys(one if isinstance(one, str) else describe_fact(one) for one in obstacles)
-    )
+    return list(map(describe_fact, list_obstacles(world, action, names)))
 
 
 def list_obstacles(world: World, action: Action, names: Names) -> list[Fact | str]:
@@ -49,7 +46,8 @@ def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
                 found = [Phrase(quote(write_span(statement.span)), " has no value to choose")]
             case s.Choose(branches):
                 each = [_first(world, branch, dict(names)) for branch in branches]
-                found = [reason for one in each for reason in one] if all(each) else []
+                distinct = {join_clauses(one): one for one in each}.values()
+                found = [reason for one in distinct for reason in one] if all(each) else []
             case s.Scoped(_, body):
                 found = _first(world, body, names)
         return found

@@ -16,6 +16,7 @@ from dsmc.traces.record.findings import Switch
 from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import Name, Phrase, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.conditions import name_truth
 
 #: A sentence abbreviates longer code, and leaves out longer values.
 _LONGEST, _SHORT = 70, 40
@@ -28,16 +29,15 @@ def describe_switch(trace: TraceData, step: Step, switch: Switch) -> str:
     """
     facts = join(
         " and ",
-        [fill("{} is {}", quote_code(e), str(value).lower()) for e, value in switch.overruled],
+        [fill("{} is {}", quote_code(e), name_truth(value)) for e, value in switch.overruled],
     )
     words = set(list_names(facts).values())
     assert trace.execution is not None
-    labels = trace.execution.steps[step.number - 1].labels
+    taken = trace.execution.steps[step.number - 1]
     known: dict[str, str] = {
-        written(name): Phrase(Shown(of, value)) for name, value, of in labels if name != SELF
+        written(name): Phrase(Shown(of, value)) for name, value, of in taken.labels if name != SELF
     }
-    before = trace.states[step.number - 1]
-    changed = s.assigned(trace.execution.steps[step.number - 1].action.body)
+    before, changed = trace.states[step.number - 1], s.assigned(taken.action.body)
     for v in trace.execution.system.variables:
         is_declared = v.purpose is y.Purpose.DECLARED and v.storage is not y.Storage.LOCAL
         if is_declared and v.short_name in words and v.name not in changed:
@@ -71,7 +71,7 @@ def _describe_effect(switch: Switch) -> str:
         return Phrase("runs " if holds else "skips ", quote_code(body) or "its body")
     elif isinstance(owner, s.Await | s.Require) and holds:
         return Phrase("passes ", quote_code(owner) or quote_code(condition))
-    return fill("takes {} to be {}", quote_code(condition), str(holds).lower())
+    return fill("takes {} to be {}", quote_code(condition), name_truth(holds))
 
 
 def quote_code(code: Any) -> str:

@@ -14,15 +14,16 @@ from dsmc.ir.types import NodeId
 from dsmc.traces.explanation.holders import list_holders
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.waits import Attempt, Wait, find_cycle, list_blockers, list_waits
-from dsmc.traces.explanation.why import Fact, Names, Why
-from dsmc.traces.record.changes import Holder, find_lock, list_down
+from dsmc.traces.explanation.why import Names, Why
+from dsmc.traces.record.changes import find_lock, list_down
 from dsmc.traces.record.code import write_span, write_statement
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.record.threads import name_holders
 from dsmc.traces.wording.awaited import awaited, count_collected
 from dsmc.traces.wording.blocked import blocked, explain_optional
-from dsmc.traces.wording.conditions import flatten, join_clauses
+from dsmc.traces.wording.conditions import describe_inline, join_clauses
 from dsmc.traces.wording.impossible import list_obstacles
 from dsmc.traces.wording.titles import place
 
@@ -30,8 +31,8 @@ from dsmc.traces.wording.titles import place
 def waiting(system: System, world: World, enabled: Container[tuple[str, str]] = ()) -> list[str]:
     """Return a sentence for each waiting thread and blocked queue, and one for a wait-for cycle."""
     waits = list_waits(system, world, enabled)
-    lines = [_describe_wait(system, world, wait, waits) for wait in waits]
-    return [*lines, *_list_blocked_queues(system, world), *_describe_cycle(waits)]
+    lines = [_describe_wait(system, world, wait) for wait in waits]
+    return [*lines, *_list_blocked_queues(system, world), *_describe_cycle(system, waits)]
 
 
 def stuck(system: System, world: World) -> list[str]:
@@ -43,15 +44,15 @@ def stuck(system: System, world: World) -> list[str]:
 def explain_standstill(system: System, world: World, node: str) -> list[str]:
     """Return the sentences on the threads that wait at a statement, and on one node's actions."""
     waits = list_waits(system, world)
-    lines = [_describe_wait(system, world, wait, waits) for wait in waits if wait.attempts]
-    return [*lines, *_describe_cycle(waits), *blocked(system, world, node)]
+    lines = [_describe_wait(system, world, wait) for wait in waits if wait.attempts]
+    return [*lines, *_describe_cycle(system, waits), *blocked(system, world, node)]
 
 
 def summarise_deadlock(system: System, world: World) -> str:
     """Return the wait-for cycle, or else who waits at which statement."""
     waits = list_waits(system, world)
     if len(cycle := find_cycle(waits)) > 2:
-        return join(" waits for ", [_name_holder(one, waits) for one in cycle])
+        return join(" waits for ", [name_holders(system, one.name) for one in cycle])
     waiters: dict[str, list[str]] = {}
     for wait in waits:
         if wait.attempts:
@@ -65,14 +66,8 @@ def summarise_deadlock(system: System, world: World) -> str:
     return join("; ", clauses) or "no step is enabled"
 
 
-def _name_holder(holder: Holder, waits: list[Wait]) -> str:
-    """Return the name of the thread that holds something, if only one waiting thread can be meant."""
-    names = [wait.name for wait in waits if wait.who == holder]
-    return names[0] if len(names) == 1 and holder.thread is not None else holder.name
-
-
-def _describe_cycle(waits: list[Wait]) -> list[str]:
-    names = [_name_holder(one, waits) for one in find_cycle(waits)]
+def _describe_cycle(system: System, waits: list[Wait]) -> list[str]:
+    names = [name_holders(system, one.name) for one in find_cycle(waits)]
     if len(names) == 2:
         return [Phrase(names[0], " waits for itself")]
     return [Phrase("wait-for cycle: ", join(" waits for ", names))] if names else []
@@ -96,7 +91,7 @@ def _list_blocked_queues(system: System, world: World) -> Iterator[str]:
                     yield fill(template, name, head, queue.sender, join(", ", behind))
 
 
-def _describe_wait(system: System, world: World, wait: Wait, waits: list[Wait]) -> str:
+def _describe_wait(system: System, world: World, wait: Wait) -> str:
     if not wait.attempts:
         point = wait.counter.point_titles[wait.point]
         return fill("{} is blocked forever ({})", wait.name, point)
@@ -112,15 +107,14 @@ def _describe_wait(system: System, world: World, wait: Wait, waits: list[Wait]) 
         for one in wait.attempts
         if not one.false and (why := explain_optional(system, world, one.action, one.names))
     }
-    reasons: list[Fact | str] = list(optional.values())
+    reasons = list(optional.values())
     for attempt in (one for one in wait.attempts if one.action.origin.span not in optional):
-        reasons += _list_reasons(system, world, wait, attempt, waits)
-    return join(": ", [text, join_clauses(reasons)])
+        reasons += _list_reasons(system, world, wait, attempt)
+    return join(": ", [text, join("; ", dict.fromkeys(reasons))])
 
 
-def _list_reasons(
-    system: System, world: World, wait: Wait, attempt: Attempt, waits: list[Wait]
-) -> list[Fact | str]:
+def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) -> list[str]:
+    """Return why a thread cannot take one of its next steps."""
     action, names = attempt.action, attempt.names
     if action.origin.kind is Kind.HANDLER:
         assert wait.counter.owner is not None
@@ -138,15 +132,15 @@ def _list_reasons(
         holders = join(" and ", dict.fromkeys(list_holders(world, action.body, names)))
         return [Phrase("the lock is held by ", holders)] if holders else []
     if not attempt.false:
-        return list_obstacles(world, action, names)
-    reasons: list[Fact | str] = []
+        return [join_clauses(list_obstacles(world, action, names))]
+    reasons: list[str] = []
     for condition in attempt.false:
         if (lock := find_lock(condition)) is None:
-            reasons += flatten(Why(world).explain(condition, names))
+            reasons += (describe_inline([one]) for one in Why(world).explain(condition, names))
             continue
         down = {str(Shown(NodeId(system.roles), n)) for n in list_down(system, world.state)}
         held = [
-            Phrase(_name_holder(one, waits), ", which is down" if one.node in down else "")
+            Phrase(name_holders(system, one.name), ", which is down" if one.node in down else "")
             for one in list_blockers(world, condition, names)
         ]
         code = quote(_name_lock(system, world, lock, names))

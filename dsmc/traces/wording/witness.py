@@ -37,7 +37,13 @@ from dsmc.traces.record.phrases import (
     quote,
 )
 from dsmc.traces.record.terms import Form, Shown, expand
-from dsmc.traces.wording.conditions import describe_summands, flatten, name_truth, show_operand
+from dsmc.traces.wording.conditions import (
+    describe_summands,
+    flatten,
+    name_truth,
+    show_operand,
+    state_truth,
+)
 from dsmc.traces.wording.formulas import describe_claim
 from dsmc.traces.wording.waiting import summarise_deadlock
 
@@ -187,7 +193,7 @@ def _describe_members(
     sets = {_substitute(one, one.code): None for one in domains}
     if not members or len(sets) != 1:
         return ""
-    truths = [fill("{} is {}", quote(one.code), name_truth(one.value)) for one in conditions]
+    truths = [state_truth(one.code, one.value) for one in conditions]
     parts = _quote_if_long(*sets), join_with_and(list(members)), join_with_and(truths)
     return fill("{} contains {}, for which {}", *parts)
 

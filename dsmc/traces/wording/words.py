@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.record.data import Change, Lane, Message, Step, TraceData
 from dsmc.traces.record.phrases import (
@@ -13,6 +14,7 @@ from dsmc.traces.record.phrases import (
     Prose,
     Quorum,
     StepRef,
+    ThreadRef,
     equate,
     fill,
     find_value,
@@ -20,6 +22,7 @@ from dsmc.traces.record.phrases import (
     list_parts,
     select,
 )
+from dsmc.traces.record.threads import name_holders
 from dsmc.traces.wording.values import describe_difference
 
 ARROW = "→"
@@ -97,6 +100,9 @@ def change(trace: TraceData, one: Change, lane: int | None) -> str:
         progress = "has a quorum" if quorum.is_reached else fill("has {} towards a quorum", one.now)
         return join(" ", ["" if one.owner == lane else who(trace, one.owner), progress])
     name = name_change(trace, one, lane)
+    if trace.execution and select(Phrase(one.was, one.now), ThreadRef):
+        was, now = (name_holders(trace.execution.system, text) for text in (one.was, one.now))
+        one = replace(one, was=was, now=now)
     if one.was == one.now:
         is_same = find_value(one.was) == find_value(one.now)  # different values may look alike
         return fill("{} := {}{}", name, one.now, " (unchanged)" * is_same)
@@ -105,7 +111,7 @@ def change(trace: TraceData, one: Change, lane: int | None) -> str:
 
 def brief(trace: TraceData, one: Change, lane: int | None) -> str:
     """A change as short as it can be: of a long value only the parts that differ."""
-    if not one.was or one.was == one.now:
+    if find_value(one.was) is None or one.was == one.now:
         return change(trace, one, lane)
     return describe_difference(name_change(trace, one, lane), one.was, one.now)
 
