@@ -523,6 +523,11 @@ class System(Frozen):
         return self._variables_by_name[name]
 
     @cached_property
+    def functions_by_name(self) -> dict[str, Function]:
+        """The functions, in the form that evaluation and the analyses of access take."""
+        return {function.name: function for function in self.functions}
+
+    @cached_property
     def _variables_by_name(self) -> dict[str, Variable]:
         return {variable.name: variable for variable in self.variables}
 

@@ -10,7 +10,6 @@ from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import SIGNED, shown
 from dsmc.ir.show import show
@@ -29,6 +28,7 @@ from dsmc.ir.system import (
 )
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Claim, explain_lasso
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
 from dsmc.traces.record.changes import (
     Values,
@@ -47,7 +47,7 @@ from dsmc.traces.record.messages import MessageLog, Traffic
 from dsmc.traces.record.phrases import Name, Phrase, Start, StepRef, fill, join, quote
 from dsmc.traces.record.stretches import expand_stretches, find_stretches
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.record.threads import find_thread
+from dsmc.traces.record.threads import find_node, find_thread
 from dsmc.traces.record.timers import is_tick, list_ticking
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
@@ -224,7 +224,7 @@ class _Teller:
             )
         found = reasons(self._system, self._prop, states, told)
         if isinstance(self._prop, Quiescent) and states:
-            world = World({f.name: f for f in self._system.functions}, states[-1])
+            world = make_world(self._system, states[-1])
             refusals = list_refusals(
                 self._system, world, self._prop, self._ledger.messages, self._lanes
             )
@@ -264,23 +264,24 @@ class _Teller:
             is_replay = forger != forged.sender and f"{SIGNED}.{forged.kind}" in before
             forged = replace(forged, forger=forger, replayed=is_replay)
             self._ledger.messages[forged.number] = forged
-        cut, span = self._cut(step), where(step)
+        cut, span, node = self._cut(step), where(step), find_node(step)
+        lane = node.lane if node else None
         if is_tick(step) and after is not None:  # cite a timer that this tick changes
             span = next((v.span for v in self._ticking if before[v.name] != after[v.name]), span)
         down, up = turned(self._system, before, after) if after is not None else ([], [])
         found = Step(
-            number, self._lane_of(step), "", _sort(step),
+            number, lane, "", _sort(step),
             fault_in(step), shown(step.action.name), place(span, self._system.file),
             *_numbers(traffic),
-            self._changes(step, before, after) if after is not None else (),
+            self._changes(step, lane, before, after) if after is not None else (),
             tuple((shown(name), show(of, value)) for name, value, of in step.labels),
             tuple(down), tuple(up), cut, step.error,
-            _said(step.events, others=self._list_delegators(step)),
-            emits=self._list_emits(step.events, self._lane_of(step)),
+            _said(step.events, others=self._list_delegators(lane)),
+            emits=self._list_emits(step.events, lane),
             thread=find_thread(self._system, step), starts_thread=bool(step.action.origin.starts),
             operations=tuple(list_operations(self._system, step, before, after)),
         )  # fmt: skip
-        world = World({one.name: one for one in self._system.functions}, before)
+        world = make_world(self._system, before)
         return add_title(self._lanes, step, found, self._ledger.messages, world)
 
     def _list_emits(self, events: Sequence[Event], lane: int | None) -> tuple[str, ...]:
@@ -307,25 +308,20 @@ class _Teller:
         origin = replace(origin, kind=Kind.HANDLER, fault="")
         return replace(step, action=replace(step.action, origin=origin))
 
-    def _changes(self, step: TracedStep, before: Values, after: Values) -> tuple[Change, ...]:
+    def _changes(
+        self, step: TracedStep, lane: int | None, before: Values, after: Values
+    ) -> tuple[Change, ...]:
         from dsmc.traces.record.locations import list_rewrites
 
-        bindings = list_bindings(self._system, step, self._lane_of(step))
+        bindings = list_bindings(self._system, step, lane)
         rewrites = list_rewrites(self._system, step, before, after)
         return (*bindings, *rewrites, *changes(self._system, before, after))
 
-    def _list_delegators(self, step: TracedStep) -> set[int]:
+    def _list_delegators(self, lane: int | None) -> set[int]:
         """The clients in whose transactions the acting node may act."""
         if not any(observer.history.delegated for observer in self._system.observers):
             return set()
-        return {lane for lane in range(len(self._lanes)) if lane != self._lane_of(step)}
-
-    def _lane_of(self, step: TracedStep) -> int | None:
-        wanted = step.action.origin.node
-        for name, value, of in step.labels:
-            if name == wanted and isinstance(of, t.Role):
-                return of.first + int(value)
-        return None
+        return set(range(len(self._lanes))) - {lane}
 
     def _cut(self, step: TracedStep) -> Cut | None:
         """What is cut off from now on."""

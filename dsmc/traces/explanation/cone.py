@@ -12,6 +12,7 @@ from dsmc.ir.evaluate import World
 from dsmc.ir.temporal import Now
 from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.accesses import Values, list_reads
+from dsmc.traces.record.threads import find_node
 
 
 class Cone:
@@ -24,7 +25,7 @@ class Cone:
         claims: Sequence[Claim] = (),
         state: Values | None = None,
     ) -> None:
-        functions = {function.name: function for function in system.functions}
+        functions = system.functions_by_name
         actions = [one for one in system.actions if one.origin.kind is not y.Kind.FAULT]
         self._variables: set[str] = set()
         added = set(looked_at(of_property(prop), functions))
@@ -33,7 +34,7 @@ class Cone:
             writers = (one for one in actions if not added.isdisjoint(s.assigned(one.body)))
             code = (e for one in writers for e in (*head_of(one), *s.all_exprs(one.body)))
             added = set(looked_at(code, functions)) - self._variables
-        self._nodes: dict[object, set[object]] = {}
+        self._nodes: dict[object, set[int]] = {}
         for now in (claim.formula for claim in claims if isinstance(claim.formula, Now)):
             for read in list_reads(now.expr, World(functions, state or {}), {}):
                 if role := system.variable(read.variable).owner:
@@ -41,7 +42,7 @@ class Cone:
 
     def contains(self, step: TracedStep) -> bool:
         """Could a step matter? It is left out if the violation is about other nodes of its role."""
-        for name, node, role in step.labels:
-            if name == step.action.origin.node and node not in self._nodes.get(role, [node]):
-                return False
+        node = find_node(step)
+        if node and node.role in self._nodes and node.number not in self._nodes[node.role]:
+            return False
         return not self._variables.isdisjoint(s.assigned(step.action.body))

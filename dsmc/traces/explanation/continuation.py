@@ -13,10 +13,11 @@ from dsmc.engine.machine import State
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, looked_at
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Goal
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.minimal.budget import TICKS, Budget, Spent, weigh_state
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.following import Path
@@ -55,8 +56,8 @@ class Continuation:
     def reaches_goal(self, state: State) -> bool:
         """Is the goal of the lasso true in a state? Raises `RangeError`."""
         assert self.goal is not None
-        functions = {function.name: function for function in self._machine.system.functions}
-        return bool(evaluate(self.goal.condition, World(functions, self._machine.decode(state))))
+        world = make_world(self._machine.system, self._machine.decode(state))
+        return bool(evaluate(self.goal.condition, world))
 
     def find_violated(self, state: State, step: TracedStep) -> set[int]:
         """Return the invariants, transition properties and assertions that a step violates."""
@@ -107,12 +108,15 @@ class Continuation:
             step = step or self._schedule(steps, turns, first_visits.setdefault(path.state, time))
             if step is None:
                 break
-            identity, waited = _identify_step(step), waited + 1 if is_tick(step.action) else 0
+            identity, waited = (
+                _identify_step(step),
+                waited + 1 if is_global_tick(step.action) else 0,
+            )
             if waited > ticks.SHORTEST:
                 step = self.idle(path.state, step, pending[identity] or TICKS)
             if pending[identity]:
                 pending[identity] -= len(list_targets(step))
-            left -= not is_tick(step.action)
+            left -= not is_global_tick(step.action)
             if left < 0:
                 return path if self._is_settled(steps) else None
             if self._number in self.find_violated(path.state, step):
@@ -132,7 +136,7 @@ class Continuation:
         def rank(step: TracedStep) -> tuple[bool, bool, int]:
             action = step.action
             is_untimed = action.origin.kind is y.Kind.TIMEOUT and action.name not in self._timed
-            return is_untimed, is_tick(action), turns.get(_name_turn(step), -1)
+            return is_untimed, is_global_tick(action), turns.get(_name_turn(step), -1)
 
         work = [step for step in steps if step.action.origin.kind.is_work]
         work = [step for step in work if not has_failure(step)] or work
@@ -178,15 +182,15 @@ def has_failure(step: TracedStep) -> bool:
     return bool(fault_in(step)) or any(map(s.is_failure, marks))
 
 
-def is_tick(action: y.Action) -> bool:
-    """A drifting clock has ticks of its own, but cannot be combined with `sleep`."""
+def is_global_tick(action: y.Action) -> bool:
+    """Does an action advance all clocks and timers? A drifting clock has ticks of its own."""
     return action.origin.construct is y.Construct.TICK and not action.params
 
 
 def list_timed_timeouts(system: y.System) -> list[y.Action]:
     """Return the timeouts whose guard reads a timer or a clock."""
-    written = {name for a in system.actions if is_tick(a) for name in s.assigned(a.body)}
-    timers, functions = written.difference(system.channels), {f.name: f for f in system.functions}
+    written = {name for a in system.actions if is_global_tick(a) for name in s.assigned(a.body)}
+    timers, functions = written.difference(system.channels), system.functions_by_name
     timeouts = (a for a in system.actions if timers and a.origin.kind is y.Kind.TIMEOUT)
     return [a for a in timeouts if not timers.isdisjoint(looked_at(head_of(a), functions))]
 

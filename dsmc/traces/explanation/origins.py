@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import enum
+from bisect import bisect_left
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from dsmc.ir.system import Storage, Variable
@@ -21,7 +23,7 @@ class Cause(enum.Enum):
 
 
 class Origin(NamedTuple):
-    """The last change of a location."""
+    """A change of a location."""
 
     step: int
     cause: Cause
@@ -29,20 +31,26 @@ class Origin(NamedTuple):
 
 def find_origin(trace: TraceData, location: Location, before: int) -> Origin | None:
     """Return the last change of a location before a step; None if it has its initial value."""
+    return next(list_origins(trace, location, before), None)
+
+
+def list_origins(trace: TraceData, location: Location, before: int) -> Iterator[Origin]:
+    """Yield the changes of a location before a step, the latest first. A stretch of ticks is one."""
     assert trace.execution is not None
-    variable = next(v for v in trace.execution.system.variables if v.name == location.variable)
-    for n in range(before - 1, 0, -1):
-        old, new = trace.states[n - 1], trace.states[n]
+    variable = trace.execution.system.variable(location.variable)
+    end = bisect_left(trace.recorded, before, key=lambda step: step.number)
+    for step in reversed(trace.recorded[1:end]):
+        old, new = trace.states[step.number - 1 : step.number + 1]
         if old[variable.name] == new[variable.name]:
             continue
         change = describe_location(variable, location.keys, old, new)
         if change.was == change.now:
             continue
-        if counts_down(trace.execution.steps[n - 1]):
-            return Origin(n, Cause.TIME)
-        is_lost = change.owner in trace.steps[n].crashed and _is_lost(variable, trace.steps[n])
-        return Origin(n, Cause.CRASH if is_lost else Cause.WRITE)
-    return None
+        if counts_down(trace.execution.steps[step.number - 1]):
+            yield Origin(step.number, Cause.TIME)
+        else:
+            is_lost = change.owner in step.crashed and _is_lost(variable, step)
+            yield Origin(step.number, Cause.CRASH if is_lost else Cause.WRITE)
 
 
 def _is_lost(variable: Variable, crash: Step) -> bool:

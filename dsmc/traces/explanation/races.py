@@ -11,7 +11,7 @@ from dsmc.traces.explanation.conflicts import Conflict, Footprints
 from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.components import list_failures
-from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.data import Step, Thread, TraceData
 from dsmc.traces.record.findings import Race, TurningPoint
 from dsmc.traces.record.locations import describe_value, locate
 from dsmc.traces.record.phrases import list_terms
@@ -143,14 +143,14 @@ class _Search:
 
     def _list_leading(self, number: int, start: int) -> list[int]:
         """Return a step, after those from `start` on that lead to it through threads and messages."""
-        trace = self._trace
-        found = [trace.steps[number]]
-        for step in reversed(trace.steps[start:number]):
-            received = (trace.message(n) for one in found for n in one.received)
-            sends = any(m.sent == step.number for m in received)
-            if sends or any(is_same_thread(step, one) for one in found):
-                found.insert(0, step)
-        return [step.number for step in found]
+        trace, found = self._trace, list[int]()
+        needed, threads = {number}, set[tuple[int | None, Thread | None]]()
+        for step in reversed(trace.steps[start : number + 1]):
+            if step.number in needed or (step.thread and (step.lane, step.thread) in threads):
+                found.append(step.number)
+                needed.update(trace.message(n).sent for n in step.received)
+                threads.add((step.lane, step.thread))
+        return found[::-1]
 
     def _swap(self, pair: _Pair) -> _Swap | None:
         """Replay the run with the late step, and those that lead to it, before the early one."""
@@ -162,7 +162,7 @@ class _Search:
         outcome = replays.run(start, moved, rest)
         if outcome is None or not outcome.is_harmless:
             return None
-        conflict = self._choose_conflict(pair, self._list_telling(pair, moved))
+        conflict = self._choose_conflict(pair, self._list_explaining(pair, moved))
         return conflict and _Swap(pair, moved, conflict, outcome)
 
     def _confirm(self, swap: _Swap) -> Race | None:
@@ -174,7 +174,7 @@ class _Search:
         is_snapshot = reader is not None and self._prints.is_snapshot(reader, conflict.location)
         return Race(early, late, *conflict, is_snapshot, tuple(swap.moved[:-1]), alternative)
 
-    def _list_telling(self, pair: _Pair, moved: list[int]) -> list[Conflict]:
+    def _list_explaining(self, pair: _Pair, moved: list[int]) -> list[Conflict]:
         """Return the conflicts that can explain why the other order helps.
 
         Either the late step then changes the place, or it finds there a reason to do nothing. The latter

@@ -20,6 +20,7 @@ from dsmc.traces.record.components import is_deferral
 from dsmc.traces.record.data import STATE, AnyTrace, Change, Execution, Step, Tag, TraceData
 from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import Name, Phrase, list_terms
+from dsmc.traces.record.timers import is_tick
 
 #: The properties that the last step decides.
 _DECIDED_BY_STEP = (y.Invariant, y.Transition, y.Reachable, y.Assertion, y.NoError)
@@ -31,7 +32,7 @@ def find_relevant(
     """The initial and final value of each variable that the property reads, node by node."""
     if not states:
         return ()
-    read = looked_at(list_conditions(system, prop), {f.name: f for f in system.functions})
+    read = looked_at(list_conditions(system, prop), system.functions_by_name)
     variables = (v for v in system.variables if v.name in read and v.storage not in HIDDEN)
     return tuple(
         describe_location(v, keys, states[0], states[-1])
@@ -65,7 +66,9 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     for step in trace.recorded[1:-1]:
         following = trace.steps[step.number + 1]
         is_boundary = step.number == trace.loop or step.lane != following.lane
-        if _is_plain_tick(trace, step) and _is_plain_tick(trace, following) and not is_boundary:
+        pair = (step, following)
+        are_ticks = all(is_tick(run.steps[one.number - 1]) and not has_effects(one) for one in pair)
+        if are_ticks and not is_boundary:
             steps[step.number] = replace(step, silent=True, is_merged=True)
     return replace(trace.with_steps(steps.values()), tags=(*trace.tags, *arrivals.values()))
 
@@ -123,13 +126,6 @@ def _list_arrivals(trace: TraceData, system: y.System, prop: y.Property) -> Iter
 def _count_labels(points: str) -> Counter[str]:
     """Count the threads at each label, in the value of a node's program counter."""
     return Counter(written(term.head) for term in list_terms(points))
-
-
-def _is_plain_tick(trace: TraceData, step: Step) -> bool:
-    assert trace.execution is not None
-    taken = trace.execution.steps[step.number - 1] if step.number else None
-    is_tick = taken is not None and taken.action.origin.construct is y.Construct.TICK
-    return is_tick and not has_effects(step)
 
 
 def _is_silent(origin: y.Origin, step: Step) -> bool:

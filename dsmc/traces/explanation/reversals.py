@@ -221,7 +221,7 @@ def _find_stale_write(
     """
     assert trace.execution is not None
     system = trace.execution.system
-    evidence = looked_at(list_conditions(system, prop), {f.name: f for f in system.functions})
+    evidence = looked_at(list_conditions(system, prop), system.functions_by_name)
     excluded = {*evidence, *(v.name for v in system.variables if v.storage is y.Storage.GHOST)}
     candidates = []
     for k, one in enumerate(decisions):
@@ -242,7 +242,7 @@ def _list_readers(trace: TraceData, number: int, variable: str) -> Iterator[int]
     """
     assert trace.execution is not None
     accesses, written = trace.execution.accesses, set[Location]()
-    for n in range(number, len(accesses)):
+    for n in (step.number for step in trace.recorded if number <= step.number < len(accesses)):
         for access in accesses[n]:
             target = access.target
             read = (source for source in access.sources if source != target)

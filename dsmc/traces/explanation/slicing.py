@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
-from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_statement, list_syntax
@@ -15,12 +16,13 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, of_property
 from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.explanation.origins import Cause, find_origin
+from dsmc.traces.explanation.origins import Cause, Origin, list_origins
 from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import is_inside
-from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.data import Change, Step, Thread, TraceData
 from dsmc.traces.record.locations import describe_location, describe_value, locate
+from dsmc.traces.record.threads import find_node
 
 #: The statements that can neither wait, send nor jump, unless they call something that does.
 _ASSIGNING = (ast.Assign, ast.Let, ast.LocalVariable, ast.Skip, ast.IfStatement, ast.ForStatement)
@@ -39,29 +41,33 @@ class Slice:
     def __init__(self, trace: TraceData, prop: y.Property) -> None:
         assert trace.execution is not None
         system, self._taken = trace.execution.system, trace.execution.steps
-        self._trace = trace
+        self._trace, self._system, functions = trace, system, system.functions_by_name
         self._variables = {v.name: v for v in system.variables}
         self._has_crashes = any(step.crashed for step in trace.steps)
         self.accesses = list_accesses(trace)
-        functions = {function.name: function for function in system.functions}
+        #: For each variable, the parts that threads or other code (None) write, apart from faults.
+        self._writers = defaultdict[str, set[tuple[Location, Thread | None]]](set)
+        #: The steps and locations in which a thread writes over what another thread has written.
+        self._overwrites: set[tuple[int, Location]] = set()
+        self._index_writes()
+        self._origins: dict[Location, list[Origin]] = {}
         conditions = list_conditions(system, prop)
         #: The variables whose every change matters.
         self._watched = set(looked_at(conditions, functions))
         reads_network = not self._watched.isdisjoint(system.channels)
         self._shows_flight = trace.decisive is None or trace.is_good or reads_network
         #: The locations whose current value a later step of the slice, or the property, reads.
-        self._live = set(self._list_blockers(system, functions))
+        self._live = set(self._list_blockers())
         #: The variables whose assignment is worth the condition that decides it. Later reads are added.
         self._needed = {*self._watched, *system.channels, *(one.variable for one in self._live)}
         self._needed |= {one.variable for one in system.observers}
-        self._system = system
         self._stale: set[Location] = set()
         #: The locations that the witness reads, and the changes already found for them.
         self._witness: set[Location] = set()
         self._cited: set[tuple[int | None, str]] = set()
         if isinstance(prop, y.Invariant | y.Quiescent) and trace.witness:
             self._witness = list_reads(prop.expr, World(functions, trace.states[-1]), {})
-        self._values = self._find_value_sources(system, functions) if trace.operations else set()
+        self._values = self._find_value_sources() if trace.operations else set()
         history = next((o.history for o in system.observers if prop.name in o.properties), None)
         #: The bars of transactions explain their clients, so only the stored values are added. A
         #: node without a bar is sliced as usual: its locks may be what a transaction ignored.
@@ -72,19 +78,34 @@ class Slice:
             stored = next(m.asks[1] for m in history.methods if m.name == "write")
             self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}
 
-    def _list_blockers(
-        self, system: y.System, functions: dict[str, y.Function]
-    ) -> Iterator[Location]:
+    def _index_writes(self) -> None:
+        latest: dict[Location, Thread | None] = {}
+        for step in self._trace.recorded:
+            for target in {a.target for a in self.accesses[step.number] if a.target}:
+                if step.thread and latest.get(target) not in (None, step.thread):
+                    self._overwrites.add((step.number, target))
+                latest[target] = step.thread
+                if not step.fault:
+                    self._writers[target.variable].add((target, step.thread))
+
+    def _list_origins(self, location: Location) -> list[Origin]:
+        """Return all changes of a location, in the order of the run."""
+        if location not in self._origins:
+            latest_first = list_origins(self._trace, location, len(self._trace.states))
+            self._origins[location] = [*latest_first][::-1]
+        return self._origins[location]
+
+    def _list_blockers(self) -> Iterator[Location]:
         """The state that tells why something has not happened by the end.
 
         That is any work, if no step decides the property, or else a write to one of its variables that
         never changes.
         """
-        states = self._trace.states
+        states, functions = self._trace.states, self._system.functions_by_name
         constant = {name for name in self._watched if states[0][name] == states[-1][name]}
         actions = (
             action
-            for action in system.actions
+            for action in self._system.actions
             if action.origin.kind.is_work
             if self._trace.decisive is None or not constant.isdisjoint(s.assigned(action.body))
         )
@@ -128,16 +149,20 @@ class Slice:
         )
 
     def _is_in_slice(self, step: Step) -> bool:
-        if has_effects(step) or step.number > min(self._trace.length - 1, self._find_loop()):
+        is_in_cycle = self._trace.loop is not None and step.number > self._trace.loop
+        if has_effects(step) or is_in_cycle or step.number == self._trace.length:
             return True
         taken = self._taken[step.number - 1]
-        written = (self._variables[name] for name in s.assigned(taken.action.body))
-        possible = (Location(v.name, _find_own_key(v, taken)) for v in written)
+        node, written = find_node(taken), map(self._system.variable, s.assigned(taken.action.body))
+        possible = (
+            Location(v.name, (node.number,) if node and node.role == v.owner else ())
+            for v in written
+        )
         actual = (access.target for access in self.accesses[step.number])
         return any(map(self._is_needed, (*possible, *actual)))
 
     def _is_deciding_test(self, step: Step) -> bool | None:
-        """Does the test of a thread control more than assignments outside the slice? None if it is none."""
+        """Does the test of a thread control anything in the slice? None if the step is no test."""
         if (syntax := find_test(self._trace, step)) is None:
             return None
         blocks = (one for one in list_syntax(syntax.span) if isinstance(one, ast.Block))
@@ -161,9 +186,6 @@ class Slice:
         if any(isinstance(one, leaves) or s.is_emit(one) for one in s.walk((statement,))):
             return True
         return not s.assigned((statement,)).isdisjoint(self._needed | self._values)
-
-    def _find_loop(self) -> int:
-        return self._trace.length if self._trace.loop is None else self._trace.loop
 
     def _follow(self, accesses: Sequence[Access], used: set[Location]) -> set[Location]:
         """Update the live locations backwards through a step, and return those that it reads.
@@ -218,19 +240,15 @@ class Slice:
 
     def _find_overwrites(self, step: Step) -> Iterator[Change]:
         """The variables of a node to which a thread writes the value that another one has written."""
-        accesses = self.accesses[step.number] if step.thread and not step.error else ()
+        accesses = () if step.error else self.accesses[step.number]
         for one in dict.fromkeys(a.target for a in accesses if a.target and a.replaces):
-            variable = self._variables.get(one.variable)
-            if variable and one.keys and variable.owner and variable.storage not in HIDDEN:
-                writers = (
-                    other
-                    for other in reversed(self._trace.steps[: step.number])
-                    if any(a.target == one for a in self.accesses[other.number])
-                )
+            if (step.number, one) not in self._overwrites or not (one.variable and one.keys):
+                continue
+            variable = self._variables[one.variable]
+            if variable.owner and variable.storage not in HIDDEN and not variable.is_hidden:
                 states = self._trace.states[step.number - 1 : step.number + 1]
                 write = describe_location(variable, one.keys, states[0], states[-1])
-                is_race = next(writers, step).thread not in (None, step.thread)
-                if is_race and write.was == write.now and not variable.is_hidden:
+                if write.was == write.now:
                     yield write
 
     def _find_cited(self, step: Step) -> Iterator[Change]:
@@ -277,7 +295,7 @@ class Slice:
                 or self._is_contended(one, step)
                 or self._is_stale(one, step)
             )
-            if not (is_shown or (only_answers and self._is_changing(variable, one.keys))):
+            if not (is_shown or (only_answers and self._is_changing(variable, one))):
                 continue
             is_stated = any(
                 self._is_among(c, [one]) for c in step.changes if c not in step.incidental
@@ -289,46 +307,45 @@ class Slice:
         """Was the last change of a node's variable a crash?"""
         if not (self._has_crashes and location.keys) or variable.storage in HIDDEN:
             return False
-        origin = find_origin(self._trace, location, step.number)
-        return origin is not None and origin.cause is Cause.CRASH
+        origins = self._list_origins(location)
+        earlier = bisect_left(origins, step.number, key=lambda origin: origin.step)
+        return earlier > 0 and origins[earlier - 1].cause is Cause.CRASH
 
     def _is_contended(self, location: Location, step: Step) -> bool:
         """Does a thread read a variable of its node that other code of the node writes in the run?"""
         variable = self._variables[location.variable]
         if step.thread is None or has_effects(step) or variable.storage in HIDDEN:
             return False
-        others = (one for one in self._trace.steps if one.thread != step.thread and not one.fault)
-        writes = (a.target for one in others for a in self.accesses[one.number] if a.target)
-        return any(map(location.overlaps, writes))
+        writes = self._writers[variable.name]
+        return any(thread != step.thread and location.overlaps(one) for one, thread in writes)
 
-    def _is_changing(self, variable: y.Variable, keys: Sequence[object]) -> bool:
+    def _is_changing(self, variable: y.Variable, location: Location) -> bool:
         """Is it a declared part of a node's state that the run changes?"""
-        if variable.storage in (*HIDDEN, y.Storage.GHOST) or not (variable.owner and keys):
-            return False
-        first = self._trace.states[0]
-        distinct = {state[variable.name]: state for state in self._trace.states}
-        moves = (describe_location(variable, keys, first, state) for state in distinct.values())
-        return any(move.was != move.now for move in moves)
+        is_declared = variable.storage not in (*HIDDEN, y.Storage.GHOST)
+        return bool(
+            is_declared and variable.owner and location.keys and self._list_origins(location)
+        )
 
     def _is_stale(self, location: Location, step: Step) -> bool:
         """Does a node's variable still have its initial value, while another node's has changed?
 
         No row shows such a value. It is shown once, at its last read.
         """
-        variable, own = (
-            self._variables[location.variable],
-            Location(location.variable, location.keys[:1]),
-        )
+        variable = self._variables[location.variable]
+        own = Location(variable.name, location.keys[:1])
         if variable.storage in (*HIDDEN, y.Storage.GHOST) or not own.keys or own in self._stale:
             return False
-        values = [state[variable.name] for state in self._trace.states[: step.number + 1]]
-        if values[step.number - 1] == values[0] or len({v[own.keys[0]] for v in values}) > 1:
+        first, before = self._trace.states[0], self._trace.states[step.number - 1]
+        if first[variable.name] == before[variable.name]:
+            return False
+        if any(origin.step <= step.number for origin in self._list_origins(own)[:1]):
             return False
         self._stale.add(own)
         return True
 
-    def _find_value_sources(self, system: y.System, functions: dict[str, y.Function]) -> set[str]:
+    def _find_value_sources(self) -> set[str]:
         """The variables whose values can flow into the history, also through messages."""
+        functions = self._system.functions_by_name
         flows: dict[str, set[str]] = {}
         for action in {step.action.name: step.action for step in self._taken}.values():
             names = {
@@ -361,12 +378,6 @@ def list_accesses(trace: TraceData) -> list[list[Access]]:
             trace.execution.steps[n - 1], trace.states[n - 1], states[n]
         )
     return [found[step.number] for step in trace.steps]
-
-
-def _find_own_key(variable: y.Variable, step: TracedStep) -> tuple[object, ...]:
-    """The key of the acting node in a variable of its role."""
-    node = step.action.origin.node
-    return tuple(v for name, v, of in step.labels if name == node and of == variable.owner)
 
 
 def find_test(trace: TraceData, step: Step) -> Test | None:

@@ -10,7 +10,7 @@ from math import inf
 from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
-from dsmc.traces.explanation.continuation import has_failure, is_tick, list_timed_timeouts
+from dsmc.traces.explanation.continuation import has_failure, is_global_tick, list_timed_timeouts
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import TraceData
@@ -45,7 +45,9 @@ class _Run:
         self, machine: PythonMachine, replays: Replays, steps: tuple[TracedStep, ...]
     ) -> None:
         self._machine, self._replays, self._steps = machine, replays, steps
-        work = [a for a in machine.system.actions if a.origin.kind.is_work and not is_tick(a)]
+        work = [
+            a for a in machine.system.actions if a.origin.kind.is_work and not is_global_tick(a)
+        ]
         ordinary = [action for action in work if action.origin.pace is y.Pace.ORDINARY]
         timed = list_timed_timeouts(machine.system)
         #: The work that time does not wait for, although it needs no message.
@@ -56,7 +58,7 @@ class _Run:
         """Return for each node the ticks beside which it could run, each with the first such code."""
         found = defaultdict[str, dict[int, y.Origin]](dict)
         for number, step in enumerate(self._steps if self._neglected else (), 1):
-            if is_tick(step.action):
+            if is_global_tick(step.action):
                 state = self._replays.states[number - 1]
                 for one in _select_moves(state, self._machine.steps_from(state, self._neglected)):
                     found[name_node(one)].setdefault(number, one.action.origin)
@@ -78,9 +80,13 @@ class _Run:
                 numbers.popleft()
             for _ in range(_MOST_STEPS):
                 step = next(iter(self._replays.list_exact(number, state)), None)
-                if is_tick(original.action):
+                if is_global_tick(original.action):
                     step = self._find_own(state, nodes, later) or step or self._find_work(state)
-                if step and is_tick(step.action) and (wait := self._replays.find_wait(number)):
+                if (
+                    step
+                    and is_global_tick(step.action)
+                    and (wait := self._replays.find_wait(number))
+                ):
                     step = self._replays.continuation.idle(state, step, len(wait.order))
                 if step is not None:
                     plan.append(step)
@@ -89,7 +95,7 @@ class _Run:
                     break
             else:
                 return None
-            if step is None and is_tick(original.action):
+            if step is None and is_global_tick(original.action):
                 return None
             number += len(list_targets(step)) if step else 1
         return plan

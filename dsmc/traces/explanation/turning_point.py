@@ -31,11 +31,8 @@ def find_turning_point(
     trace: TraceData, machine: PythonMachine, number: int, replays: Replays
 ) -> TurningPoint | None:
     """Return the decisive step of a trace, if the searches prove one."""
-    prop, states, goal = (
-        machine.system.properties[number],
-        replays.states,
-        replays.continuation.goal,
-    )
+    prop = machine.system.properties[number]
+    states, goal = replays.states, replays.continuation.goal
     if isinstance(prop, y.Temporal):
         assert trace.loop is not None
         if goal is None:

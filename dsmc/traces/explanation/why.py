@@ -74,7 +74,7 @@ Fact: TypeAlias = Condition | Binding | Likewise
 
 def make_world(system: System, state: Values | None = None, old: Values | None = None) -> World:
     """Return the world of a system in a state. `old` is the state before it."""
-    return World({function.name: function for function in system.functions}, state, old)
+    return World(system.functions_by_name, state, old)
 
 
 def decide(e: x.Expr, world: World, names: Names) -> bool | None:

@@ -14,14 +14,15 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.base.frozen import replace
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.names import SELF
 from dsmc.ir.types import Value
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.traces.lifting.stepwise import is_reset
+from dsmc.traces.runs.steps import find_deciding_step
 from dsmc.traces.runs.ticks import Ticks, Wait, group_ticks, is_plain_tick
 from dsmc.traces.runs.validate import decides
 
@@ -72,8 +73,7 @@ class Expansion:
         number = next(n for n, prop in enumerate(properties) if prop.name == name)
         steps = self._list_steps(run)
         if run.in_step:
-            last = self._reduced.steps_from(run.states[-1])
-            steps.append(next(st for st in last if _decides(st, properties[number], run)))
+            steps.append(find_deciding_step(self._reduced, properties[number], run))
         for early in (False, True):
             for states in self._follow(run.states[0], steps, run.in_step, early):
                 targets: list[State | None] = [None]
@@ -99,8 +99,7 @@ class Expansion:
         return steps if is_combined else group_ticks(steps)
 
     def _list_enabled(self, state: State) -> list[TracedStep]:
-        within = self._source.is_within
-        return self._source.steps_from(state) if within is None or within(state) else []
+        return self._source.steps_from(state) if is_within(self._source, state) else []
 
     def _values(self, machine: PythonMachine, state: State) -> list[Value]:
         values = self._decode(machine, state)
@@ -254,15 +253,3 @@ def _links(events: Events) -> set[tuple[Value, ...]]:
 
 def _node(step: TracedStep) -> Value:
     return next((value for name, value, _ in step.labels if name == SELF), None)
-
-
-def _decides(step: TracedStep, prop: y.Property, run: Run) -> bool:
-    """Is this the step that ends a run?"""
-    match prop:
-        case y.NoError():
-            return step.target is None
-        case y.Assertion(_, number):
-            return Event("assert", (), (), str(number)) in step.events
-        case y.Fires(_, actions):
-            return step.action.name in actions
-    return step.target == run.target

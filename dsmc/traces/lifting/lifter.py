@@ -66,10 +66,8 @@ class Lifter:
 
         Raises `ReductionError` if there is none although the reductions are exact for it.
         """
-        if (
-            run,
-            name,
-        ) not in self._lifted:  # a run that is announced is lifted again for the report
+        # A run that is announced is lifted again for the report.
+        if (run, name) not in self._lifted:
             self._lifted[run, name] = self._lift(run, name, is_path=False)
         return self._lifted[run, name]
 

@@ -7,9 +7,9 @@ begins in the first initial state from which that can be done.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
@@ -86,11 +86,16 @@ class Lift:
         """Two systems sample different values of a wide choice, so their steps differ in position."""
         taken = self._less.list_steps_between(less, target)[0]
         offer_arguments(self._full, taken)
-        steps = sorted(
-            self._full.follow_key(full, taken.key), key=lambda s: s.events != taken.events
-        )
-        targets = (step.target for step in steps)
-        return next((to for to in targets if to is not None and self._alike(to, target)), None)
+        return self._select_target(self._full.follow_key(full, taken.key), taken)
+
+    def _select_target(self, steps: Iterable[TracedStep], taken: TracedStep) -> State | None:
+        """Return the target of a full step that lies above that of the reduced one.
+
+        Slicing and reordering can change the events, so equal ones are only preferred.
+        """
+        targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
+        above = (to for to in targets if to is not None and self._alike(to, taken.target))
+        return next(above, None)
 
     def _alike(self, full: State, less: State) -> bool:
         """Are the states the same, in the variables that both have, but for what was forgotten?"""
@@ -110,9 +115,7 @@ class EventLift(Lift):
     def _step(self, full: State, less: State, target: State) -> State | None:
         taken = self._less.list_steps_between(less, target)[0]
         steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
-        # Slicing and reordering can change the events, so equal ones are only preferred.
-        targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
-        return next((to for to in targets if to is not None and self._alike(to, target)), None)
+        return self._select_target(steps, taken)
 
 
 def is_reset(of: Type, full: Value, less: Value) -> bool:

@@ -7,9 +7,7 @@ At the end, `arrangement.py` orders the independent steps for the reader.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeAlias
 from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.machine import PythonMachine
@@ -17,23 +15,12 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.limits import LimitReached, no_overtime
 from dsmc.engine.outcome import Run
 from dsmc.traces.minimal.arrangement import arrange_steps
-from dsmc.traces.minimal.attempts import Attempts, Candidate
+from dsmc.traces.minimal.attempts import Attempts
 from dsmc.traces.minimal.budget import SPENT, Budget, Spent
-from dsmc.traces.minimal.faults import crash_between_steps, fewer_faults
-from dsmc.traces.minimal.goals import goal_of
-from dsmc.traces.minimal.steps import fewer_steps
-from dsmc.traces.minimal.switches import fewer_switches
-from dsmc.traces.minimal.values import smaller_values
-
-Pass: TypeAlias = Callable[[Attempts, Candidate], Candidate]
-#: What leaves out most at once comes first.
-PASSES: tuple[Pass, ...] = (
-    fewer_faults,
-    fewer_steps,
-    crash_between_steps,
-    fewer_switches,
-    smaller_values,
-)
+from dsmc.traces.minimal.ddmin import remove_acts
+from dsmc.traces.minimal.faults import list_plain_crashes
+from dsmc.traces.minimal.switches import list_regroupings
+from dsmc.traces.minimal.values import list_smaller_values
 
 
 class Minimal(Frozen):
@@ -61,13 +48,14 @@ def minimal(machine: PythonMachine, number: int, run: Run, effort: int = 1) -> M
 
 
 def _minimise(machine: PythonMachine, number: int, run: Run, effort: int) -> Minimal:
-    prop = machine.system.properties[number]
     budget = Budget(machine.system, effort, is_sampled=machine.is_sampled)
-    attempts = Attempts(machine, prop, goal_of(machine, number, run, budget), budget)
-    first = attempts.found(run)
-    spent = _passed(attempts, first)
-    best = attempts.best
-    return Minimal(run if best is first else best.run, spent)
+    attempts = Attempts(machine, number, run, budget)
+    first, is_spent = attempts.best, True
+    with suppress(Spent):
+        _run_passes(attempts)
+        is_spent = False  # the run is minimal in any order
+        arrange_steps(attempts)
+    return Minimal(run if attempts.best is first else attempts.best.run, is_spent)
 
 
 def minimise_in_time(machine: PythonMachine, number: int, run: Run) -> tuple[Run, str]:
@@ -80,17 +68,14 @@ def minimise_in_time(machine: PythonMachine, number: int, run: Run) -> tuple[Run
     return smaller.run, SPENT if smaller.spent else ""
 
 
-def _passed(attempts: Attempts, best: Candidate) -> bool:
-    """Take all passes until none of them finds anything; was the budget spent before?"""
-    try:
-        while True:
-            before = best
-            for one in PASSES:
-                best = one(attempts, best)
-            if best is before:
-                break
-    except Spent:
-        return True
-    with suppress(Spent):  # the run is minimal in any order
-        arrange_steps(attempts, best)
-    return False
+def _run_passes(attempts: Attempts) -> None:
+    """Repeat all passes until none finds a smaller run. Those that remove most come first."""
+    before = None
+    while attempts.best is not before:
+        before = attempts.best
+        remove_acts(attempts, lambda act: bool(act.fault))
+        remove_acts(attempts, lambda _: True)
+        attempts.try_each(list_plain_crashes(attempts.machine.system, attempts.best.acts))
+        for propose in (list_regroupings, list_smaller_values):
+            while attempts.try_each(propose(attempts.best.acts)):
+                pass

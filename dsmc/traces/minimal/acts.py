@@ -7,16 +7,14 @@ from typing import TypeAlias
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir.system import System
-from dsmc.ir.types import Role, Type, Value
+from dsmc.ir.types import Type, Value
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.faulty import fault_in
-from dsmc.traces.record.threads import find_thread
+from dsmc.traces.record.threads import Node, find_node, find_thread
 from dsmc.traces.runs.ticks import Schedule, Wait
 
 #: The name of a parameter, its value and its type.
 Label: TypeAlias = tuple[str, Value, Type]
-#: A role and one of its nodes; None for what no node does.
-Actor: TypeAlias = "tuple[str, Value] | None"
 
 
 class Act(Frozen):
@@ -24,7 +22,7 @@ class Act(Frozen):
 
     action: str
     labels: tuple[Label, ...]
-    actor: Actor = None
+    node: Node | None = None
     fault: str = ""
     #: Whether a crash strikes in the middle of it.
     is_interrupted: bool = False
@@ -32,6 +30,11 @@ class Act(Frozen):
     thread: Thread | None = None
     #: The ticks of a long wait, which are left out or moved together.
     wait: Schedule | None = None
+
+    @property
+    def actor(self) -> tuple[Node | None, Thread | None]:
+        """Who takes it."""
+        return self.node, self.thread
 
     @property
     def length(self) -> int:
@@ -44,12 +47,7 @@ def act_of(system: System, step: TracedStep) -> Act:
     if isinstance(step, Wait):
         return Act(step.action.name, (), wait=step.schedule)
     action, thread = step.action, find_thread(system, step)
-    act = Act(action.name, step.labels, _actor(step), fault_in(step), action.origin.is_interrupted)
+    act = Act(
+        action.name, step.labels, find_node(step), fault_in(step), action.origin.is_interrupted
+    )
     return replace(act, thread=thread) if thread and thread.parameter else act
-
-
-def _actor(step: TracedStep) -> Actor:
-    for name, value, of in step.labels:
-        if name == step.action.origin.node and isinstance(of, Role):
-            return of.name, value
-    return None

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from dsmc.base.limits import poll
 from dsmc.ir.stmt import assigned
-from dsmc.traces.minimal.attempts import Attempts, Candidate
+from dsmc.traces.minimal.attempts import Attempts
 from dsmc.traces.record.messages import MessageLog
 
 #: Two steps by their place in the original run, and the cost of each step between them.
@@ -18,17 +18,17 @@ _MESSAGE, _NODE = 4, 1
 _MEASURED = 1_000_000
 
 
-def arrange_steps(attempts: Attempts, best: Candidate) -> None:
+def arrange_steps(attempts: Attempts) -> None:
     """Replace `attempts.best` by reorderings with shorter messages that replay to the same state."""
-    links = _list_links(attempts, best)
+    acts, links = attempts.best.acts, _list_links(attempts)
     if not any(weight == _MESSAGE for _, _, weight in links):
         return
-    order, refused = tuple(range(len(best.acts))), set[tuple[int, ...]]()
+    order, refused = tuple(range(len(acts))), set[tuple[int, ...]]()
     for _ in range(_MEASURED // (2 * len(links) ** 2)):
         now = _measure(order, links)
         moves = set(_list_moves(order, links)) - refused
         for cost, moved in sorted((_measure(one, links), one) for one in moves):
-            if cost < now and attempts.reorder([best.acts[n] for n in moved]):
+            if cost < now and attempts.reorder([acts[n] for n in moved]):
                 order = moved
                 break
             refused.add(moved)
@@ -36,14 +36,13 @@ def arrange_steps(attempts: Attempts, best: Candidate) -> None:
             return
 
 
-def _list_links(attempts: Attempts, best: Candidate) -> list[Link]:
+def _list_links(attempts: Attempts) -> list[Link]:
     """The orders to keep: a send before its receipt, the steps of each node, and history events.
 
     What a node sends at the start has no step, so the receipts are linked to each other.
     """
-    ledger = MessageLog()
+    best, ledger = attempts.best, MessageLog()
     ledger.enter(-1, attempts.machine.starts.get(best.run.states[0], ()))
-    firsts = {role.name: role.first for role in attempts.machine.system.roles}
     observed = {observer.variable for observer in attempts.machine.system.observers}
     latest: dict[tuple[int | None, int], int] = {}
     links = []
@@ -51,7 +50,7 @@ def _list_links(attempts: Attempts, best: Candidate) -> list[Link]:
         traffic = ledger.enter(number, step.events, forged=step.action.origin.is_forgery)
         ended = [ledger.messages[n] for n in (*traffic.received, *traffic.lost, *traffic.dropped)]
         links += [(m.sent, number, _MESSAGE) for m in ended if 0 <= m.sent < number]
-        actor = None if act.actor is None else firsts[act.actor[0]] + act.actor[1]
+        actor = act.node.lane if act.node else None
         lanes = (actor, *(ledger.messages[n].receiver for n in traffic.received))
         starters = ((m.source, _MESSAGE) for m in ended if m.sent < 0)
         history = [(None, 0)] if observed.intersection(assigned(step.action.body)) else []

@@ -8,7 +8,6 @@ from collections.abc import Iterable, Sequence
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import Property
 from dsmc.traces.minimal.acts import Act, act_of
 from dsmc.traces.minimal.budget import Budget
 from dsmc.traces.minimal.goals import Goal
@@ -27,34 +26,32 @@ class Candidate(Frozen):
 
 
 class Attempts:
-    """What the reference makes of lists of acts, within a budget."""
+    """Replays lists of acts within a budget, and keeps the `best` run that decides a property.
 
-    def __init__(self, machine: PythonMachine, prop: Property, goal: Goal, budget: Budget) -> None:
+    That is the given `run` at first. Raises `ReplayError` if it is no run.
+    """
+
+    def __init__(self, machine: PythonMachine, number: int, run: Run, budget: Budget) -> None:
         self.machine = machine
-        self.prop = prop
-        self._goal = goal
+        self._goal = Goal(machine, number, run, budget)
         self._follower = Follower(machine, charge=budget.step, charge_ticks=budget.wait)
         self._find_act = functools.cache(functools.partial(act_of, machine.system))
         self._initial = machine.initial()[0]
         self._budget = budget
-        self.best: Candidate
-
-    def found(self, run: Run) -> Candidate:
-        """The candidate that a run is. Raises `ReplayError` if it is no run."""
         self.best = self._candidate(run)
-        return self.best
 
-    def smaller(self, acts: Sequence[Act]) -> Candidate | None:
-        """A smaller run by these acts than the best one, if there is one. Those that are not possible
-        any more are left out.
+    def try_each(self, proposals: Iterable[Sequence[Act]]) -> bool:
+        """Make the first proposal that gives a smaller run the best one, and return whether there is one.
+
+        The acts that are not possible any more are left out.
         """
-        candidates = (self._candidate(run) for run in self._runs(acts))
-        found = min(candidates, key=lambda c: c.rank, default=None)
-        # With fewer faults, but in more steps, it would not be the run that was found, made smaller.
-        if found is None or found.rank >= self.best.rank or found.run.length > self.best.run.length:
-            return None
-        self.best = found
-        return found
+        for acts in proposals:
+            found = min(map(self._candidate, self._runs(acts)), key=lambda c: c.rank, default=None)
+            # With fewer faults, but in more steps, it would not be the run that was found, made smaller.
+            if found and found.rank < self.best.rank and found.run.length <= self.best.run.length:
+                self.best = found
+                return True
+        return False
 
     def reorder(self, acts: Sequence[Act]) -> bool:
         """Make the run with the acts in this order the best one, if it reaches the same state."""
@@ -64,19 +61,15 @@ class Attempts:
             paths = self._advance(paths, act)
         ended = (path for path in paths if path.state == run.states[length])
         same = (path.list_states() for path in ended if self._list_acts(path) == tuple(acts))
-        found = next(filter(None, map(self._goal.run, same)), None)
+        found = next(filter(None, map(self._goal.complete, same)), None)
         if found is not None:
             self.best = self._candidate(found)
         return found is not None
 
     def _candidate(self, run: Run) -> Candidate:
-        steps = group_ticks(self._goal.steps(run))
+        steps = group_ticks(self._goal.list_steps(run))
         acts = tuple(map(self._find_act, steps))
-        return Candidate(
-            run, tuple(steps), acts[: len(self._goal.body(steps))], rank(acts)
-        )  # fmt: skip
-
-    # ------------------------------------------------------------ taking acts
+        return Candidate(run, tuple(steps), acts[:-1] if run.in_step else acts, rank(acts))
 
     def _runs(self, acts: Sequence[Act]) -> Iterable[Run]:
         """The runs that show it; at most one to each state, and none that is larger at once."""
@@ -88,7 +81,7 @@ class Attempts:
 
         for path in self._list_paths(acts):
             if is_small(self._list_acts(path)):
-                run = self._goal.run(path.list_states())
+                run = self._goal.complete(path.list_states())
                 if run is not None:
                     yield run
 

@@ -1,29 +1,22 @@
-"""Fewer faults: some of them are left out, and with them what is not possible without them."""
+"""Simpler faults: a crash between steps in place of one inside a step."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+
 from dsmc.base.frozen import replace
-from dsmc.traces.minimal.attempts import Attempts, Candidate
-from dsmc.traces.minimal.ddmin import ddmin
+from dsmc.ir.system import System
+from dsmc.traces.minimal.acts import Act
 
 
-def fewer_faults(attempts: Attempts, best: Candidate) -> Candidate:
-    """The run without the faults that it does not need."""
-    return ddmin(attempts, best, lambda act: bool(act.fault))
-
-
-def crash_between_steps(attempts: Attempts, best: Candidate) -> Candidate:
-    """Replace a step that a crash interrupts with a plain crash, if that shows the same."""
-    whole = [
-        action for action in attempts.machine.system.actions if not action.origin.is_interrupted
-    ]
-    for place, act in enumerate(best.acts):
-        if not act.is_interrupted or act.actor is None:
+def list_plain_crashes(system: System, acts: Sequence[Act]) -> Iterator[list[Act]]:
+    """Yield the acts with a plain crash in place of one step that a crash interrupts."""
+    whole = [action for action in system.actions if not action.origin.is_interrupted]
+    for place, act in enumerate(acts):
+        if not act.is_interrupted or act.node is None:
             continue
         for action in whole:
-            if (action.origin.role, action.origin.fault) == (act.actor[0], act.fault):
+            if (action.origin.role, action.origin.fault) == (act.node.role.name, act.fault):
                 labels = tuple(label for label in act.labels if label[0] == action.origin.node)
                 crash = replace(act, action=action.name, labels=labels, is_interrupted=False)
-                if found := attempts.smaller((*best.acts[:place], crash, *best.acts[place + 1 :])):
-                    return found
-    return best
+                yield [*acts[:place], crash, *acts[place + 1 :]]

@@ -29,7 +29,7 @@ def rank(acts: Sequence[Act]) -> Rank:
 
 def switches(acts: Sequence[Act]) -> int:
     """How often a step is by another node or thread than the one before it."""
-    return sum((a.actor, a.thread) != (b.actor, b.thread) for a, b in pairwise(acts))
+    return sum(a.actor != b.actor for a, b in pairwise(acts))
 
 
 def _values(acts: Sequence[Act]) -> Iterator[int]:

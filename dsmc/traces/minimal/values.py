@@ -11,7 +11,6 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import make
 from dsmc.ir.types import Type, Value
 from dsmc.traces.minimal.acts import Act
-from dsmc.traces.minimal.attempts import Attempts, Candidate
 
 #: What values of a type become.
 _Change: TypeAlias = Callable[[Type, Value], Value]
@@ -20,17 +19,8 @@ _MANY = 100
 _SIMPLE = (t.Int, t.Enum, t.Symbols, t.Role, t.Bool)
 
 
-def smaller_values(attempts: Attempts, best: Candidate) -> Candidate:
-    """The run with the smallest values that show the same."""
-    found: Candidate | None = best
-    while found is not None:
-        best = found
-        tried = (attempts.smaller(acts) for acts in _changed(best.acts))
-        found = next((smaller for smaller in tried if smaller is not None), None)
-    return best
-
-
-def _changed(acts: tuple[Act, ...]) -> Iterator[list[Act]]:
+def list_smaller_values(acts: tuple[Act, ...]) -> Iterator[list[Act]]:
+    """Yield the acts with one of their values replaced by a smaller one, or exchanged with it."""
     for of, large in sorted(_chosen(acts), key=lambda pair: (str(pair[0]), pair[1])):
         for small in _below(of, large):
             for change in (_replaced(of, large, small), _exchanged(of, large, small)):

@@ -167,7 +167,7 @@ class Tracer(Interpreter[_Path]):
 
     def __init__(self, system: System) -> None:
         super().__init__(_MAX_ROUNDS)
-        self._functions = {function.name: function for function in system.functions}
+        self._functions = system.functions_by_name
         self._ignored = {*system.channels, *(o.variable for o in system.observers)}
         self._variables = system.variables
         #: What the current step has reported or written.

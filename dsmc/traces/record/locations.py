@@ -41,11 +41,19 @@ def locate(place: Place) -> Location:
     return Location(place.variable, tuple(keys if place.node is None else [place.node, *keys]))
 
 
+def read_entry(variable: Variable, keys: Sequence[Value], state: Values) -> Shown:
+    """Return the value of a variable at some map keys."""
+    of, value = variable.type, state[variable.name]
+    for key in keys:
+        assert isinstance(of, t.Map)
+        of, value = of.value, value[rank(of.key, key)]
+    return Shown(of, value)
+
+
 def describe_value(trace: TraceData, location: Location, number: int) -> Change:
     """Return the name of a location, and its value after a step."""
     assert trace.execution is not None
-    variable = next(v for v in trace.execution.system.variables if v.name == location.variable)
-    state = trace.states[number]
+    variable, state = trace.execution.system.variable(location.variable), trace.states[number]
     return replace(describe_location(variable, location.keys, state, state), was="")
 
 

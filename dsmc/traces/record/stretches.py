@@ -8,18 +8,16 @@ stretch once. `expand_stretches` gives each tick its own step, for the public `T
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import build_copier, replace
 from dsmc.engine.machine import State
-from dsmc.ir import types as t
-from dsmc.ir.evaluate import rank
 from dsmc.ir.system import System
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import AnyTrace, Change, Step
-from dsmc.traces.record.locations import locate
+from dsmc.traces.record.locations import locate, read_entry
 from dsmc.traces.runs import ticks
 
 
@@ -69,12 +67,17 @@ def _list_ticks(
     system: System, like: Step, numbers: Sequence[int], states: Sequence[Values]
 ) -> Iterator[Step]:
     """Yield the ticks with these numbers that a step stands for."""
-    readers = [_build_reader(system, change) for change in like.changes]
+    locations = (locate(change.place) for change in like.changes if change.place)
+    entries = [(system.variable(name), keys) for name, keys in locations]
+
+    def show_entries(state: Values) -> list[str]:
+        return [shown(*read_entry(variable, keys, state)[:2]) for variable, keys in entries]
+
     incidental = [n for n, change in enumerate(like.changes) if change in like.incidental]
     copy = build_copier(replace(like, reads=()))
-    old = [read(states[numbers[0] - 1]) for read in readers]
+    old = show_entries(states[numbers[0] - 1])
     for number in numbers:
-        new = [read(states[number]) for read in readers]
+        new = show_entries(states[number])
         changes = tuple(
             Change(one.name, was, now, one.owner, one.ghost)
             for one, was, now in zip(like.changes, old, new, strict=True)
@@ -82,22 +85,3 @@ def _list_ticks(
         unused = tuple(changes[n] for n in incidental)
         yield copy(number=number, changes=changes, incidental=unused)
         old = new
-
-
-def _build_reader(system: System, change: Change) -> Callable[[Values], str]:
-    """Return a function that shows the value of a change's place in a state."""
-    assert change.place is not None
-    name, keys = locate(change.place)
-    of, path = system.variable(name).type, []
-    for key in keys:
-        assert isinstance(of, t.Map)
-        path.append(rank(of.key, key))
-        of = of.value
-
-    def read(state: Values) -> str:
-        value = state[name]
-        for index in path:
-            value = value[index]
-        return shown(of, value)
-
-    return read

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from functools import lru_cache
+from typing import NamedTuple
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.ir import expr as x
@@ -13,9 +14,30 @@ from dsmc.ir.names import written
 from dsmc.ir.ops import Op
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Action, Purpose, System, Variable
+from dsmc.ir.types import Role
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.phrases import Phrase, ThreadRef, list_parts, select
 from dsmc.traces.record.terms import Shown
+
+
+class Node(NamedTuple):
+    """A node, by its number within its role."""
+
+    role: Role
+    number: int
+
+    @property
+    def lane(self) -> int:
+        """Its number among all nodes."""
+        return self.role.first + self.number
+
+
+def find_node(step: TracedStep) -> Node | None:
+    """Return the node that takes a step, if there is one."""
+    for name, value, of in step.labels:
+        if name == step.action.origin.node and isinstance(of, Role):
+            return Node(of, value)
+    return None
 
 
 def find_thread(system: System, step: TracedStep) -> Thread | None:

@@ -9,13 +9,13 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import rank
 from dsmc.ir.faults import DRIFT, MISSED_TICK
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Construct, System, Variable
 from dsmc.ir.types import Value
 from dsmc.traces.record.data import Change, Execution, TraceData
-from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.locations import describe_location, read_entry
+from dsmc.traces.record.terms import Shown
 
 
 class Ending(enum.Enum):
@@ -76,7 +76,7 @@ def list_countdowns(trace: TraceData, run: Execution) -> list[Countdown]:
     found: list[Countdown] = []
     for variable in list_ticking(run.system):
         for keys in product(*map(t.values, _list_key_types(variable.type))):
-            left = [_read(variable.type, state[variable.name], keys) for state in trace.states]
+            left = [_count_left(read_entry(variable, keys, state)) for state in trace.states]
             moves = zip(run.steps, left, left[1:], strict=False)
             if not any(is_tick(step) and old < new for step, old, new in moves):  # not a clock
                 found += _follow(trace, run, variable, keys, left)
@@ -87,12 +87,9 @@ def _list_key_types(of: t.Type) -> list[t.Type]:
     return [of.key, *_list_key_types(of.value)] if isinstance(of, t.Map) else []
 
 
-def _read(of: t.Type, value: Value, keys: tuple[Value, ...]) -> int:
-    """Return the ticks that an entry has left. One that is `none` has 0."""
-    for key in keys:
-        assert isinstance(of, t.Map)
-        value = value[rank(of.key, key)]
-        of = of.value
+def _count_left(timer: Shown) -> int:
+    """Return the ticks that a timer has left. One that is `none` has 0."""
+    of, value, _ = timer
     return int(value if isinstance(of, t.Int) else value[0] and value[1])
 
 

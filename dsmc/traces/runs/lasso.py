@@ -27,7 +27,7 @@ class Lasso:
     """A run whose last state is the one after `start` steps again."""
 
     def __init__(self, system: System, states: States, start: int) -> None:
-        self._functions = {function.name: function for function in system.functions}
+        self._functions = system.functions_by_name
         self._start = start
         self._stutters = start == len(states) - 1
         self._states = states if self._stutters else states[:-1]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from weakref import WeakKeyDictionary
 
-from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
+from dsmc.backends.python.machine import Event, Owed, PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Assertion, Fires, NoError, Property, Transition
@@ -56,24 +56,25 @@ def _step_to(
 
 def _last_step(machine: PythonMachine, prop: Property, run: Run) -> TracedStep | None:
     """The step from the last state that decided the property, if a step did."""
-    if not run.states:
-        return None
-    candidates = machine.steps_from(run.states[-1])
-    match prop:
-        case Fires(_, names):
-            wanted = [c for c in candidates if c.action.name in names and c.target is not None]
-        case Assertion(_, number):
-            wanted = [c for c in candidates if _failed_assertion(c, number)]
-        case NoError():
-            wanted = [c for c in candidates if c.error]
-        case Transition() if run.target is not None:  # otherwise an initial state violates it
-            wanted = [c for c in candidates if c.target == run.target]
-        case _:
-            return None
-    if not wanted:
-        raise ReplayError("no step from the last state of the run reproduces the result")
-    return wanted[0]
+    # A transition property without a target is violated by an initial state.
+    has_target = isinstance(prop, Transition) and run.target is not None
+    if run.states and (has_target or isinstance(prop, Fires | Assertion | NoError)):
+        return find_deciding_step(machine, prop, run)
+    return None
 
 
-def _failed_assertion(step: TracedStep, number: int) -> bool:
-    return any(e.kind == "assert" and e.text == str(number) for e in step.events)
+def find_deciding_step(machine: PythonMachine, prop: Property, run: Run) -> TracedStep:
+    """Return the step from the last state of a run that decides its property."""
+    for step in machine.steps_from(run.states[-1]):
+        match prop:
+            case Fires(_, names):
+                decides = step.action.name in names and step.target is not None
+            case Assertion():
+                decides = Event("assert", (), (), str(prop.number)) in step.events
+            case NoError():
+                decides = step.target is None
+            case _:
+                decides = step.target == run.target
+        if decides:
+            return step
+    raise ReplayError("no step from the last state of the run reproduces the result")

@@ -95,9 +95,9 @@ def decides(machine: PythonMachine, number: int, run: Run) -> bool:
 
 def starts_badly(machine: PythonMachine, prop: y.Transition, state: State) -> bool:
     """Does an initial state violate what a property requires of initial states?"""
-    functions = {function.name: function for function in machine.system.functions}
+    world = World(machine.system.functions_by_name, machine.decode(state))
     try:
-        return not evaluate(prop.initial, World(functions, machine.decode(state)))
+        return not evaluate(prop.initial, world)
     except RangeError:
         return True
 

@@ -139,7 +139,6 @@ class _Play:
     ) -> None:
         self._machine, self._route = machine, route
         self._within = within
-        self._functions = {f.name: f for f in machine.system.functions}
         self._seen = 0
         self._complete = True
         self._undefined: tuple[str, ...] = ()
@@ -269,10 +268,11 @@ class _Play:
     def _expect(self, positions: list[_Position], line: y.Expectation) -> _Stage:
         good, errors = [], []
         for position in positions:
+            world = World(
+                self._machine.system.functions_by_name, self._machine.decode(position.state)
+            )
             try:
-                if evaluate(
-                    line.expr, World(self._functions, self._machine.decode(position.state))
-                ):
+                if evaluate(line.expr, world):
                     good.append(position)
             except RangeError as error:
                 errors.append(error.reason)
