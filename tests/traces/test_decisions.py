@@ -91,6 +91,28 @@ def test_a_reversal_that_only_blocks_its_thread_is_no_cause(tmp_path):
     assert list_decisions(find_trace(tmp_path, f"{text}\nrole B {{ process {{ ready := true }} }}"))
 
 
+@pytest.mark.parametrize(
+    "code",
+    [
+        "role A { process { if PATIENT { asked := true; await ready }; done := true } }",
+        """action ask when not asked { asked := true; if not PATIENT { ready := true } }
+        role A { process { await ready; done := true } }""",
+    ],
+)
+def test_a_sentence_says_so_if_its_run_leaves_a_thread_waiting(tmp_path, code):
+    text = f"""
+        const PATIENT = false
+        var asked: bool
+        var ready: bool
+        var done: bool
+        {code}
+        invariant p {{ not done }}"""
+    assert find_trace(tmp_path, text).causes == ()  # the other branch ends in a deadlock
+    text += "\nvar beat: bool\naction flip { beat := not beat }"
+    (sentence,) = find_trace(tmp_path, text).causes
+    assert sentence.endswith("could have avoided this violation, but with A still waiting")
+
+
 def test_a_decision_is_not_reversed_after_its_result_was_used(tmp_path):
     text = """
         const BACKWARDS = false

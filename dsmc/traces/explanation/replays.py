@@ -17,8 +17,10 @@ from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.continuation import Continuation, has_failure
+from dsmc.traces.explanation.continuation import Continuation, has_failure, identify_code
 from dsmc.traces.explanation.lasso import find_goal
+from dsmc.traces.explanation.waits import list_waits
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.changes import changes
 from dsmc.traces.record.data import Change, Message, Thread, TraceData
@@ -110,11 +112,9 @@ class Replays:
         if number not in self._waits:
             return None
         schedule, first = self._waits[number]
-        return (
-            schedule
-            if number == first
-            else replace(schedule, order=schedule.order[number - first :])
-        )
+        if number == first:
+            return schedule
+        return replace(schedule, order=schedule.order[number - first :])
 
     def _set_goal(self, states: Sequence[dict[str, Value]]) -> None:
         system, loop = self._machine.system, self._trace.loop
@@ -148,8 +148,9 @@ class Replays:
             if completed is None or self._is_blocked(outcome.start, completed):
                 return None
             found.append(completed)
-        first = self.states[outcome.start - 1]
-        return Alternative(self._machine.system, outcome.start, first, found[0].list_steps())
+        start, steps = outcome.start, found[0].list_steps()
+        waiting = next(filter(None, (self._name_waiting(start, path) for path in found)), "")
+        return Alternative(self._machine.system, start, self.states[start - 1], steps, waiting)
 
     def replace_step(self, start: int, change: Iterable[Item]) -> Confirmation | None:
         """Return the run with a change in place of one step, if it is harmless and avoids the violation."""
@@ -241,6 +242,34 @@ class Replays:
                 return actor not in actors
         return False
 
+    def _name_waiting(self, start: int, path: Path) -> str:
+        """Return the thread of the changed or the violating step, if the changed run leaves it waiting.
+
+        It must have missed some of its original steps, and wait where it has never passed. Otherwise it
+        is only idle.
+        """
+        if self.continuation.goal:
+            return ""
+        system, original = self._machine.system, self._run.steps
+        passed = _collect_code(self._run.system, original[: start - 1])
+        passed |= _collect_code(system, path.list_steps())
+        behind = {who for who, _ in _collect_code(self._run.system, original[start - 1 :]) - passed}
+        steps = (*original[start - 1 : start], *(() if self.is_about_end else original[-1:]))
+        for actor in (find_actor(self._run.system, step) for step in steps):
+            if actor.thread is None or actor not in behind:
+                continue
+            enabled = (
+                s for s in self._machine.steps_from(path.state) if s.action.origin.kind.is_work
+            )
+            if any(find_actor(system, step) == actor for step in enabled):
+                continue
+            for wait in list_waits(system, make_world(system, self._machine.decode(path.state))):
+                thread = replace(wait.thread, parameter=actor.thread.parameter)
+                code = {(actor, identify_code(one.action)) for one in wait.attempts}
+                if Actor(wait.who.node, thread) == actor and passed.isdisjoint(code):
+                    return wait.name
+        return ""
+
     def list_steps(self, state: State, actions: Iterable[y.Action]) -> Iterator[TracedStep]:
         """Yield the steps of some actions from a state."""
         for action in actions:
@@ -326,6 +355,12 @@ class Replays:
 def find_actor(system: y.System, step: TracedStep) -> Actor:
     """Return who takes a step."""
     return Actor(name_node(step), find_thread(system, step))
+
+
+def _collect_code(system: y.System, steps: Iterable[TracedStep]) -> set[tuple[Actor, Hashable]]:
+    """Return who has run which code in some steps."""
+    own = (step for step in steps if step.action.origin.node)
+    return {(find_actor(system, step), identify_code(step.action)) for step in own}
 
 
 def _is_alike(step: TracedStep, other: TracedStep) -> bool:

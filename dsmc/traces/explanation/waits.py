@@ -43,6 +43,7 @@ class Wait(NamedTuple):
     holders: list[Holder]
     #: Its node, and its process or number if the node has several threads.
     name: str
+    thread: Thread
 
 
 def list_waits(
@@ -96,7 +97,7 @@ def _list_threads(
                     holders += list_blockers(world, condition, attempt.names)
             own = Thread(counter.subject, "", thread, counter.process_title)
             name = fill("{} ({})", who.node, name_thread(own, every)) if every[1:] else who.node
-            yield Wait(who, counter, point, attempts, holders, name)
+            yield Wait(who, counter, point, attempts, holders, name, own)
 
 
 def _list_attempts(

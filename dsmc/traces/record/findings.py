@@ -25,6 +25,8 @@ class Alternative(Frozen):
     start: int
     first: State
     steps: tuple[TracedStep, ...]
+    #: The name of a thread that waits at its end, and so has not come as far as in the trace.
+    waiting: str = ""
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Alternative)

@@ -46,7 +46,7 @@ def read_entry(variable: Variable, keys: Sequence[Value], state: Values) -> Show
     of, value = variable.type, state[variable.name]
     for key in keys:
         assert isinstance(of, t.Map)
-        of, value = of.value, value[rank(of.key, key)]
+        value, of = value[rank(of.key, key)], of.value
     return Shown(of, value)
 
 

@@ -1,4 +1,4 @@
-"""Finds the thread that takes a step."""
+"""Finds the node and the thread that take a step."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from dsmc.ir.names import written
 from dsmc.ir.ops import Op
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Action, Purpose, System, Variable
-from dsmc.ir.types import Role
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.phrases import Phrase, ThreadRef, list_parts, select
 from dsmc.traces.record.terms import Shown
@@ -23,7 +22,7 @@ from dsmc.traces.record.terms import Shown
 class Node(NamedTuple):
     """A node, by its number within its role."""
 
-    role: Role
+    role: t.Role
     number: int
 
     @property
@@ -35,7 +34,7 @@ class Node(NamedTuple):
 def find_node(step: TracedStep) -> Node | None:
     """Return the node that takes a step, if there is one."""
     for name, value, of in step.labels:
-        if name == step.action.origin.node and isinstance(of, Role):
+        if name == step.action.origin.node and isinstance(of, t.Role):
             return Node(of, value)
     return None
 

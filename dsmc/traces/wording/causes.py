@@ -93,6 +93,9 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             change = fill("{} {}; {}", StepRef(one.step), _describe_effect(trace, one), without)
         case Stall():
             change = Phrase("if time had waited for ", join(" and ", one.nodes))
+    if waiting := one.alternative.waiting:
+        ending = "{}, the run could have avoided this violation, but with {} still waiting"
+        return fill(ending, change, waiting)
     if trace.is_about_end:
         return Phrase(change, ", the run could have ended without this violation")
     return Phrase(change, ", this violation would not have occurred")

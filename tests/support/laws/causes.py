@@ -35,7 +35,9 @@ from dsmc.traces.runs.ticks import Wait
 from dsmc.traces.runs.validate import decides
 from tests.support.laws.law import AGREES, Law, differ, skip
 
-_CONCLUSION = re.compile(r"would not have occurred$|could have ended without this violation$")
+_CONCLUSION = re.compile(
+    r"would not have occurred$|could have ended without this violation$|, but with .* still waiting$"
+)
 _FLAG = "law_is_reversed"
 _MOST_STATES = 20_000
 #: The variables that say where a thread is. Other code gives them other names and values.
