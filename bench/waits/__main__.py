@@ -32,8 +32,8 @@ _COLUMNS = (
     "Peak MiB",
 )
 _NOTES = f"""Each figure is the CPU seconds of one `dsmc check` process, from text to report, with one tick
-for each second. `--out` writes the five default formats, of which all but the SVG list every tick. *Growth* is
-the ratio of the two columns before it, for four times the ticks. The benchmark fails if it exceeds
+for each second. `--out` writes the five default formats, of which all but the SVG list every tick. *Growth*
+is the ratio of the two columns before it, for four times the ticks. The benchmark fails if it exceeds
 {_MOST_GROWTH:g}, or if `sleep` takes more than {GOAL:g} s.
 
 The specs are in `bench/waits/`: one `sleep`; a `lease` with two timers and delayed messages; two drifting
