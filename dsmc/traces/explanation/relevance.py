@@ -58,6 +58,8 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         trace = replace(trace, unrelated=cone.list_unrelated(), execution=run)
     arrivals = {tag.step: tag for tag in _list_arrivals(trace, run.system, prop)}
     kept = {*arrivals, *_list_deferrals(trace.steps, run)}
+    if trace.stays and not trace.witness:  # the heading names the last step
+        kept.add(trace.length)
     steps = {}
     for step in trace.recorded[1:]:
         origin = run.steps[step.number - 1].action.origin

@@ -208,11 +208,15 @@ class Claim:
         require(number == self.finding.alternative.start, "the run changes in another step")
         name, values = self.finding.assignment.place.base.name, self.decode_alternative()
         guide, after = Guide(self.machine, self.system), self.trace.states[number]
-        position = next((n for n, one in enumerate(values) if n and one[name] != after[name]), 0)
-        state = self.machine.encode(after | {name: values[position][name]})
-        require(
-            position and guide.agrees(state, values[position]), "more than the write is omitted"
-        )
+        changed = {
+            n: self.machine.encode(after | {name: one[name]})
+            for n, one in enumerate(values)
+            if n and one[name] != after[name]
+        }
+        # The changed spec may take steps of its own that change no variable.
+        position = next((n for n, state in changed.items() if guide.agrees(state, values[n])), 0)
+        require(position, "more than the write is omitted")
+        state = changed[position]
         paths = {state: []}
         for recorded in self.trace.states[number + 1 : reader]:
             paths = guide.follow(paths, [recorded], ignored=name)

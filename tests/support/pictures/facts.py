@@ -241,7 +241,7 @@ class Comparison:
         if name in self._constants:
             return [parse(self._constants[name])]
         history = run.find_history(name, actor)
-        own = (n for n in range(steps[-1] + 1) if n and run.find_actor(n) == actor)
+        own = (n for n in range(steps[-1] + 1) if n and (n in steps or run.find_actor(n) == actor))
         values = [one for n in own for local, one in run.list_bindings(n) if local == name]
         if history is None:
             is_parameter = any(local == name for n in steps for local, _ in run.list_bindings(n))
