@@ -156,4 +156,4 @@ def _describe_effect(trace: TraceData, one: Reversal | StaleWrite) -> str:
     if isinstance(one, Reversal):
         return describe_switch(trace, trace.steps[one.step], one.switch)
     code = quote_code(one.assignment)
-    return fill("runs {}, whose value is not read until {}", code, StepRef(one.reader))
+    return fill("runs {}, whose value affects nothing else until {}", code, StepRef(one.reader))

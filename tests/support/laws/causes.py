@@ -204,7 +204,9 @@ class Claim:
 
     def confirm_stale_write(self):
         """The step has another effect only on the variable, and so have all steps before the reader."""
-        number, reader = self.read(r"^step (\d+) runs .* is not read until step (\d+); without it,")
+        number, reader = self.read(
+            r"^step (\d+) runs .* affects nothing else until step (\d+); without it,"
+        )
         require(number == self.finding.alternative.start, "the run changes in another step")
         name, values = self.finding.assignment.place.base.name, self.decode_alternative()
         guide, after = Guide(self.machine, self.system), self.trace.states[number]
