@@ -41,7 +41,7 @@ HISTORICAL = {
     "local steps cross `explore while`": Fault(
         "checker/test_retry.py::test_one_reduced_search_decides",
         Edit("reduce.protocol.fusion", "if tail and self._may_leave(body):", "if False:"),
-        Edit("traces.lifting.expand", "within = self._source.is_within", "within = None"),
+        Edit("traces.lifting.expand", "if is_within(self._source, state) else", "if True else"),
         Edit("traces.runs.validate", "machine.is_within is None or", "True or"),
     ),
     "a later conjunct protects a dead value": Fault(

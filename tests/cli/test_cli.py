@@ -739,6 +739,13 @@ def test_selfcheck(counter: Path) -> None:
     assert run("selfcheck", "nowhere.dsm").exit_code == 2
 
 
+def test_drive(counter: Path) -> None:
+    """The rest is in tests/analyses/drive."""
+    missing = run("drive", counter, "--", counter.parent / "no_such_program")
+    assert missing.exit_code == 2
+    assert "no_such_program" in missing.output
+
+
 def test_every_command_is_tested() -> None:
     text = "".join(path.read_text(encoding="utf-8") for path in Path(__file__).parent.glob("*.py"))
     assert [name for name in main.commands if not re.search(rf'[(\[]"{name}"', text)] == []

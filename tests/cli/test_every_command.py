@@ -53,6 +53,7 @@ COMMANDS = {
     "lower": ("counter.dsm", 0, "action up"),
     "fmt": ("--check untidy.dsm", 1, "untidy.dsm"),
     "cache": ("", 0, "Caching is off"),
+    "manual": ("faults", 0, "restart"),
     "explain": ("D201", 0, "D201"),
 }
 

@@ -52,9 +52,9 @@ def write(tmp_path, monkeypatch):
 
 @pytest.fixture
 def expire_in(monkeypatch):
-    """Let the time limit, but never its overtime, expire once a function has been called."""
+    """Let the time limit, and at most `overtime` seconds after it, expire once a function is called."""
 
-    def install(owner, name, cpu_seconds=0.0):
+    def install(owner, name, cpu_seconds=0.0, overtime=0.0):
         original, calls = getattr(owner, name), []
 
         def record(*args, **kwargs):
@@ -63,7 +63,7 @@ def expire_in(monkeypatch):
 
         def find_excess(_, extension):
             expired = calls and time.process_time() >= calls[0] + cpu_seconds
-            return limits.LimitReached("time", 1) if expired and not extension else None
+            return limits.LimitReached("time", 1) if expired and extension <= overtime else None
 
         monkeypatch.setattr(owner, name, record)
         monkeypatch.setattr(limits._Scope, "find_excess", find_excess)
@@ -164,9 +164,9 @@ def test_hurried_trace_is_shortest(options, write, monkeypatch):
 
 
 @pytest.mark.parametrize("options", [{}, {"engine": "z3"}, {"strategy": "lineage"}])
-def test_minimisation_gets_no_overtime(options, write, monkeypatch, expire_in):
-    monkeypatch.setattr(minimal, "_passed", wait_for_interrupt)
-    expire_in(minimal, "_passed")
+def test_minimisation_gets_at_most_the_short_overtime(options, write, monkeypatch, expire_in):
+    monkeypatch.setattr(minimal, "_run_passes", wait_for_interrupt)
+    expire_in(minimal, "_run_passes", overtime=limits.SHORT_OVERTIME)
     (job,) = dsmc.load(
         write("role R { var x: bool; timeout t { x := true } }\ninvariant i { not R.1.x }")
     )

@@ -25,7 +25,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import TRACE_FORMAT, update_traces
 from dsmc.cli.running import Reporter, each
 from dsmc.cli.viewing import page_options
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop, raise_stop
 
 if TYPE_CHECKING:
     from dsmc.analyses.testgen.external.api import DriveReport
@@ -135,14 +135,14 @@ def drive(
 
     def test(job: Job) -> DriveReport:
         try:
-            with progress(job.name or job.path.stem) as watch:
+            with catch_stop() as caught, progress(job.name or job.path.stem) as watch:
                 report = api.drive(job, target, Plan(runs, depth, seed), watch)
         except Mistakes as mistakes:
             cases.append(build_error_case(job, mistakes))
             raise
-        except (KeyboardInterrupt, MemoryError) as stop:
-            cases.append(build_error_case(job, stop_of(stop)))
-            raise
+        if caught.reason:
+            cases.append(build_error_case(job, caught.reason))
+            raise_stop(caught.reason)
         if junit:
             cases.append(build_case(report))
         return report

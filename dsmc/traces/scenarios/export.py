@@ -175,7 +175,8 @@ def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[_Line]
     origin = taken.action.origin
     node = "" if step.lane is None else trace.lanes[step.lane].name
     title = "start" if origin.construct is y.Construct.START else origin.title
-    is_named = origin.title == origin.text and (step.thread is None or step.starts_thread)
+    is_plain = not (origin.labels or origin.variants)
+    is_named = is_plain and (step.thread is None or step.starts_thread)
     if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and is_named:
         call = f"{node}.{title}" if node else title
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
