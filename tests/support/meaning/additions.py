@@ -154,9 +154,9 @@ def _list_imports(file):
 
 
 def is_self_contained(text):
-    """Would a copy of the spec neither see another copy, nor share time or faults with it?"""
+    """Would a copy of the spec neither see another copy, nor share time, faults or a detector with it?"""
     file = parse_text(text)
-    shared = r"\b(Node|partition|next|timer|clock|delay|forging)\b"
+    shared = r"\b(Node|partition|next|timer|clock|delay|forging|suspects)\b"
     if _mentions(text, shared + r"|\bnetwork\b(?! (fifo|unordered|synchronous))"):
         return False
     if any(not path.startswith("std/") for path in _list_imports(file)):
