@@ -160,3 +160,12 @@ def test_a_crash_inside_a_step_names_the_write_that_it_erases(tmp_path):
         invariant together { B.1.paid == B.1.logged }
     """
     assert "erases this step's write to volatile seen\n" in find_trace(tmp_path, text).render()
+
+
+def test_a_decision_is_not_shown_at_a_later_tick(tmp_path):
+    text = """const K = 1
+    role A { timer fuse: 0..2 = 2; var x: 0..1 = 0; process { x := x; if K == 2 { x := 1 } } }
+    ltl changes { A.x == 0 until A.x == 1 }"""
+    trace = find_trace(tmp_path, text)
+    assert trace.steps[-1].title == "time passes"
+    assert trace.length not in {one.step for one in trace.culprits}
