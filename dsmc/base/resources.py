@@ -49,6 +49,12 @@ def most_bytes() -> int:
     return int(_SHARE * available)
 
 
+def has_spare_memory(limit: int | None) -> bool:
+    """Return whether this process uses under half of a memory limit, or else of the available memory."""
+    used = resident_bytes()
+    return 2 * used < (limit or used + _measure_available())
+
+
 def _measure_unreclaimable(cgroup: Path) -> int:
     """Return the memory of a cgroup that the kernel cannot free without swap.
 

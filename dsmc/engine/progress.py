@@ -43,6 +43,12 @@ class SliceProgress(Progress):
     milestones: tuple[Progress, ...] = ()
 
 
+class ObservedMilestone(Progress):
+    """A milestone of a search whose calls of history observers are counted."""
+
+    observer_calls: int = 0
+
+
 def find_next_milestone(transitions: int) -> int:
     """Return the milestone after the one at `transitions`, or after 0 the first."""
     return transitions + max(_LEAST, transitions // _FRACTION)

@@ -17,7 +17,13 @@ from contextlib import suppress
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, overtime
 from dsmc.engine.outcome import NOT_TOLD, Limits, Pump, Run, is_full
-from dsmc.engine.progress import Progress, SliceProgress, Watcher, find_next_milestone
+from dsmc.engine.progress import (
+    ObservedMilestone,
+    Progress,
+    SliceProgress,
+    Watcher,
+    find_next_milestone,
+)
 from dsmc.engine.stop import (
     FIRST_FOUND,
     GROWS,
@@ -26,6 +32,7 @@ from dsmc.engine.stop import (
     Cause,
     Stop,
     catch_stop,
+    cause_of,
     memory_limit,
     states_limit,
     time_limit,
@@ -170,10 +177,10 @@ class _Loop(Control):
         counts, hit = self._space.counts(), frozenset(self._space.list_hits())
         while (milestone := self.next_milestone) <= counts.transitions:
             states = _estimate_states(level_start, milestone) if level_start else counts.states
+            fields = (states, milestone, counts.levels, counts.frontier, 0.0, "", hit)
+            calls = self._space.count_observer_calls()
             self.milestones.append(
-                Progress(
-                    states, milestone, counts.levels, counts.frontier, seconds=0.0, decided=hit
-                )
+                Progress(*fields) if calls is None else ObservedMilestone(*fields, None, calls)
             )
         passed = tuple(self.milestones[self._reported_milestones :])
         self._reported_milestones = len(self.milestones)
@@ -196,6 +203,8 @@ class _Loop(Control):
         A missing run voids the certificate: it could be to a range error, which hides other states.
         """
         space = self._space
+        if cause_of(_get_reason(end)) in RESUMABLE:
+            space.catch_up()
         space.save_checkpoint(_get_reason(end))
         seconds, measured = self._seconds, space.measure(is_exhausted=isinstance(end, Exhausted))
         runs, spurious, stopped = self._collect_runs()
@@ -207,7 +216,7 @@ class _Loop(Control):
             end = Unfinished(stopped, isinstance(end, Unfinished) and end.is_aborted)
         statistics = replace(
             measured,
-            seconds=seconds,
+            seconds=seconds + space.seconds_ahead,  # whoever made the pauses subtracts them whole
             preparation=self._began - space.requested,
             complete=isinstance(end, Exhausted),
             stopped=_get_reason(end),

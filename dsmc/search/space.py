@@ -111,6 +111,10 @@ class StateSpace(ABC):
     def list_hits(self) -> list[int]:
         """Return the properties that have been hit."""
 
+    def count_observer_calls(self) -> int | None:
+        """Return how often compiled code has called observers, if that is the same in every run."""
+        return None
+
     def list_refused(self) -> Mapping[int, str]:
         """Return the properties that could not be evaluated in some state, each with the reason."""
         return {}
@@ -142,6 +146,14 @@ class StateSpace(ABC):
     def recover_runs(self, lost: frozenset[int]) -> Recovered:
         """Try another way to find the runs that `find_run` has lost."""
         return Recovered({})
+
+    @property
+    def seconds_ahead(self) -> float:
+        """How long the engine has searched while the loop was paused."""
+        return 0.0
+
+    def catch_up(self) -> None:  # noqa: B027 - most spaces stand still during a pause
+        """After a limit, include the work that the engine has done while the loop was paused."""
 
     def save_checkpoint(self, stopped: str) -> None:  # noqa: B027 - most spaces have none
         """Write a checkpoint, if one was requested and the reason `stopped` allows resuming."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import math
 from collections.abc import Callable, Generator
 from typing import Any, Protocol, TypeAlias, TypeVar
 
@@ -219,6 +220,9 @@ class Snapshot(Frozen):
     caught: frozenset[int] = frozenset()
     #: All work in the pauses of those searches, hunts included.
     side: float = 0.0
+    #: The time that a limit had left when the first of those searches began, and the time of the pauses.
+    seconds_allowed: float = math.inf
+    seconds_paused: float = 0.0
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.

@@ -3,7 +3,8 @@ smaller instances.
 
 It is a share of the work that the search is expected to take, and also pays for their lowering,
 analysis and compilation. Work is counted, never timed (see `base.work` and `run.costs`), so the
-decisions are the same under any load.
+decisions are the same under any load. Only a time limit brings in the clock: the search may never
+reach its forecast, so its pauses end when they have taken a share of the time.
 """
 
 from __future__ import annotations
@@ -18,6 +19,9 @@ FAST_GROWTH = 1.5
 _FORECASTS = ((FAST_GROWTH, 8), (1.2, 4), (1.0, 2))
 #: For the budget, the factor of the forecast may rise by one each time the search has done this much work.
 _TRUST_WORK = 3.0
+#: The share of a time limit that pauses may take. Each kind of side work may exceed it for its first
+#: units of work, so that none is left out.
+TIME_SHARE, FIRST_WORK = 1 / 3, 4.0
 #: If one violation ends the check, hunts get as much work as the search, up to this amount.
 FIRST_VIOLATION_WORK = 16.0
 
@@ -33,7 +37,8 @@ def find_spare(now: Snapshot, had: float) -> float:
     Levels can grow fast until shortly before the end, so a young search's forecast counts less.
     """
     budget = SHARE * min(forecast(now), now.work * max(1, now.work / _TRUST_WORK))
-    return min(budget - now.side, MOST_FOR_ONE * budget - had)
+    in_time = max(TIME_SHARE * now.seconds_allowed - now.seconds_paused, FIRST_WORK - had)
+    return min(budget - now.side, MOST_FOR_ONE * budget - had, in_time)
 
 
 def may_hunt(now: Snapshot, work: float, had: float, *, is_urgent: bool) -> bool:

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import functools
+from collections.abc import Callable, Sequence
 
 from dsmc.base.frozen import cache_on_node
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.results import LogEntry
+from dsmc.engine.progress import ObservedMilestone, Progress
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 
 #: One transition in Python. In C: for each word of a state, each collection and each observer.
 _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
+#: If an observer's calls are counted: each of them, and in place of `_OBSERVER` the look in C's cache.
+_CALL, _CACHED = 4e-5, 2e-7
 #: One transition of the symbolic engine, with its share of the queries.
 _SYMBOLIC = 1e-4
 #: The factors for canonicalising a state, for selecting a stubborn set and for saturating a state.
@@ -28,7 +32,19 @@ _RANDOM_STEP, _RANDOM_OBSERVED = 10, 4
 _COMPILING, _STATEMENT, _FRONT_END, _ANALYSIS = 0.05, 3e-4, 2, 5
 
 
-def estimate_cost(attempt: Attempt, original: System) -> float:
+def make_meter(attempt: Attempt, original: System) -> Callable[[Progress], float]:
+    """Return the function that gives the work of an attempt up to a milestone."""
+    cost = functools.cache(functools.partial(_estimate_cost, attempt, original))
+
+    def measure(now: Progress) -> float:
+        if isinstance(now, ObservedMilestone):
+            return cost(_CACHED) * now.transitions + _CALL * now.observer_calls
+        return cost(_OBSERVER) * now.transitions
+
+    return measure
+
+
+def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> float:
     """Return the work of one transition of an attempt."""
     if attempt.config.engine == "python":
         return _PYTHON
@@ -41,7 +57,7 @@ def estimate_cost(attempt: Attempt, original: System) -> float:
     layout = Layout(system)
     entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
     cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed) + _ENTRY * entries
-    observing = _OBSERVER * len(system.observers)
+    observing = per_observer * len(system.observers)
     if attempt.reason is Reason.RANDOM:
         return (cost + observing) * _RANDOM_STEP * (_RANDOM_OBSERVED if observing else 1)
     if part and part.hints.symmetric:

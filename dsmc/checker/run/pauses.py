@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
@@ -17,7 +18,7 @@ from dsmc.checker.plan.requests import (
     follow,
 )
 from dsmc.checker.results import LogEntry
-from dsmc.checker.run.costs import estimate_cost, estimate_overhead
+from dsmc.checker.run.costs import estimate_overhead, make_meter
 from dsmc.checker.run.pacing import Pacer
 from dsmc.engine.progress import Progress
 from dsmc.ir.system import System
@@ -47,6 +48,9 @@ class Totals(Protocol):
     def log(self) -> Sequence[LogEntry]:
         """The attempts that have ended."""
 
+    def seconds_left(self) -> float | None:
+        """Return the time until the limit, if there is one."""
+
 
 class Pauses:
     """The work of the searches for one query, and of their pauses. `run` runs a supervisor's requests.
@@ -65,6 +69,9 @@ class Pauses:
         self._totals, self._system, self._run = totals, system, run
         self._is_wide = is_wide
         self._searched = self._hunted = self._side = 0.0
+        self._allowed = totals.seconds_left() or math.inf
+        #: The wall time of all pauses so far. The runner adds to it.
+        self.seconds = 0.0
         #: The properties for which hunts have found a run.
         self._caught: frozenset[int] = frozenset()
         #: Whether the last search has passed its budget of states at a milestone.
@@ -80,7 +87,7 @@ class Pauses:
     ) -> Callable[[Progress], bool]:
         """Return the function that acts at each milestone of a search, and says whether to abandon it."""
         growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
-        before, cost = self._searched, estimate_cost(attempt, self._system)
+        before, measure = self._searched, make_meter(attempt, self._system)
         has_levels, self.is_over_budget = not attempt.config.depth_first, False
 
         def pause(now: Progress) -> bool:
@@ -94,7 +101,7 @@ class Pauses:
                 self.is_over_budget = now.states >= _OVERESTIMATE * (attempt.budget.states or 0)
                 if self.is_over_budget:
                     return True
-            work = cost * now.transitions
+            work = measure(now)
             if attempt.supervisors:  # a resumed check may skip the first attempt, which has none
                 self._totals.searched += before + work - self._searched
                 self._searched = before + work
@@ -110,7 +117,15 @@ class Pauses:
 
     def _take_snapshot(self, now: Progress, growth: float) -> Snapshot:
         return Snapshot(
-            now.states, growth, self._searched, self._hunted, now.decided, self._caught, self._side
+            now.states,
+            growth,
+            self._searched,
+            self._hunted,
+            now.decided,
+            self._caught,
+            self._side,
+            self._allowed,
+            self.seconds,
         )
 
     def _consult(self, one: Supervisor, attempt: Attempt, now: Progress, growth: float) -> bool:

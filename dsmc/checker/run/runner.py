@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.background import forbid_forks
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
@@ -189,8 +190,6 @@ class _Execution:
         self._safe_steps: dict[int, int] = {}
         self._safe_faults: dict[int, str] = {}
         self._pauses = Pauses(runner, machine.system, self.run, is_wide=bool(query.width))
-        #: The wall time of all pauses.
-        self._paused = 0.0
         self.searched_until = time.perf_counter()
 
     def record_bounds(self) -> Ledger:
@@ -280,7 +279,7 @@ class _Execution:
     # ------------------------------------------------------------ searches
 
     def _explore(self, attempt: Attempt) -> Outcome:
-        began, paused = time.perf_counter(), self._paused
+        began, paused = time.perf_counter(), self._pauses.seconds
         if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
             attempt = replace(attempt, config=replace(attempt.config, cluster=""))
         try:
@@ -295,7 +294,7 @@ class _Execution:
             found = skip_search(caught.reason)
         found = note_obstacle(found, obstacle) if obstacle else found
         found = pacer.add_runs(found) if (pacer := self._make_pacer(attempt)) else found
-        s, paused = found.statistics, self._paused - paused
+        s, paused = found.statistics, self._pauses.seconds - paused
         self._runner.notice(*found.list_stops())
         if attempt.after is None:
             self.searched_until = began + s.preparation + s.seconds
@@ -340,6 +339,7 @@ class _Execution:
         needed = attempt.properties - self._query.probes
         abandons_at = self._pauses.supervise(attempt, needed, self._make_pacer(attempt))
 
+        @forbid_forks()  # the paused search would have to copy each page that it then writes
         def watch(now: Progress) -> None:
             if self._runner.watch is not None:
                 note = "; ".join(filter(None, (self._note, now.note)))
@@ -351,7 +351,7 @@ class _Execution:
             abandons = any(
                 map(abandons_at, (now,) if attempt.config.cluster else list_milestones(now))
             )
-            self._paused += time.perf_counter() - began
+            self._pauses.seconds += time.perf_counter() - began
             self._runner.raise_if_stopped()
             if abandons:
                 raise Abandoned
@@ -475,7 +475,7 @@ class _Execution:
         try:
             with catch_stop() as caught:
                 claims, seed = self._preparer.claims, next(self._audits)
-                found, outcome = run_audit(self._machine, request, claims, seed)
+                found, outcome = run_audit(self._machine, self._query, request, claims, seed)
         except ReductionError as error:
             found = skip_search(doubts=(error.doubt,))
             outcome = _describe_failure(error)

@@ -1,7 +1,8 @@
 """The state space of the C engine in this process, searched breadth-first or depth-first.
 
 C runs in short time slices. Between two of them the loop checks its limits, faster code takes over,
-and states are saved to a checkpoint or spilled to disk.
+and states are saved to a checkpoint or spilled to disk. If the loop pauses for longer, the search goes
+on without it (see `lookahead`).
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Iterable, Sequence
-from contextlib import ExitStack, closing
+from contextlib import AbstractContextManager, ExitStack, closing, nullcontext
 from functools import cache
 from pathlib import Path
 
@@ -18,7 +19,7 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import Interrupts, overtime
-from dsmc.base.resources import cores
+from dsmc.base.resources import cores, has_spare_memory
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Pump, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import Pumps
@@ -35,6 +36,7 @@ from dsmc.search.native.checkpoint.checkpointer import (
 from dsmc.search.native.checkpoint.numbering import Numbering
 from dsmc.search.native.code import NativeCode
 from dsmc.search.native.compiled import STATE_COST, CompiledSpace
+from dsmc.search.native.lookahead import Lookahead
 from dsmc.search.native.spill import SpillFile
 from dsmc.search.result import Store
 from dsmc.search.space import Control, Counts, Event
@@ -106,6 +108,10 @@ class NativeSpace(CompiledSpace):
         if config.checkpoint:
             searched = Searched(machine, symmetric, layout, text, goal.properties, goal.exhaustive)
             self._checkpoint = Checkpointer(where, self.search, numbering, searched, model)
+        self._lookahead, self._memory = Lookahead(self.search, self._code.stack.size), limits.memory
+        # Observers run in Python. Checkpoints and liveness checks read all stored states.
+        needs_loop = system.observers or config.checkpoint or goal.exhaustive or self.is_depth_first
+        self._may_look_ahead = self.search.threads > 1 and not needs_loop
         self._opened = time.perf_counter()
 
     def close(self) -> None:
@@ -133,21 +139,44 @@ class NativeSpace(CompiledSpace):
         """Search for one time slice."""
         if control.must_stop():
             return Event.PAUSED
-        seconds = _SLICE if time.perf_counter() - self._opened > _YOUNG else _FIRST_SLICE
-        event = self.search.advance(min(seconds, control.seconds_left), control.next_milestone)
-        self._end_slice(control, event)
+        if (event := self._lookahead.take_slice()) is None:
+            seconds = _FIRST_SLICE if self._is_young else _SLICE
+            event = self.search.advance(min(seconds, control.seconds_left), control.next_milestone)
+        with self._look_ahead(control, event):
+            self._end_slice(control, event)
         self._upgrade_code()
         if self._checkpoint is not None:
             self._checkpoint.save_if_due()
         self._spill.spill_if_due(self.search)
         return self._translate(event)
 
+    @property
+    def _is_young(self) -> bool:
+        return time.perf_counter() - self._opened <= _YOUNG
+
+    def _look_ahead(self, control: Control, event: binding.Event) -> AbstractContextManager[None]:
+        """Keep the other cores searching during a block, unless the loop may need the states."""
+        if not self._may_look_ahead or self._is_young or event is not binding.Event.PAUSED:
+            return nullcontext()
+        return self._lookahead.run(
+            lambda: control.seconds_left > 0 and has_spare_memory(self._memory)
+        )
+
+    @property
+    def seconds_ahead(self) -> float:
+        """How long C has searched during pauses."""
+        return self._lookahead.seconds
+
+    def catch_up(self) -> None:
+        """Include what the search has found during the last pauses."""
+        self._lookahead.catch_up()
+
     def _end_slice(self, control: Control, event: binding.Event) -> None:
         """Report progress after a time slice. C can rebuild a trace only between two levels."""
         if self.is_depth_first:
             control.end_slice(None, can_trace=False)
             return
-        extent = self.search.extent()
+        extent = self._lookahead.position.extent
         level_start = Counts(extent.states, extent.transitions, extent.levels, frontier=0)
         is_between_levels = event in (binding.Event.DECIDED, binding.Event.OVERLOADED)
         control.end_slice(level_start, can_trace=is_between_levels)
@@ -187,7 +216,7 @@ class NativeSpace(CompiledSpace):
 
     def list_decisions(self) -> dict[int, binding.Decision]:
         """Return the level and the kind of each hit."""
-        return self.search.list_decisions()
+        return self._lookahead.position.decisions
 
     @property
     def _trace_seconds(self) -> float:
@@ -253,12 +282,22 @@ class NativeSpace(CompiledSpace):
 
     def counts(self) -> Counts:
         """Return the size of the search so far."""
-        counts = self.search.counts()
+        counts = self._lookahead.position.counts
         return Counts(counts.states, counts.transitions, counts.levels, counts.frontier)
+
+    def count_observer_calls(self) -> int | None:
+        """Return the calls of the complete levels, if the search has observers.
+
+        Under symmetry their number depends on the order of the threads, and a resumed search repeats them.
+        """
+        varies = self.symmetric or self._checkpoint or self.is_depth_first
+        is_counted = self.machine.system.observers and not varies
+        return self.search.count_observer_calls() if is_counted else None
 
     def measure(self, *, is_exhausted: bool) -> Statistics:
         """Return the final counts. A depth-first search completes no depth unless it is exhaustive."""
-        counts, engine = self.search.counts(), self._code.describe_engine(self.search.threads)
+        counts = self._lookahead.position.counts
+        engine = self._code.describe_engine(self.search.threads)
         statistics = self._build_statistics(counts.initial, counts.unreduced, engine)
         if self.is_depth_first:
             complete_depth = counts.levels if is_exhausted else 0

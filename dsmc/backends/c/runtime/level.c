@@ -108,7 +108,7 @@ static void work_together(search *s)
 	os_thread others[MOST_THREADS];
 	u32 started = 1;
 	s->active = s->threads;
-	for (u32 i = 1; i < s->threads; i++) {
+	for (u32 i = 1; i + s->idle < s->threads; i++) {
 		if (!start_thread(&others[i], work_in_thread, &s->workers[i], s->stack_bytes))
 			break;
 		started++;
@@ -233,6 +233,7 @@ int next_level(search *s)
 	if (!list_add(&s->level_at, s->states.count))
 		return NO_MEMORY;
 	s->kept_before = s->kept;
+	s->questions = (s->workers->c.memory->shared ? &s->answers : s->workers->c.memory)->count;
 	if (!take_all_over(s))
 		return NO_MEMORY;
 	for (u32 i = 0; i < s->threads; i++) {

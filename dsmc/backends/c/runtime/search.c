@@ -146,6 +146,12 @@ void dsmc_observers(search *s, asked ask)
 		s->workers[i].c.memory->ask = ask;
 }
 
+/* How many distinct questions the complete levels have put to observers. */
+u64 dsmc_questions(const search *s)
+{
+	return s->questions;
+}
+
 /* Whom to ask, where one state takes longer than the deadline, whether the search is over. */
 void dsmc_ask(search *s, over is_over)
 {
@@ -158,7 +164,13 @@ void dsmc_thread_stack(search *s, u64 bytes)
 	s->stack_bytes = bytes;
 }
 
-/* Pause once there are so many transitions. */
+/* Leave so many cores to other work. The calling thread always searches. */
+void dsmc_leave_cores(search *s, u32 count)
+{
+	s->idle = count;
+}
+
+/* Pause once there are so many transitions. Any thread may call this, to end a time slice. */
 void dsmc_milestone(search *s, u64 transitions)
 {
 	s->milestone = transitions;

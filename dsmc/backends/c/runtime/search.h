@@ -121,6 +121,7 @@ enum { NO_SPACE, FOUND, LOST };
 struct search {
 	const model *m;
 	u32 threads;
+	u32 idle;                /* so many of the threads are not started */
 	u32 alone;               /* is a state one word, which is its key? */
 	u32 hashed;              /* are keys fingerprints, and states kept as records? */
 	u32 stores_forms;        /* is the canonical form stored in place of the state that was found? */
@@ -151,6 +152,7 @@ struct search {
 	u64 milestone;           /* pause after so many transitions, before their level is closed */
 	u64 grows;               /* at which level it was found that messages grow for ever; 0: not yet */
 	memory answers;          /* of the observers of histories, for all threads */
+	u64 questions;           /* so many had gone to observers when the last level began */
 	over is_over;            /* whom to ask after the deadline */
 	double deadline, ask_again;
 	u32 stop, no_memory, ended; /* stop soon; with what is under way left as it is, and for ever */

@@ -157,7 +157,7 @@ class Search(Resource):
             with self._interrupts:
                 result = self._code.stack.call(function, self._handle, *arguments)
         except KeyboardInterrupt:
-            self._c.dsmc_cancel(self._handle, False)  # traces are still to be reconstructed
+            self.cancel(is_cancelled=False)
             raise
         self._observers.raise_error()
         return result
@@ -192,6 +192,25 @@ class Search(Resource):
         expand = self._c.dsmc_dive if self._is_depth_first else self._c.dsmc_run
         return Event(self._run(expand, seconds))
 
+    def advance_in_background(self, seconds: float, milestone: int) -> Event:
+        """Like `advance`, for a breadth-first search without observers, in a thread that has the
+        stack for its model. The thread that owns the search handles the limits and Ctrl-C.
+        """
+        self._c.dsmc_milestone(self._handle, milestone)
+        return Event(self._c.dsmc_run(self._handle, seconds))
+
+    def leave_cores(self, count: int) -> None:
+        """Start so many fewer threads from now on."""
+        self._c.dsmc_leave_cores(self._handle, count)
+
+    def end_slice(self) -> None:
+        """Make the time slice that another thread runs end soon. The search can continue after it."""
+        self._c.dsmc_milestone(self._handle, 0)
+
+    def cancel(self, *, is_cancelled: bool = True) -> None:
+        """End the search even in the middle of a state, or allow the reconstruction of traces again."""
+        self._c.dsmc_cancel(self._handle, is_cancelled)
+
     def upgrade_code(self) -> None:
         """Switch to the system compiler's code where it is ready. Call it between time slices."""
         if self._c.upgrade():
@@ -219,6 +238,10 @@ class Search(Resource):
     def counts(self) -> Counts:
         """Return the size of the search so far."""
         return Counts(*self._read_statistics()[:-1])
+
+    def count_observer_calls(self) -> int:
+        """Return how often the complete levels have called an observer. C caches each answer."""
+        return self._c.dsmc_questions(self._handle)
 
     @property
     def has_fingerprints(self) -> bool:

@@ -19,6 +19,8 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_ask": (None, POINTER, STOP_CALLBACK),
     "dsmc_cancel": (None, POINTER, U32),
     "dsmc_thread_stack": (None, POINTER, U64),
+    "dsmc_questions": (U64, POINTER),
+    "dsmc_leave_cores": (None, POINTER, U32),
     "dsmc_milestone": (None, POINTER, U64),
     "dsmc_renew_forms": (None, POINTER),
     "dsmc_adopt": (INT, POINTER, U32),
