@@ -199,6 +199,17 @@ class UnknownPropertyError(KeyError):
         return str(self.args[0])  # `KeyError` would quote it
 
 
+class Shortcut(Frozen):
+    """Why the search of a program stopped, before an approximation decided its properties.
+
+    The check of a larger instance can begin with that approximation.
+    """
+
+    stopped: str
+    #: The kinds of message that grew without bound, if any.
+    unbounded: frozenset[str] = frozenset()
+
+
 class Report(Frozen):
     """Everything found out about a job. `surprises` is empty if all is as expected; `cached` says that
     it was found out before. `rounds` are those of runs by the synchronous schedule.
@@ -230,6 +241,7 @@ class Report(Frozen):
     omitted: tuple[Result, ...] = ()
     #: False if the check stopped before it had a system, so that `system` is a placeholder.
     is_compiled: bool = True
+    shortcut: Shortcut | None = None
 
     def list_smaller_violations(self) -> list[tuple[Result, SmallerInstance]]:
         """Return a counterexample in a smaller instance for each unknown property that has one."""

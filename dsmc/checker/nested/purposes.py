@@ -73,7 +73,10 @@ class Traits(NamedTuple):
 
 
 class Request(NamedTuple):
-    """The parent's options, the statistics of its search if that has ended, and the variant."""
+    """The parent's options, the statistics of its search if that has ended, and the variant.
+
+    A smaller instance gets the statistics of a still smaller one.
+    """
 
     options: Options
     statistics: Statistics | None
@@ -171,7 +174,11 @@ _TOLERANCES = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE)
 #: A row for each field of `Options`: the value for a purpose, or a function of the `Request` that
 #: returns it. A purpose that a row does not name inherits the parent's value.
 OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
-    "engine": _set(_choose_engine, *Purpose),
+    "engine": {
+        **_set(_choose_engine, *Purpose),
+        # A larger instance may have wider choices than the one whose statistics it gets.
+        Purpose.SMALLER: lambda request: _choose_engine(request._replace(statistics=None)),
+    },
     "properties": _set(_select_properties, *Purpose),
     "limits": {
         **_set(_limit_planned, Purpose.ORIGINAL, Purpose.PLANNED),
@@ -183,7 +190,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     },
     "reductions": {
         Purpose.PLANNED: _reduce_planned,
-        Purpose.VACUITY: _reduce_like_parent,
+        **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER),
         Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
         Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
         **_set(NO_REDUCTIONS, Purpose.COVERED, Purpose.PITFALLS),

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 #: The work of a check before its first instance, unless a time limit is near.
 _START_WORK = 30.0
-#: A check whose work has reached this share of its time limit gets at least this allowance.
+#: A check whose work and time have both reached this share of its time limit gets at least this allowance.
 _EARLY_SHARE, _EARLY_WORK = 0.5, 2.5
 #: A time limit brings no instance forward in a check with less work.
 _LEAST_WORK = 3.2
@@ -78,7 +78,11 @@ class Schedule:
         had = self._trials.spent if self._trials else 0.0
         near_limit = _EARLY_SHARE * (self._options.limits.seconds or math.inf)
         allowance = had + find_spare(now, had) if done >= _START_WORK else 0.0
-        allowance = max(allowance, _EARLY_WORK if done >= max(near_limit, _LEAST_WORK) else 0.0)
+        if (
+            done >= max(near_limit, _LEAST_WORK)
+            and (self._runner.seconds_left() or 0) <= near_limit
+        ):
+            allowance = max(allowance, _EARLY_WORK)
         if allowance <= had:
             return 0.0
         self._allowance, trials = allowance, self._load()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection
+from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -13,7 +14,7 @@ from dsmc.checker.configuration import format_flags
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Policy, Purpose
-from dsmc.checker.options import Options, Report, SmallerInstance
+from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.plan.requests import Snapshot
 from dsmc.checker.results import Result
 from dsmc.checker.review.needs import find_vacuous_guarantees
@@ -37,22 +38,37 @@ _TEMPORARY = {Cause.ABANDONED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY}
 _CHEAP = 0.1
 
 
+class Precedent(NamedTuple):
+    """How an instance was decided. The check of a larger one skips the attempts that failed on it."""
+
+    statistics: Statistics | None = None
+    shortcut: Shortcut | None = None
+
+
 class Trial:
     """The check of one instance, and the `Companion` that counts its work. Raises `Mistakes`."""
 
     def __init__(
-        self, job: Job, overrides: Overrides, options: Options, watch: Watcher | None
+        self,
+        job: Job,
+        overrides: Overrides,
+        options: Options,
+        watch: Watcher | None,
+        precedent: Precedent = Precedent(),  # noqa: B008
     ) -> None:
         self._flags, self._watch = format_flags(overrides), watch
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)
         self._variant = ProgramVariant.compile(smaller, find_vacuous_guarantees)
+        self._variant = self._variant._replace(shortcut=precedent.shortcut)
         self.traits = self._variant.traits
         #: The most choices of one step, times the most values that a quantifier goes through for each.
         self.width = most_choices(self._variant.system) * count_widest_fold(self._variant.system)
         self._runner = Runner(options.limits, self._show)
-        self._parent = Check(job, options, self._runner)
+        self._parent = Check(job, options, self._runner, statistics=precedent.statistics)
+        #: How this instance was decided, once it is.
+        self.precedent: Precedent | None = None
         self._searched, self._most, self._metered = 0.0, 0.0, measure_work()
 
     @property
@@ -69,11 +85,17 @@ class Trial:
         report = run_nested(self._parent, self, Purpose.SMALLER)
         self._parent.runner.raise_if_stopped()
         stopped = self._runner.stopped or report.statistics.stopped
-        s = replace(report.statistics, seconds=time.perf_counter() - began, stopped=stopped)
+        s = report.statistics
+        if not s.states:  # a shortcut has skipped the reported search
+            searches = (entry.statistics for entry in self._runner.log if entry.statistics)
+            s = max(searches, key=lambda search: search.states, default=s)
+        s = replace(s, seconds=time.perf_counter() - began, stopped=stopped)
         results = tuple(map(self._label, report.results))
         causes = {cause_of(result.note) for result in results} - {None, Cause.FIRST_FOUND}
         is_cheap = not causes and self._searched <= _CHEAP * work
-        size = Size(self._runner.log, not causes, bool(causes & _TEMPORARY), is_cheap)
+        needs_work = bool(causes and {*causes, cause_of(stopped)} & _TEMPORARY)
+        size = Size(self._runner.log, not causes, needs_work, is_cheap)
+        self.precedent = None if causes else Precedent(report.statistics, report.shortcut)
         return SmallerInstance(self._flags, report.job, results, s), size
 
     def decide(self, check: Check, policy: Policy) -> Report:

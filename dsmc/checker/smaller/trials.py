@@ -18,7 +18,7 @@ from dsmc.checker.smaller.confirming import ConfirmedRuns
 from dsmc.checker.smaller.dimensions import Dimension, list_dimensions, lower_values
 from dsmc.checker.smaller.order import Point, move, plan_trials
 from dsmc.checker.smaller.sizes import Size, compare_sizes
-from dsmc.checker.smaller.trial import Trial
+from dsmc.checker.smaller.trial import Precedent, Trial
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import Cause, Stopped, catch_stop, cause_of, time_limit
@@ -50,6 +50,7 @@ class Trials:
         self.confirmed = ConfirmedRuns(job, options, known)
         self._sizes: dict[tuple[Point, float], Size | None] = {}
         self._instances: dict[Point, SmallerInstance] = {}
+        self._precedents: dict[Point, Precedent] = {}
         self._log: list[LogEntry] = []
         self._is_valid = functools.cache(self._typecheck)
         #: The work of all instances and of the last, and the allowance at which the next is due.
@@ -145,8 +146,10 @@ class Trials:
     def _check(self, point: Point, work: float, seconds: float | None) -> None:
         """Check an instance, and record its size. Raises `Stopped` if the time runs out."""
         options = replace(self._options, limits=self._options.limits.with_left(seconds))
+        below = [one for p, one in self._precedents.items() if _is_within(p, point)]
         try:
-            trial = Trial(self._job, self._write(point), options, self._watch)
+            precedent = below[-1] if below else Precedent()
+            trial = Trial(self._job, self._write(point), options, self._watch, precedent)
             if self._sought and trial.width > _WIDEST_SOUGHT:
                 self._sizes[point, work] = Size(())
                 return
@@ -154,6 +157,8 @@ class Trials:
         except Mistakes:
             self._sizes[point, work] = None
             return
+        if trial.precedent:
+            self._precedents[point] = trial.precedent
         self._last = trial.work
         self.spent += self._last
         s = found.statistics
@@ -175,7 +180,7 @@ class Trials:
     def _is_exceeded(self, point: Point) -> bool:
         """Return whether a larger instance is decided."""
         decided = (p for p, one in self._instances.items() if one.is_decided and p != point)
-        return any(all(map(int.__ge__, other, point)) for other in decided)
+        return any(_is_within(point, other) for other in decided)
 
     def _select(self, unknown: set[str]) -> tuple[SmallerInstance, ...]:
         """Return the largest decided instances, and one that violates each unknown property, if any."""
@@ -199,6 +204,11 @@ class Trials:
                     yield Growth(
                         dimension.name, low, high, factor.value, factor.is_exact, dimension.fault
                     )
+
+
+def _is_within(point: Point, other: Point) -> bool:
+    """Return whether no value of an instance is larger than in another."""
+    return all(map(int.__le__, point, other))
 
 
 def _omit(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:

@@ -29,7 +29,7 @@ from dsmc.checker.ledger import (
 )
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
-from dsmc.checker.options import Options, Report
+from dsmc.checker.options import Options, Report, Shortcut
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.requests import Query, follow
 from dsmc.checker.plan.supervisors import Deadline
@@ -127,6 +127,7 @@ class ProgramVariant(NamedTuple):
     system: y.System
     properties: tuple[str, ...]
     reviewer: Reviewer | None = None
+    shortcut: Shortcut | None = None
 
     @staticmethod
     def compile(variant: JobVariant, reviewer: Reviewer | None = None) -> ProgramVariant:
@@ -144,6 +145,7 @@ class ProgramVariant(NamedTuple):
         states = check.options.limits.states if policy.is_optional else None
         deadline = None if policy.work is None else Deadline(policy.work)
         variant = Variant(self.program, policy.label, self.system, states, deadline=deadline)
+        variant = replace(variant, shortcut=self.shortcut)
         return check.runner.add_log(decide(check, variant, self.reviewer))
 
 
@@ -238,6 +240,7 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         decision.reported.is_cached,
         interrupted=check.runner.interrupted,
         omitted=list_omitted(ledger, own),
+        shortcut=decision.shortcut,
     )
 
 
@@ -431,6 +434,8 @@ def _search(
     announcer: Announcer | None,
 ) -> Outcome:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
+    if shortcut := variant.shortcut:
+        return skip_search(shortcut.stopped).add(record_stop(query.temporal, shortcut.stopped))
     audit, note = check.options.audit_length, variant.note
     deadlines = (variant.deadline,) if variant.deadline else ()
     query = replace(query, audit=audit, supervisors=deadlines, only_hunt=variant.hunt)

@@ -15,6 +15,7 @@ from typing import TypeAlias
 from dsmc.backends.python.piles import has_delays
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
+from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import unordered
 from dsmc.checker.plan.requests import BRIEF_SEARCH
 from dsmc.checker.plan.variants.approximations import approximate, with_copies, without_losses
@@ -29,7 +30,7 @@ from dsmc.checker.plan.variants.decisions import (
 )
 from dsmc.checker.plan.variants.periodic import decide_periodic
 from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, plan_side_check, refine
-from dsmc.engine.stop import FIRST_FOUND, RESUMABLE, Cause, cause_of
+from dsmc.engine.stop import FIRST_FOUND, GROWS, RESUMABLE, Cause, cause_of, states_limit
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoError, Property, System, Temporal
 
@@ -59,11 +60,28 @@ def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
 
     The unordered network is tried only if there is a way to `confirm` it.
     """
+    if shortcut := original.shortcut:
+        skipped, original = (yield from check_variant(original)), replace(original, shortcut=None)
+        decision = yield from _take_shortcut(original, shortcut, skipped, confirm)
+        if decision.is_interrupted or not decision.ledger.open:
+            return decision
     if confirm and unordered.collects_from_queues(original.program):
         decision = yield from _decide_on_queues(original, confirm)
     else:
         decision = yield from _decide(original)
     return (yield from decide_cut_off(original, decision, _decide))
+
+
+def _take_shortcut(
+    original: Variant, shortcut: Shortcut, skipped: Decision, confirm: Confirm | None
+) -> Plan:
+    """Check the approximations that decided a smaller instance, in place of the `skipped` search."""
+    if shortcut.unbounded and not has_delays(skipped.evidence.system):
+        reported = replace(skipped.reported, unbounded=shortcut.unbounded)
+        return (yield from _abstract(original, replace(skipped, reported=reported)))
+    if confirm and unordered.collects_from_queues(original.program):
+        return (yield from _prove_unordered(original.program, skipped, confirm))
+    return skipped
 
 
 def _decide(variant: Variant, first: Decision | None = None) -> Plan:
@@ -106,7 +124,8 @@ def _abstract(original: Variant, decision: Decision) -> Plan:
         spurious = other.list_spurious(variant)
         decision = decision.adopt(other, variant.relation, spurious)
         if not decision.ledger.open:
-            return replace(decision.report_as(other), remarks=(MERGED_REMARK,))
+            shortcut = Shortcut(GROWS, own.unbounded)
+            return replace(decision.report_as(other), remarks=(MERGED_REMARK,), shortcut=shortcut)
         statistics = other.reported.evidence.statistics
         stopped, has_spurious = statistics.stopped, has_spurious or bool(spurious)
         is_limited = statistics.cause in RESUMABLE
@@ -162,6 +181,8 @@ def _prove_unordered(program: Program, first: Decision, confirm: Confirm) -> Pla
     decision = first.adopt(other.select(preserved), relation)
     if any(prop.name in claims for prop in _list_open(decision)):
         return first
+    if not decision.ledger.open:
+        decision = replace(decision, shortcut=Shortcut(states_limit(STATES_IN_QUEUES)))
     return decision.report_as(other).remark(f"{', '.join(claims)}: {_UNORDERED}")
 
 

@@ -13,6 +13,7 @@ from dsmc.checker.ledger import (
     Transferred,
     is_witness,
 )
+from dsmc.checker.options import Shortcut
 from dsmc.checker.plan.requests import Hunt, Supervisor
 from dsmc.checker.results import Result
 from dsmc.checker.verdicts import Evidence
@@ -54,6 +55,8 @@ class Variant(Frozen):
     #: If it is a side check: what ends its searches, or the one hunt that replaces them.
     deadline: Supervisor | None = None
     hunt: Hunt | None = None
+    #: If given, it is not searched, and counts as having ended in this way.
+    shortcut: Shortcut | None = None
 
     @property
     def is_side_check(self) -> bool:
@@ -121,6 +124,8 @@ class Decision(Frozen):
     is_interrupted: bool = False
     #: See `Checked`.
     real: frozenset[Source] = frozenset()
+    #: How the search of the program ended, if an approximation then decided the rest.
+    shortcut: Shortcut | None = None
 
     def adopt(
         self, other: Decision, relation: Relation, spurious: Collection[int] = ()
