@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.wide import needs_sampling
 from dsmc.base.aliases import forward
+from dsmc.base.background import precompute
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits, reserve_stack
@@ -37,6 +39,7 @@ from dsmc.checker.plan.variants import MOST_ALIKE, Variant
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
 from dsmc.checker.review.antecedents import confirm_antecedents
 from dsmc.checker.review.covering import cover_symbolically, find_uncovered, find_unused_handlers
+from dsmc.checker.review.foresight import list_review_calls
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.review.warnings import add_basis, find_warnings
 from dsmc.checker.run.announcing import Listener
@@ -99,7 +102,7 @@ def check(
     if not isinstance(job, Job):
         raise TypeError(f"check takes one of the jobs that load(path) returns, not {job!r}")
     options = apply_settings(job, options)
-    with ExitStack() as stack:
+    with ExitStack() as background, ExitStack() as stack:
         if options.cluster:
             from dsmc.base.cluster import connect
 
@@ -110,18 +113,19 @@ def check(
         runner, schedule = Runner(options.limits, watch), None
         if options.hunt and on_smaller and options.engine != "z3" and options.strategy == "states":
             runner.companion = schedule = Schedule(job, options, runner, known, on_smaller)
-        report = _dispatch(job, options, runner, cache, known, schedule)
+        report = _dispatch(job, options, runner, cache, known, schedule, background)
         if list_pins(job):
             from dsmc.checker.tolerance.pins import add_pins
 
             rest = replace(options, limits=options.limits.with_left(seconds_left()))
             report = add_pins(report, rest, check_variant, watch)
-    rest = replace(options, limits=options.limits.with_left(seconds_left()))
-    if report.job.files is job.files:
-        report = add_basis(report, rest, cache)
-    else:  # the present library words the assumptions and warnings
-        restored = replace(report, job=job, notes=(*report.notes, _SAVED_LIBRARY))
-        report = replace(add_basis(restored, rest, cache), job=report.job)
+        stack.close()  # the rest needs no cluster
+        rest = replace(options, limits=options.limits.with_left(seconds_left()))
+        if report.job.files is job.files:
+            report = add_basis(report, rest, cache)
+        else:  # the present library words the assumptions and warnings
+            restored = replace(report, job=job, notes=(*report.notes, _SAVED_LIBRARY))
+            report = replace(add_basis(restored, rest, cache), job=report.job)
     report = schedule.explain(report) if schedule else report
     if report.statistics.stopped:
         from dsmc.checker.review.explosion import explain_explosion
@@ -159,7 +163,9 @@ def _dispatch(
     cache: Cache | None,
     known: KnownResults,
     schedule: Schedule | None,
+    background: ExitStack,
 ) -> Report:
+    """Run the chosen strategy. Work that it starts in the `background` lasts until the warnings are known."""
     if options.engine == "z3":
         from dsmc.checker.strategies import bounded
 
@@ -181,6 +187,8 @@ def _dispatch(
                 program, system = _compile(context.job, options.properties)
         known.begin(system)
         refuse_unknown(context.job, system, options.properties)
+        list_calls = partial(list_review_calls, context, program, system)
+        background.enter_context(precompute(list_calls, options.threads, options.limits.memory))
         variant = Variant(program, system=system, analyses_faults=True)
         report = _compare_expectations(decide(context, variant, find_vacuous_guarantees), system)
     if caught.reason:
@@ -279,7 +287,7 @@ def _add_coverage(check: Check, report: Report) -> Report:
         report = replace(report, surprises=(*report.surprises, *unmet))
     elif options.handler_coverage and all(r.verdict is Verdict.HOLDS for r in report.results):
         with catch_stop(runner.notice) as caught, no_overtime():
-            report = replace(report, unused_handlers=find_unused_handlers(check, report))
+            report = replace(report, unused_handlers=find_unused_handlers(check))
         if caught.reason:
             note = f"the search for handlers that never run stopped: {caught.reason}"
             report = replace(report, notes=(*report.notes, note))

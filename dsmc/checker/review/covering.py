@@ -11,14 +11,15 @@ from itertools import islice
 
 from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.backends.python.wide import build_machine
+from dsmc.base.background import Call, find_result
 from dsmc.base.frozen import replace
+from dsmc.base.source import Span
 from dsmc.checker.coverage.count import REQUIRED, Coverage, Passed, list_constant_guards
 from dsmc.checker.coverage.instrument import instrument_points, instrumented
-from dsmc.checker.coverage.points import Point, marked
+from dsmc.checker.coverage.points import Marked, Point, marked
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import Purpose
-from dsmc.checker.options import Report
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
@@ -26,12 +27,16 @@ from dsmc.engine.sampling import walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.lower import lower
+from dsmc.frontend.project import Job
 from dsmc.frontend.variants import derive
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.protocol import Program
 
 #: Random walks come first, and usually pass every handler: their steps in all, and in one walk.
-RANDOM_STEPS, _WALK_LENGTH = 10_000, 200
+_RANDOM_STEPS, _WALK_LENGTH = 10_000, 200
+#: In a small system they end sooner: after one walk's steps, and so many more for each distinct state.
+_STEPS_PER_STATE = 4
 #: The actions that they may try for each step, on average. With hundreds of actions that are mostly
 #: disabled, the search that follows is much faster.
 _TRIES_PER_STEP = 64
@@ -66,11 +71,32 @@ def cover_symbolically(check: Check) -> Coverage:
     return Coverage(counts, *list_constant_guards(made, hit), statistics, is_counted=False)
 
 
-def find_unused_handlers(check: Check, report: Report) -> Passed | None:
+def list_handler_walks(check: Check) -> list[Call]:
+    """Return the call with which `find_unused_handlers` would begin, if any."""
+    is_asked = check.options.handler_coverage and not check.options.strict
+    has_handlers = is_asked and _list_handlers(derive(check.job, properties=()).program)
+    return [Call(_walks_pass_all_handlers, (check.job,))] if has_handlers else []
+
+
+def _list_handlers(program: Program) -> set[Span]:
+    return {h.span for code in program.codes for h in (*code.handlers, *code.quorum_handlers)}
+
+
+def _walk_to_handlers(marks: Marked) -> tuple[y.System, dict[int, Point]]:
+    """Return the instrumented system, and the handlers that random walks miss, by their assertions."""
+    made = instrument_points(marks, lower(marks.program), _list_handlers(marks.program))
+    missed = list_undecided_by_walks(made.system, {n for _, n in made.points})
+    return made.system, {n: point for point, n in made.points if n in missed}
+
+
+def _walks_pass_all_handlers(job: Job) -> bool:
+    return not _walk_to_handlers(marked(derive(job, properties=()).program))[1]
+
+
+def find_unused_handlers(check: Check) -> Passed | None:
     """Find the message handlers that never run. Return None if there are none."""
     program = derive(check.job, properties=()).program
-    spans = {h.span for code in program.codes for h in (*code.handlers, *code.quorum_handlers)}
-    if not spans:
+    if not _list_handlers(program):
         return None
     marks = marked(program)
     if check.cache:
@@ -81,15 +107,12 @@ def find_unused_handlers(check: Check, report: Report) -> Passed | None:
             case {"never": list(numbers), "certain": bool(certain), "why": str(why)}:
                 never = tuple(point for n, point in enumerate(marks.points) if n in numbers)
                 return Passed(never, certain, why) if never else None
-    made = instrument_points(marks, lower(marks.program), spans)
-    points = {n: point for point, n in made.points}
-    missed = list_undecided_by_walks(
-        made.system, set(points), min(report.statistics.transitions, RANDOM_STEPS)
-    )
-    points = {n: point for n, point in points.items() if n in missed}
-    found = Passed(tuple(points.values()), certain=True)
-    if sought := missed and missed & list_possible(made.system):
-        found = _search(check, build_machine(made.system), points, sought, Purpose.HANDLERS)
+    found = Passed((), certain=True)
+    if not find_result(_walks_pass_all_handlers, check.job):
+        system, missed = _walk_to_handlers(marks)
+        found = Passed(tuple(missed.values()), certain=True)
+        if missed and (sought := missed.keys() & list_possible(system)):
+            found = _search(check, build_machine(system), missed, sought, Purpose.HANDLERS)
     if check.cache and cause_of(found.why) in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         numbers = [marks.points.index(point) for point in found.never]
         check.cache.answers.put(key, {"never": numbers, "certain": found.certain, "why": found.why})
@@ -104,7 +127,7 @@ def list_possible(system: y.System) -> set[int]:
     return {st.number for block in code for st in s.walk(block) if isinstance(st, s.Assert)}
 
 
-def list_undecided_by_walks(system: y.System, numbers: set[int], steps: int) -> set[int]:
+def list_undecided_by_walks(system: y.System, numbers: set[int]) -> set[int]:
     """Return the assertions, witnesses and `quiescent` properties that seeded random walks leave open.
 
     Each walk postpones random actions for as long as others are enabled (swarm testing). Otherwise
@@ -117,7 +140,7 @@ def list_undecided_by_walks(system: y.System, numbers: set[int], steps: int) -> 
     idle = build_machine(replace(system, actions=()))  # compiles no action a second time
     initial = some_of(idle.initial)
     violated: list[int] = []
-    tries = _TRIES_PER_STEP * steps
+    steps, seen, tries = 0, set[State](), _TRIES_PER_STEP * _RANDOM_STEPS
 
     def step(groups: list[list[ByAction]], state: State) -> list[State]:
         """Return the successors by a random enabled action of the first group that has one."""
@@ -131,14 +154,17 @@ def list_undecided_by_walks(system: y.System, numbers: set[int], steps: int) -> 
                     return moves
         return []
 
-    while left and initial and steps > 0 and tries:
+    while left and initial and tries:
+        if steps >= min(_RANDOM_STEPS, _WALK_LENGTH + _STEPS_PER_STATE * len(seen)):
+            break
         groups: list[list[ByAction]] = [[], []]
         spared = _REACTIONS if random.below(2) else ()
         for action, run in zip(system.actions, actions, strict=True):
             groups[action.origin.kind not in spared and random.below(2)].append(run)
         states = walk(random.choice(initial), partial(step, groups), random)
         for state in islice(states, _WALK_LENGTH):
-            steps -= 1
+            steps += 1
+            seen.add(state)
             violated += [n for n, _ in judge_states(idle, [state], left.__contains__)]
             if left & quiescent and is_within(idle, state):
                 violated += expand(machine, state).judge_end(left.__contains__)

@@ -7,8 +7,9 @@ only if the spec has no statement for it, or if an ordinary check proves that no
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Iterable
 
+from dsmc.base.background import Call, compute
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
@@ -17,23 +18,21 @@ from dsmc.checker.ledger import is_witness
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.results import Surprise
-from dsmc.checker.review.covering import RANDOM_STEPS, list_undecided_by_walks
+from dsmc.checker.review.covering import list_undecided_by_walks
 from dsmc.checker.strategies.explicit import Decided, ProgramVariant, VacuityReview
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.guarantees import find_history, find_parts, is_instance, list_methods
 from dsmc.frontend.lower.convergent import ENDS
 from dsmc.frontend.lower.occurrences import Occurrence
-from dsmc.frontend.variants import JobVariant, derive
+from dsmc.frontend.project import Job
+from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Declaration, Need
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import History, Promise
 from dsmc.ir.protocol import Program
-
-#: The walks take at least this many steps, and otherwise no more than the check did.
-_FEWEST_STEPS = 200
 
 
 class _Question(Frozen):
@@ -55,20 +54,18 @@ _Clause = tuple[_Question, ...]
 
 def find_vacuous_guarantees(check: Check, decided: Decided) -> VacuityReview:
     """Return the vacuity of each guarantee that holds, or a note that it is unknown."""
-    program = decided.program
-    clauses: dict[str, list[_Clause]] = {}
-    askers: dict[_Question, Promise] = {}
-    for result in decided.results:
-        promise = next((p for p in program.promises if result.name in p.list_names()), None)
-        is_explained = isinstance(result.prop, y.Temporal) and result.vacuity  # by its antecedent
-        if promise is not None and result.verdict is Verdict.HOLDS and not is_explained:
-            clauses[result.name] = _list_clauses(program, promise, result.prop)
-            for clause in clauses[result.name]:
-                askers |= dict.fromkeys(_add_premises(clause), promise)
+    # An antecedent that is never true explains a vacuous temporal property already.
+    holding = (
+        result.prop
+        for result in decided.results
+        if result.verdict is Verdict.HOLDS
+        and not (isinstance(result.prop, y.Temporal) and result.vacuity)
+    )
+    clauses, askers = _list_questions(decided.program, holding)
     if not askers:
         return VacuityReview()
-    search = _Search(check, decided, askers)
-    search.run([clause for own in clauses.values() for clause in own])
+    search = _Search(check, decided.program, askers)
+    search.run(search.list_open(clauses), decided.system)
     vacuous, notes, unmet = {}, [], []
     for name, own in clauses.items():
         reasons = [search.explain(clause) for clause in own]
@@ -79,6 +76,28 @@ def find_vacuous_guarantees(check: Check, decided: Decided) -> VacuityReview:
             if check.options.strict:
                 unmet.append(Surprise(f"{name} holds non-vacuously", search.stopped, unknown=True))
     return VacuityReview(vacuous, tuple(notes), tuple(unmet))
+
+
+def list_vacuity_walks(check: Check, program: Program, system: y.System) -> list[Call]:
+    """Return the call with which `find_vacuous_guarantees` would begin if all properties held, if any."""
+    clauses, askers = _list_questions(program, system.properties)
+    search = _Search(check, program, askers)
+    finite = search.restate_finite(_name(search.list_open(clauses)))
+    return [Call(_walk_to_events, (check.job, finite))] if finite else []
+
+
+def _list_questions(
+    program: Program, properties: Iterable[y.Property]
+) -> tuple[dict[str, list[_Clause]], dict[_Question, Promise]]:
+    """Return the clauses of the properties that are guarantees, and a guarantee that asks each question."""
+    clauses: dict[str, list[_Clause]] = {}
+    askers: dict[_Question, Promise] = {}
+    for prop in properties:
+        if promise := next((p for p in program.promises if prop.name in p.list_names()), None):
+            clauses[prop.name] = _list_clauses(program, promise, prop)
+            for clause in clauses[prop.name]:
+                askers |= dict.fromkeys(_add_premises(clause), promise)
+    return clauses, askers
 
 
 def _list_clauses(program: Program, promise: Promise, prop: y.Property) -> list[_Clause]:
@@ -101,12 +120,25 @@ def _add_premises(clause: _Clause) -> list[_Question]:
     return [*clause, *filter(None, (question.premise for question in clause))]
 
 
+def _name(questions: list[_Question]) -> dict[str, _Question]:
+    return {f"need {number}": one for number, one in enumerate(questions)}
+
+
+def _walk_to_events(job: Job, promises: tuple[Promise, ...]) -> list[str]:
+    """Return the names of the restated questions whose events random walks find."""
+    system = derive(job, properties=(), guarantees=promises).system
+    asked = {promise.property for promise in promises}
+    names = {n: prop.name for n, prop in enumerate(system.properties) if prop.name in asked}
+    missed = list_undecided_by_walks(system, set(names))
+    return [name for n, name in names.items() if n not in missed]
+
+
 class _Search:
     """Answers the questions of one check. `askers` gives a guarantee that asks each."""
 
-    def __init__(self, check: Check, decided: Decided, askers: dict[_Question, Promise]) -> None:
-        self._check, self._decided, self._askers = check, decided, askers
-        statements = (st for block in code_of(decided.program) for st in s.walk(block))
+    def __init__(self, check: Check, program: Program, askers: dict[_Question, Promise]) -> None:
+        self._check, self._program, self._askers = check, program, askers
+        statements = (st for block in code_of(program) for st in s.walk(block))
         events = [st for st in statements if isinstance(st, s.Event)]
         #: The questions for whose event the spec has a statement.
         self._recorded = {
@@ -134,11 +166,15 @@ class _Search:
         question = self._find_missing(clause)
         return _describe(question, is_recorded=question in self._recorded) if question else ""
 
+    def list_open(self, clauses: dict[str, list[_Clause]]) -> list[_Question]:
+        """Return the unanswered questions on which the clauses of some properties depend."""
+        every = (clause for own in clauses.values() for clause in own)
+        wanted = {one for clause in filter(self.is_open, every) for one in _add_premises(clause)}
+        return [one for one in self._askers if one in wanted and one not in self._answers]
+
     @overtime()
-    def run(self, clauses: list[_Clause]) -> None:
-        """Answer what the clauses depend on, unless a limit or Ctrl-C prevents it."""
-        wanted = {one for clause in filter(self.is_open, clauses) for one in _add_premises(clause)}
-        questions = [one for one in self._askers if one in wanted and one not in self._answers]
+    def run(self, questions: list[_Question], system: y.System) -> None:
+        """Answer questions about the checked system, unless a limit or Ctrl-C prevents it."""
         if not questions:
             return
         with (
@@ -147,17 +183,17 @@ class _Search:
             no_overtime(),
         ):
             self._check.runner.raise_if_stopped()
-            self._recall_or_search(questions)
+            self._recall_or_search(questions, system)
         self.stopped = caught.reason or self.stopped
 
-    def _recall_or_search(self, questions: list[_Question]) -> None:
+    def _recall_or_search(self, questions: list[_Question], system: y.System) -> None:
         cache = self._check.cache
         if cache is None:
             self._search(questions)
             return
         from dsmc.checker.cache.key import key_of
 
-        system, codes = self._decided.system, self._decided.program.codes
+        codes = self._program.codes
         key = key_of("needs", system, codes, tuple(questions), self._check.options.fair)
         match cache.answers.get(key):
             case {"occur": list(occur)} if len(occur) == len(questions):
@@ -168,16 +204,11 @@ class _Search:
             cache.answers.put(key, {"occur": [self._answers[one] for one in questions]})
 
     def _search(self, questions: list[_Question]) -> None:
-        named = {f"need {number}": one for number, one in enumerate(questions)}
-        finite = [name for name, one in named.items() if not one.need.recurs]
-        if finite:
-            system = self._derive(named, finite).system
-            names = {n: prop.name for n, prop in enumerate(system.properties) if prop.name in named}
-            steps = min(max(self._decided.statistics.transitions, _FEWEST_STEPS), RANDOM_STEPS)
-            missed = list_undecided_by_walks(system, set(names), steps)
-            self._answers |= {named[name]: True for n, name in names.items() if n not in missed}
-        if left := [name for name, one in named.items() if one not in self._answers]:
-            variant = ProgramVariant.compile(self._derive(named, left))
+        named, job = _name(questions), self._check.job
+        if finite := self.restate_finite(named):
+            self._answers |= {named[name]: True for name in compute(_walk_to_events, job, finite)}
+        if left := [self._restate(*pair) for pair in named.items() if pair[1] not in self._answers]:
+            variant = ProgramVariant.compile(derive(job, properties=(), guarantees=left))
             for result in run_nested(self._check, variant, Purpose.VACUITY).results:
                 if result.name in named and result.verdict is Verdict.UNKNOWN:
                     self.stopped = result.note
@@ -185,25 +216,23 @@ class _Search:
                     holds = result.verdict is Verdict.HOLDS
                     self._answers[named[result.name]] = holds == is_witness(result.prop)
 
-    def _derive(self, named: dict[str, _Question], names: Collection[str]) -> JobVariant:
-        """Return the variant whose only properties are some of the questions."""
-        promises: list[Promise] = []
-        for name in names:
-            one, asker = named[name], self._askers[named[name]]
-            if one.need.recurs:
-                promises.append(replace(asker, property=name, words=(ENDS,)))
-            else:
-                promises.append(
-                    Occurrence(
-                        name,
-                        asker.guarantee,
-                        asker.history,
-                        asker.words,
-                        need=one.need,
-                        until_quiescence=one.until_quiescence,
-                    )
-                )
-        return derive(self._check.job, properties=(), guarantees=promises)
+    def restate_finite(self, named: dict[str, _Question]) -> tuple[Promise, ...]:
+        """Return a guarantee for each question that a finite run can answer."""
+        return tuple(self._restate(name, one) for name, one in named.items() if not one.need.recurs)
+
+    def _restate(self, name: str, question: _Question) -> Promise:
+        """Return the guarantee whose verdict answers a question."""
+        asker = self._askers[question]
+        if question.need.recurs:
+            return replace(asker, property=name, words=(ENDS,))
+        return Occurrence(
+            name,
+            asker.guarantee,
+            asker.history,
+            asker.words,
+            need=question.need,
+            until_quiescence=question.until_quiescence,
+        )
 
 
 def _describe(question: _Question, *, is_recorded: bool) -> str:

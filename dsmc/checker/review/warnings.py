@@ -75,9 +75,6 @@ def _generate(
 
 def _advise(job: Job, program: Program, results: Iterable[Result]) -> Iterator[Diagnostic]:
     """Yield advice on deadlocks and range errors, except those that the model expects."""
-    from dsmc.checker.review.advice.counters import advise_on_counter
-    from dsmc.checker.review.advice.idle import advise_on_idle
-
     expected = {
         e.name
         for e in job.expectations
@@ -88,8 +85,12 @@ def _advise(job: Job, program: Program, results: Iterable[Result]) -> Iterator[D
         if trace is None or trace.execution is None or result.name in expected:
             continue
         if isinstance(result.prop, NoDeadlock):
+            from dsmc.checker.review.advice.idle import advise_on_idle
+
             yield from advise_on_idle(program, trace, trace.execution.system)
         elif isinstance(result.prop, NoError):
+            from dsmc.checker.review.advice.counters import advise_on_counter
+
             yield from advise_on_counter(program, trace, trace.execution.system)
 
 
