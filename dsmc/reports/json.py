@@ -21,7 +21,6 @@ from dsmc.engine.outcome import Engine, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.names import shown
 from dsmc.ir.system import System
-from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.reports.basis import diagnostic_data, get_basis
 from dsmc.reports.symbolic import list_symbolic_data
 from dsmc.traces.render.json import as_data as trace_data
@@ -145,6 +144,8 @@ def _engine(engine: Engine) -> dict[str, Any]:
 
 def _not_symmetric(system: System) -> list[dict[str, Any]]:
     """Why names are not interchangeable."""
+    from dsmc.reduce.symmetry.detect import explain_asymmetry
+
     return [
         {"type": r.type.name, "why": r.text, "file": r.span.source.name, "line": r.span.line}
         for r in explain_asymmetry(system)

@@ -8,12 +8,15 @@ import click
 
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table
-from dsmc.traces.render.text import render_for_terminal
 
 
 def render_text(document: Document, basis: Basis | None = None) -> str:
     """Return the document as lines of text, with the basis of its result if there is one."""
-    lines = [one if isinstance(one, str) else render_for_terminal(one) for one in document.traces]
+    lines = []
+    if traces := document.traces:
+        from dsmc.traces.render.text import render_for_terminal
+
+        lines = [one if isinstance(one, str) else render_for_terminal(one) for one in traces]
     lines += [click.style(document.title, bold=True)] if document.title else []
     scope = basis.render_lines() if basis and not document.states_basis else []
     return "".join(

@@ -169,7 +169,6 @@ class _Announcements:
         from dsmc.engine.outcome import Verdict
         from dsmc.reports.commands.check import is_counterexample
         from dsmc.reports.document import brief, is_listed
-        from dsmc.traces.render.text import render_for_terminal
 
         key = (result.name, result.vacuity is not None)
         is_new = key not in self._known
@@ -180,8 +179,11 @@ class _Announcements:
         if result.is_unexplained:
             self._unexplained.add(result.name)
         is_shown = not self._is_json and is_counterexample(self._job, result)
-        trace = result.shown if is_shown else None
-        text = render_for_terminal(trace) if trace else ""
+        trace, text = result.shown if is_shown else None, ""
+        if trace:
+            from dsmc.traces.render.text import render_for_terminal
+
+            text = render_for_terminal(trace)
         self._keep(result, text)
         if any(not one.unknown for one in unexpected(self._job, (result,))):
             keep(is_surprising=True)

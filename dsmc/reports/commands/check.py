@@ -27,7 +27,6 @@ from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.declined import Declined
 from dsmc.reduce.plan import SWITCHES
-from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.reports.basis import get_basis
 from dsmc.reports.document import (
     Alert,
@@ -42,7 +41,6 @@ from dsmc.reports.document import (
 )
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import render_text, table
-from dsmc.traces.render.text import render_for_terminal
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
@@ -166,6 +164,8 @@ def _traces(
 
 def _is_printed(trace: Trace, early: Trace) -> bool:
     """Does a trace add nothing to the text of an `early` one, except its first required faults?"""
+    from dsmc.traces.render.text import render_for_terminal
+
     trace = trace if early.needs else replace(trace, needs=())
     return trace == early or render_for_terminal(trace) == render_for_terminal(early)
 
@@ -369,6 +369,8 @@ def _row(row: Row, *, is_counted: bool) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
+    from dsmc.reduce.symmetry.detect import explain_asymmetry
+
     deciding = (e for e in report.attempts if not e.variant.startswith(LABELS))
     declined = dict.fromkeys(one for entry in deciding for one in entry.declined)
     causes = [
