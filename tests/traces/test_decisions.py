@@ -56,7 +56,7 @@ def test_a_constant_overrules_an_operand(tmp_path):
 
 def test_code_that_a_constant_removes_from_a_thread(tmp_path):
     found = list_decisions(find_trace(tmp_path, THREAD))
-    assert found == ["skips `held := false`, because UNDO is false"]
+    assert found == ["the code skips `held := false`, because UNDO is false"]
 
 
 def test_a_reversal_that_does_not_avert_the_violation_is_no_cause(tmp_path):
@@ -142,7 +142,7 @@ def test_a_reversal_that_only_changes_the_interleaving_is_no_cause(tmp_path, cod
 def test_a_constant_that_the_model_does_not_set_can_be_the_cause(tmp_path):
     text = THREAD.replace("{ held := true;", "{ if HOLD { held := true } else { held := true };")
     trace = find_trace(tmp_path, f"const HOLD = false{text}model m {{ const HOLD = true }}")
-    assert list_decisions(trace) == ["skips `held := false`, because UNDO is false"]
+    assert list_decisions(trace) == ["the code skips `held := false`, because UNDO is false"]
 
 
 def test_a_crash_inside_a_step_names_the_write_that_it_erases(tmp_path):
@@ -162,10 +162,11 @@ def test_a_crash_inside_a_step_names_the_write_that_it_erases(tmp_path):
     assert "erases this step's write to volatile seen\n" in find_trace(tmp_path, text).render()
 
 
-def test_a_decision_is_not_shown_at_a_later_tick(tmp_path):
+def test_a_decision_after_the_end_is_not_attributed_to_the_last_step(tmp_path):
     text = """const K = 1
     role A { timer fuse: 0..2 = 2; var x: 0..1 = 0; process { x := x; if K == 2 { x := 1 } } }
     ltl changes { A.x == 0 until A.x == 1 }"""
     trace = find_trace(tmp_path, text)
     assert trace.steps[-1].title == "time passes"
-    assert trace.length not in {one.step for one in trace.culprits}
+    (cause,) = trace.causes
+    assert cause.startswith(f"after step {trace.length}, the code skips `x := 1`, because K is 1;")

@@ -7,7 +7,9 @@ from collections.abc import Hashable, Iterator
 from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import cache_on_node
 from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.frontend.lower import lower
@@ -37,7 +39,6 @@ from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Reversal, StaleWrite, Switch, TurningPoint
 from dsmc.traces.record.following import Path, count_differences
-from dsmc.traces.record.timers import is_tick
 
 #: A value is stale after so many steps, and omitting its assignment may disable so many.
 _STALE, _DERAILED = 6, 2
@@ -165,13 +166,34 @@ class _Reversals(Replays):
         return [min(steps, key=rank)] if steps[1:] else steps
 
 
+class _Instrumented:
+    """The decisions in a job with some properties, and the system that can reverse them."""
+
+    def __init__(self, job: Job, names: tuple[str, ...]) -> None:
+        constants = check_spec(job.files, job.instance).constants
+        values = {name: show(e.type, e.value) for name, e in constants}
+        self._program, self.decisions = instrument(derive(job, properties=names).program, values)
+
+    @cached_property
+    def system(self) -> y.System:
+        return lower(self._program)
+
+
+@cache_on_node
+def _get_instrumented(_: y.System) -> dict[tuple[str, ...], _Instrumented]:
+    """Return what the counterexamples of one system share, by the names of the properties."""
+    return {}
+
+
 def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | StaleWrite | None:
     """Return the step in which constants decide wrongly or, if no cause is known, a stale write."""
     assert trace.execution is not None
-    values = {n: show(e.type, e.value) for n, e in check_spec(job.files, job.instance).constants}
     checked = trace.execution.system.properties
-    names = [one.name for one in checked if one == prop or not isinstance(one, y.NoError)]
-    program, decisions = instrument(derive(job, properties=names).program, values)
+    names = tuple(one.name for one in checked if one == prop or not isinstance(one, y.NoError))
+    known = _get_instrumented(trace.execution.system)
+    if names not in known:
+        known[names] = _Instrumented(job, names)
+    decisions = known[names].decisions
     switches = {k: one for k, one in enumerate(decisions) if isinstance(one, Switch)}
     chosen = {name.text for name, _ in job.instance.constants}
     likely = {k: one for k, one in switches.items() if chosen & dict(one.constants).keys()}
@@ -181,7 +203,9 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | St
     if not switches and not seeks_write:
         return None
     with suppress(Spent, Mistakes, RangeError):
-        machine = _Machine(rebuild_machine(trace.execution).for_system(lower(program)), decisions)
+        machine = _Machine(
+            rebuild_machine(trace.execution).for_system(known[names].system), decisions
+        )
         numbers = {one.name: n for n, one in enumerate(machine.system.properties)}
         replays = _Reversals(trace, machine, numbers[prop.name]) if prop.name in numbers else None
         if replays is None or not replays.has_violation():
@@ -206,18 +230,11 @@ def _find_switch(
         tested = (replays.reverse(k, n) for n in replays.list_deciding(k))
         if confirmed := next(filter(None, tested), None):
             alternative, skipped = confirmed
-            if alternative.start > trace.length and _ends_with_tick(trace):
-                continue  # the decision would be shown at that tick, which decides nothing
             if not (is_local and any(trace.steps[n].received for n in skipped)):
                 step = min(alternative.start, trace.length)
                 found.append((len(skipped), Reversal(step, switch, alternative)))
     best = [pair for pair in found if pair[1].switch.overruled or len(found) == 1]
     return min(best, key=lambda pair: pair[0])[1] if best else None
-
-
-def _ends_with_tick(trace: TraceData) -> bool:
-    assert trace.execution is not None
-    return any(map(is_tick, trace.execution.steps[-1:]))
 
 
 def _find_stale_write(

@@ -103,6 +103,11 @@ class Reversal(Frozen):
     switch: Switch
     alternative: Alternative
 
+    @property
+    def is_after_end(self) -> bool:
+        """Whether the switch decides only after the `step`, which is the last: it keeps code from running."""
+        return self.alternative.start > self.step
+
 
 class StaleWrite(Frozen):
     """An assignment whose first `reader` comes much later. Without it, there is no violation."""

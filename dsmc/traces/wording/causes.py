@@ -90,7 +90,8 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
         case Reversal() | StaleWrite():
             is_write = isinstance(one, StaleWrite)
             without = "without it" if is_write else "with that decision reversed from there on"
-            change = fill("{} {}; {}", StepRef(one.step), _describe_effect(trace, one), without)
+            opening = "after {}, {}; {}" if _is_after_end(one) else "{} {}; {}"
+            change = fill(opening, StepRef(one.step), _describe_effect(trace, one), without)
         case Stall():
             change = Phrase("if time had waited for ", join(" and ", one.nodes))
     if waiting := one.alternative.waiting:
@@ -115,7 +116,8 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
         case Unfinished(step) if step == number:
             return Phrase("race: comes before ", _name_work(trace, one))
         case Reversal(step) | StaleWrite(step) if step == number:
-            return Phrase("cause: ", _describe_effect(trace, one))
+            opening = "cause: after this step, " if _is_after_end(one) else "cause: "
+            return Phrase(opening, _describe_effect(trace, one))
     return ""
 
 
@@ -152,8 +154,14 @@ def _describe_stall(one: Stall) -> str:
     )
 
 
+def _is_after_end(one: Reversal | StaleWrite) -> bool:
+    return isinstance(one, Reversal) and one.is_after_end
+
+
 def _describe_effect(trace: TraceData, one: Reversal | StaleWrite) -> str:
     if isinstance(one, Reversal):
-        return describe_switch(trace, trace.steps[one.step], one.switch)
+        step = None if one.is_after_end else trace.steps[one.step]
+        effect = describe_switch(trace, step, one.switch)
+        return effect if step else Phrase("the code ", effect)
     code = quote_code(one.assignment)
     return fill("runs {}, whose value affects nothing else until {}", code, StepRef(one.reader))

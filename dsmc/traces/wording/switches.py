@@ -22,16 +22,26 @@ from dsmc.traces.wording.conditions import name_truth
 _LONGEST, _SHORT = 70, 40
 
 
-def describe_switch(trace: TraceData, step: Step, switch: Switch) -> str:
-    """Say what a step does, despite which operands, and because of which constants.
+def describe_switch(trace: TraceData, step: Step | None, switch: Switch) -> str:
+    """Say what a switch makes the code do, despite which operands, and because of which constants.
 
-    A variable that the step may assign has no single value, and is left out.
+    If it decides in a step, the values that those operands read there are added.
     """
     facts = join(
         " and ",
         [fill("{} is {}", quote_code(e), name_truth(value)) for e, value in switch.overruled],
     )
-    words = set(list_names(facts).values())
+    if step and (values := _list_values(trace, step, set(list_names(facts).values()))):
+        facts = fill("{} ({})", facts, join(", ", values))
+    constants = join(
+        " and ", [fill("{} is {}", Name(name), value) for name, value in switch.constants]
+    )
+    effect = _describe_effect(switch)
+    return fill("{}, because {}", join(" although ", [effect, facts]), constants)
+
+
+def _list_values(trace: TraceData, step: Step, words: set[str]) -> list[str]:
+    """Equate names with their values in a step. A variable that the step may assign has no single value."""
     assert trace.execution is not None
     taken = trace.execution.steps[step.number - 1]
     known: dict[str, str] = {
@@ -43,17 +53,11 @@ def describe_switch(trace: TraceData, step: Step, switch: Switch) -> str:
         if is_declared and v.short_name in words and v.name not in changed:
             values = (describe_location(v, keys, before, before) for keys in list_node_keys(v))
             known |= {c.name: c.was for c in values if c.owner in (None, step.lane)}
-    short = [
+    return [
         equate(name, value)
         for name, value in known.items()
         if name in words and len(value) <= _SHORT
     ]
-    facts = fill("{} ({})", facts, join(", ", short)) if short else facts
-    constants = join(
-        " and ", [fill("{} is {}", Name(name), value) for name, value in switch.constants]
-    )
-    effect = _describe_effect(switch)
-    return fill("{}, because {}", join(" although ", [effect, facts]), constants)
 
 
 def _describe_effect(switch: Switch) -> str:

@@ -189,8 +189,9 @@ class Claim:
 
     def confirm_reversal(self):
         """Search a spec in which a variable negates the operand, and set it before the step."""
-        (number,) = self.read(r"^step (\d+) .* with that decision reversed from there on,")
         start = self.finding.alternative.start
+        opening = r"^after step (\d+), the code" if start > self.trace.length else r"^step (\d+)"
+        (number,) = self.read(opening + " .* with that decision reversed from there on,")
         require(number == min(start, self.trace.length), "the run changes in another step")
         names = [p.name for p in self.system.properties if not isinstance(p, y.NoError)]
         program = derive(self.job, properties=names or [self.prop.name]).program
