@@ -138,6 +138,25 @@ def test_a_deep_timelock_in_a_large_model(codes):
     assert codes(text, limits=Limits(100)) == ["D813"]
 
 
+def test_a_timelock_behind_one_of_many_early_choices(codes):
+    """Random runs alone would miss it."""
+    text = """role Leader {
+      timer lease: 0..1 = 1
+      var setting: 0..200 = 0
+      var round: 0..3 = 0
+      var stuck: bool = false
+      var noise: 0..3 = 0
+      action configure(i in 1..200) when setting == 0 { setting := i }
+      action stir { noise := (noise + 1) mod 4 }
+      deadline renew when lease == 0 and not stuck {
+        if setting == 7 and round == 2 { stuck := true }
+        else { lease := 1; if setting > 0 { round := min(round + 1, 3) } }
+      }
+      deadline back when stuck { stuck := false }
+    }"""
+    assert codes(text) == ["D813"]
+
+
 def test_a_drifting_clock_stops_alone(codes):
     text = """role A[2] { clock c: 0..2 drift at most 2
         var flag: bool

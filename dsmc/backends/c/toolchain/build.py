@@ -257,8 +257,6 @@ def _is_search(text: str) -> bool:
 _runs: dict[str, Compiling] = {}
 #: Guards changes of `_runs` and of the counts of orders.
 _ordering = threading.Lock()
-if hasattr(os, "register_at_fork"):  # a forked process cannot wait for its parent's compilers
-    os.register_at_fork(after_in_child=_runs.clear)
 
 
 def order(text: str, flags: tuple[str, ...]) -> Compiling:

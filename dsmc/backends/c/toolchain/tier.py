@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 from dsmc.backends.c.toolchain import build, selftest
 from dsmc.backends.c.toolchain.build import Compiling
 from dsmc.backends.c.toolchain.tinycc import CompileError, InMemory
-from dsmc.base.background import is_background
 
 _in_memory = functools.cache(InMemory)
 
@@ -102,9 +101,6 @@ class Tier:
     def order(self) -> None:
         """Have the system's compiler make something faster, if it can."""
         if self.name == "cc" or self._compiler or self._coming is not None or self.refused:
-            return
-        if is_background():
-            self.refused = "a background process would leave the compiler's files behind"
             return
         try:
             self._coming = build.order(self._text, self._flags)

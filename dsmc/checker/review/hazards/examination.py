@@ -35,9 +35,9 @@ _NO_WARNINGS = "none"
 
 def list_samples(check: Check) -> list[Call]:
     """Return the call that can spare `examine_program` its sample, if it needs one."""
-    program, searches = unchosen(check.job), Searches(check)
+    program, job = unchosen(check.job), Searches(check).job
     is_needed = _needs_sample(program, list(list_suspects(program)), list_doubtful(program))
-    return [Call(_find_harmless, (searches.job, searches.may_compile))] if is_needed else []
+    return [Call(_find_harmless, (job,))] if is_needed else []
 
 
 def _needs_sample(program: Program, suspects: list[Suspect], doubtful: list[Fault]) -> bool:
@@ -53,12 +53,12 @@ def _take_sample(
     return probed, Sample(system), faults
 
 
-def _find_harmless(job: Job, may_compile: bool) -> list[int] | None:
+def _find_harmless(job: Job) -> list[int] | None:
     """Return the positions of the suspects that the sample clears, or None if it shows another hazard."""
     program = unchosen(job)
     suspects = list(list_suspects(program))
     probed, sample, faults = _take_sample(job, suspects, list_doubtful(program))
-    if any(find_stopped_time(sample, program.deadlines, may_compile=may_compile)):
+    if any(find_stopped_time(sample, program.deadlines)):
         return None
     if not shows_all_faults(sample, faults):
         return None
@@ -95,7 +95,7 @@ def _explore(
     searches: Searches,
 ) -> Iterator[Diagnostic]:
     known: list[Result] = []
-    every, job, may_compile = suspects, searches.job, searches.may_compile
+    every, job = suspects, searches.job
     if any(suspect.safe_form for suspect in suspects):
         results = results or [Result(p, Verdict.UNKNOWN) for p in lower(program).properties]
         compared = [result for result in results if not isinstance(result.prop, _UNCOMPARED)]
@@ -103,11 +103,11 @@ def _explore(
         if compared and not known:  # no safe form can violate more
             suspects = [suspect for suspect in suspects if not suspect.safe_form]
     if _needs_sample(program, suspects, doubtful):
-        if (harmless := find_result(_find_harmless, job, may_compile)) is not None:
+        if (harmless := find_result(_find_harmless, job)) is not None:
             suspects = [one for one in suspects if not any(one is every[n] for n in harmless)]
         else:
             probed, sample, faults = _take_sample(job, suspects, doubtful)
-            yield from find_stopped_time(sample, program.deadlines, may_compile=may_compile)
+            yield from find_stopped_time(sample, program.deadlines)
             yield from find_impossible(derive(job, properties=()).program, sample, faults, searches)
             suspects = keep_witnessed(suspects, probed, sample)
     yield from confirm(suspects, known, searches)
@@ -116,7 +116,7 @@ def _explore(
 def examine_variant(program: Program, system: y.System) -> Iterator[Diagnostic]:
     """Yield the warnings about time in a system that has other faults than the program."""
     if program.deadlines:
-        yield from find_stopped_time(Sample(system), program.deadlines, may_compile=False)
+        yield from find_stopped_time(Sample(system), program.deadlines)
 
 
 def examine_lassos(

@@ -75,11 +75,6 @@ class Sample:
                 yield self._states[place]
                 place += 1
 
-    @property
-    def share_taken(self) -> float:
-        """How much of its budget the sample has used."""
-        return 1 - self._steps_left / SAMPLE_STEPS
-
     def list_successors(self, state: State) -> Sequence[State]:
         """Return the successors of a sampled state."""
         return self._successors[state][0]

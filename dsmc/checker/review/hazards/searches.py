@@ -29,7 +29,6 @@ class Searches:
         request = Request(parent.options, parent.statistics, Traits(properties=()))
         #: The options on which the answers depend.
         self.options = choose_options(request, Purpose.IMPOSSIBLE_FAULTS)
-        self.may_compile = self.options.engine != "python"
         self._rechecked: dict[Program, Report | None] = {}
 
     def find_unviolated(self, machine: PythonMachine, assertions: set[int]) -> set[int] | None:

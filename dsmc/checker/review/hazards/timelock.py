@@ -14,7 +14,6 @@ from dsmc.backends.python.machine import Facts, PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
-from dsmc.checker.review.hazards.bursts import may_stop_time
 from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
 from dsmc.checker.review.hazards.sample import SAMPLE_STEPS, Sample, build_machine, is_true
 from dsmc.engine.growing import LOOK
@@ -28,8 +27,6 @@ from dsmc.reduce.slice import slice_with_fairness
 
 #: The most successors that are generated from one state in the hope that time is free again.
 _CLOSURE_STEPS = SAMPLE_STEPS // 4
-#: The share of a sample that is always examined.
-_FIRST_SHARE = 0.1
 #: A warning lists this many of the last steps before the timelock.
 _STEPS_SHOWN = 5
 
@@ -39,13 +36,8 @@ def list_ticks(system: y.System) -> list[y.Action]:
     return [action for action in system.actions if action.origin.construct is y.Construct.TICK]
 
 
-def find_stopped_time(
-    sample: Sample, names: Collection[str], *, may_compile: bool
-) -> Iterator[Diagnostic]:
-    """Yield a warning for a timelock, and one for each other deadline that leaves its guard true.
-
-    If it `may_compile`, most of a large sample is taken only when random runs in C raise a suspicion.
-    """
+def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagnostic]:
+    """Yield a warning for a timelock, and one for each other deadline that leaves its guard true."""
     system = sample.machine.system
     deadlines = [action for action in system.actions if action.name in names]
     if not deadlines:
@@ -56,10 +48,6 @@ def find_stopped_time(
         if locking := next(filter(None, (group.find_lock(state) for group in groups)), []):
             yield _describe_lock(locking, sample.list_steps_to(state))
             break
-        if may_compile and sample.share_taken >= _FIRST_SHARE:
-            if not may_stop_time(system, deadlines, list_ticks(system)):
-                break
-            may_compile = False
     failed = {system.properties[number].span for number in sample.violated}
     for action in deadlines:
         if action.span in failed and action not in locking:
