@@ -1,7 +1,8 @@
 """Computes results in a forked process, while this one does other work on another core.
 
 It only saves time. A caller that finds no result here computes it as usual, so the calls must be
-repeatable, and their side effects must not matter. Their results should be plain data.
+repeatable, and their side effects must not matter. The process can be killed at any time, so they
+must write no files and start no compiler. Their results should be plain data.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import os
 import pickle
 import signal
+import sys
 import threading
 import time
 import warnings
@@ -18,7 +20,7 @@ from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from dsmc.base import limits
 from dsmc.base.lifeline import kill_on_close
-from dsmc.base.resources import cores, has_spare_memory
+from dsmc.base.resources import cores, has_spare_memory, most_bytes
 
 T = TypeVar("T")
 #: The seconds after which a caller stops waiting. A forked process can block on a lock that another
@@ -37,8 +39,6 @@ class Call(NamedTuple):
 
 class _Local(threading.local):
     may_fork = False
-    #: Whether this is the forked process.
-    is_background = False
 
     def __init__(self) -> None:
         self.workers: list[_Worker] = []
@@ -48,8 +48,11 @@ _local = _Local()
 
 
 def allow_forks() -> None:
-    """Let this thread fork. Only the owner of the process may decide that, so a library call never does."""
-    _local.may_fork = hasattr(os, "fork")
+    """Let this thread fork. Only the owner of the process may decide that, so a library call never does.
+
+    Other systems than Linux cannot tie the life of the forked process to this one.
+    """
+    _local.may_fork = sys.platform == "linux"
 
 
 @contextmanager
@@ -62,11 +65,6 @@ def forbid_forks() -> Iterator[None]:
         _local.may_fork = before
 
 
-def is_background() -> bool:
-    """Return whether this is a forked process, which may be killed at any time."""
-    return _local.is_background
-
-
 @contextmanager
 def precompute(
     list_calls: Callable[[], Sequence[Call]], threads: int, memory: int | None
@@ -76,11 +74,12 @@ def precompute(
     `threads` is the number that the user allows, or 0 for any.
     """
     worker = None
-    may_fork = _local.may_fork and min(threads or cores(), cores()) > 1
-    if may_fork and has_spare_memory(memory) and (calls := list_calls()):
-        with suppress(OSError):  # no room for another process
-            worker = _Worker(calls, memory)
-            _local.workers.append(worker)
+    if _local.may_fork and threads != 1 and cores() > 1:
+        memory = memory or most_bytes()
+        if has_spare_memory(memory) and (calls := list_calls()):
+            with suppress(OSError):  # no room for another process
+                worker = _Worker(calls, memory // 2)
+                _local.workers.append(worker)
     try:
         yield
     finally:
@@ -92,7 +91,7 @@ def precompute(
 def find_result(function: Callable[..., T], *arguments: object) -> T | None:
     """Return the result of a precomputed call, and wait for it if it is running.
 
-    Return None if the call has not begun, which cancels it, or if it has failed.
+    Return None if the call has not begun, which cancels it, or if it fails or takes too long.
     """
     call = Call(function, arguments)
     worker = next((one for one in _local.workers if call in one.calls), None)
@@ -109,7 +108,7 @@ def compute(function: Callable[..., T], *arguments: object) -> T:
 class _Worker:
     """A forked process that makes some calls, and sends each result with its number through a pipe."""
 
-    def __init__(self, calls: Sequence[Call], memory: int | None) -> None:
+    def __init__(self, calls: Sequence[Call], memory: int) -> None:
         from mmap import mmap
 
         self.calls = calls
@@ -132,10 +131,10 @@ class _Worker:
             os.close(writer)
             os.close(lifeline)
 
-    def _serve(self, writer: int, lifeline: int, memory: int | None) -> NoReturn:
+    def _serve(self, writer: int, lifeline: int, memory: int) -> NoReturn:
         """Run in the forked process. Ctrl-C stays blocked there, and any exception ends it silently."""
         try:
-            _local.may_fork, _local.is_background, _local.workers = False, True, []
+            _local.may_fork, _local.workers = False, []
             limits.forget()
             kill_on_close(lifeline, os.getpid())
             self._close_pipes()
@@ -150,7 +149,7 @@ class _Worker:
             os._exit(0)
 
     def take(self, number: int) -> Any:
-        """See `find_result`."""
+        """Return the result of a call by its number, or None if the caller must compute it."""
         from select import select
 
         if not self._begun[number]:

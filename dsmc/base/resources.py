@@ -49,10 +49,9 @@ def most_bytes() -> int:
     return int(_SHARE * available)
 
 
-def has_spare_memory(limit: int | None) -> bool:
-    """Return whether this process uses under half of a memory limit, or else of the available memory."""
-    used = resident_bytes()
-    return 2 * used < (limit or used + _measure_available())
+def has_spare_memory(limit: int) -> bool:
+    """Return whether this process uses under half of a memory limit."""
+    return 2 * resident_bytes() < limit
 
 
 def _measure_unreclaimable(cgroup: Path) -> int:

@@ -14,7 +14,7 @@ from pathlib import Path
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.wide import needs_sampling
 from dsmc.base.aliases import forward
-from dsmc.base.background import precompute
+from dsmc.base.background import forbid_forks, precompute
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits, reserve_stack
@@ -107,6 +107,7 @@ def check(
             from dsmc.base.cluster import connect
 
             if is_valid(job, options.limits):
+                stack.enter_context(forbid_forks())  # Ray has threads of its own
                 stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
         known = KnownResults(announce, on_compiled, on_validated)

@@ -180,7 +180,9 @@ class _Loop(Control):
             fields = (states, milestone, counts.levels, counts.frontier, 0.0, "", hit)
             calls = self._space.count_observer_calls()
             self.milestones.append(
-                Progress(*fields) if calls is None else ObservedMilestone(*fields, None, calls)
+                Progress(*fields)
+                if calls is None
+                else ObservedMilestone(*fields, observer_calls=calls)
             )
         passed = tuple(self.milestones[self._reported_milestones :])
         self._reported_milestones = len(self.milestones)

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import sys
 import time
 
 import pytest
@@ -10,7 +11,7 @@ from dsmc.base import background
 from dsmc.base.background import Call, compute, find_result, forbid_forks, precompute
 from dsmc.base.limits import LimitReached, enforce
 
-pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="forks only on Linux")
 
 
 @pytest.fixture(autouse=True)
@@ -35,7 +36,7 @@ def report(path, size=0):
 
 def misbehave(path, how):
     """Return the caller's process. In any other process, fail."""
-    if background.is_background():
+    if not background._local.may_fork:
         path.write_text(str(os.getpid()))
         {
             "raises": lambda: 1 // 0,

@@ -1,6 +1,6 @@
 """Warnings, vacuity, unused handlers and the audit say the same whether or not a fork prepares them."""
 
-import os
+import sys
 
 import pytest
 
@@ -13,7 +13,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import at_once
 from tests.support.generator import generate, load_text
 
-pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="forks only on Linux")
 
 REGISTER = """history h: register<0..1> = 0
 guarantee linearizable(h)
@@ -61,6 +61,7 @@ def summarise(text, threads, **options):
     )
 
 
+@pytest.mark.slow
 def test_each_part_is_prepared(used):
     alone = summarise(REGISTER, 1, reductions=REDUCED)
     assert not used

@@ -7,6 +7,7 @@ from dsmc.checker.api import program_of
 from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import variants
 from dsmc.checker.smaller.trial import Precedent, Trial
+from dsmc.checker.verdicts import Evidence
 from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Overrides
 from tests.support.generator import generate, load_text
@@ -42,11 +43,13 @@ def test_merged_messages_and_reductions_come_first():
     assert searches == [("identical messages merged", "static_reductions")]
 
 
+@pytest.mark.slow
 def test_a_violation_is_still_found():
     precedent = check_instance(RESEND, ("N=3",))[0]
     assert check_instance(RESEND, ("N=4",), precedent)[1] == {"low": "violated"}
 
 
+@pytest.mark.slow
 def test_the_unordered_network_comes_first(monkeypatch):
     monkeypatch.setattr(variants, "STATES_IN_QUEUES", 2)
     precedent, _, searches, _ = check_instance(VOTES, ("N=3",))
@@ -54,6 +57,22 @@ def test_the_unordered_network_comes_first(monkeypatch):
     _, verdicts, searches, _ = check_instance(VOTES, ("N=4",), precedent)
     assert verdicts == {"late": "holds"}
     assert {variant for variant, _ in searches} == {"unordered network"}
+
+
+def test_a_shortcut_that_is_stopped_keeps_its_verdicts_and_says_why(monkeypatch):
+    text = RESEND + "invariant zero { Receiver.n == 0 }"
+    precedent = check_instance(RESEND, ("N=2",))[0]
+    replay = Evidence.find_trace
+
+    def stop_after_first_run(evidence, number):
+        trial._runner.abandon()
+        return replay(evidence, number)
+
+    trial = Trial(load_text(text), Overrides(("N=3",)), OPTIONS, None, precedent)
+    monkeypatch.setattr(Evidence, "find_trace", stop_after_first_run)
+    found, _ = trial.run(1e6)
+    assert [result.name for result in found.violations] == ["zero"]
+    assert GROWS not in {result.note for result in found.results}
 
 
 def test_an_instance_that_runs_out_of_work_is_tried_again():

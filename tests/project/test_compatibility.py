@@ -58,7 +58,11 @@ def test_every_module_path_imports_and_shadows_nothing(release):
         package, _, child = name.rpartition(".")
         names = vars(importlib.import_module(package or name))
         before = names.get(child)
-        importlib.import_module(name)
+        try:
+            importlib.import_module(name)
+        except ModuleNotFoundError as error:
+            if error.name != "ray":  # it is optional, and the newest Python may lack it
+                raise
         assert before is None or names[child] is before, name
 
 

@@ -86,15 +86,14 @@ class Trial:
         self._parent.runner.raise_if_stopped()
         stopped = self._runner.stopped or report.statistics.stopped
         s = report.statistics
-        if not s.states:  # a shortcut has skipped the reported search
+        if not s.states:  # the check ended after a shortcut, before its own search
             searches = (entry.statistics for entry in self._runner.log if entry.statistics)
             s = max(searches, key=lambda search: search.states, default=s)
         s = replace(s, seconds=time.perf_counter() - began, stopped=stopped)
         results = tuple(map(self._label, report.results))
         causes = {cause_of(result.note) for result in results} - {None, Cause.FIRST_FOUND}
         is_cheap = not causes and self._searched <= _CHEAP * work
-        needs_work = bool(causes and {*causes, cause_of(stopped)} & _TEMPORARY)
-        size = Size(self._runner.log, not causes, needs_work, is_cheap)
+        size = Size(self._runner.log, not causes, bool(causes & _TEMPORARY), is_cheap)
         self.precedent = None if causes else Precedent(report.statistics, report.shortcut)
         return SmallerInstance(self._flags, report.job, results, s), size
 

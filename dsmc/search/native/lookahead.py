@@ -51,6 +51,8 @@ class Lookahead:
         self.seconds = 0.0
         #: The position that the loop knows, if the search may be beyond it.
         self._seen: Position | None = None
+        self._thread: threading.Thread | None = None
+        self._done = threading.Event()
 
     @property
     def position(self) -> Position:
@@ -81,26 +83,32 @@ class Lookahead:
         if self._unseen and self._unseen[-1].event is not Event.PAUSED:
             yield
             return
-        self._seen, done = self.position, threading.Event()
-        thread = threading.Thread(target=self._record, args=(done, may_continue), name="lookahead")
-        has_failed = True
+        self._seen, self._done = self.position, threading.Event()
+        self._thread = threading.Thread(target=self._record, args=(may_continue,), name="lookahead")
         try:
-            start_with_stack(thread, self._stack_size)
+            start_with_stack(self._thread, self._stack_size)
             yield
-            has_failed = False
-        finally:
-            self._join(thread, done, cancels=has_failed)
+        except BaseException:
+            self.close()
+            raise
+        self._join()
         if not self._unseen:
             self._seen = None
 
-    def _record(self, done: threading.Event, may_continue: Callable[[], bool]) -> None:
-        if done.wait(_DELAY):
+    def close(self) -> None:
+        """End the search if it still runs, even in the middle of a state."""
+        if self._thread:
+            self._search.cancel()
+            self._join()
+
+    def _record(self, may_continue: Callable[[], bool]) -> None:
+        if self._done.wait(_DELAY):
             return
         search, event, milestone = self._search, Event.PAUSED, 0
         search.leave_cores(1)
         try:
             transitions = search.counts().transitions
-            while event is Event.PAUSED and not done.is_set() and may_continue():
+            while event is Event.PAUSED and not self._done.is_set() and may_continue():
                 while milestone <= transitions:
                     milestone = find_next_milestone(milestone)
                 began = time.perf_counter()
@@ -113,17 +121,16 @@ class Lookahead:
         finally:
             search.leave_cores(0)
 
-    def _join(self, thread: threading.Thread, done: threading.Event, *, cancels: bool) -> None:
-        """Wait for the thread. If it `cancels`, or after a limit or Ctrl-C, not even for a whole state."""
+    def _join(self) -> None:
+        """End the current slice, and wait for the thread. A limit or Ctrl-C cancels the search."""
         search = self._search
         try:
             with Interrupts(search.cancel):
-                done.set()
-                if cancels:
-                    search.cancel()
-                while thread.is_alive():
+                self._done.set()
+                while self._thread and self._thread.is_alive():
                     search.end_slice()
-                    thread.join(_RETRY)
+                    self._thread.join(_RETRY)
+                self._thread = None
         finally:
             search.cancel(is_cancelled=False)
 

@@ -19,7 +19,7 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import Interrupts, overtime
-from dsmc.base.resources import cores, has_spare_memory
+from dsmc.base.resources import cores, has_spare_memory, most_bytes
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Pump, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import Pumps
@@ -101,6 +101,8 @@ class NativeSpace(CompiledSpace):
                     renumber=numbering.share if numbering else None,
                 )
             )
+            self._lookahead = Lookahead(self.search, self._code.stack.size)
+            stack.callback(self._lookahead.close)
             self._resources = stack.pop_all()
         stores_graph = self.store is Store.EXACT and not self.is_depth_first
         self.has_liveness_graph = stores_graph and supports_liveness(system)
@@ -108,7 +110,7 @@ class NativeSpace(CompiledSpace):
         if config.checkpoint:
             searched = Searched(machine, symmetric, layout, text, goal.properties, goal.exhaustive)
             self._checkpoint = Checkpointer(where, self.search, numbering, searched, model)
-        self._lookahead, self._memory = Lookahead(self.search, self._code.stack.size), limits.memory
+        self._memory = limits.memory
         # Observers run in Python. Checkpoints and liveness checks read all stored states.
         needs_loop = system.observers or config.checkpoint or goal.exhaustive or self.is_depth_first
         self._may_look_ahead = self.search.threads > 1 and not needs_loop
@@ -158,9 +160,8 @@ class NativeSpace(CompiledSpace):
         """Keep the other cores searching during a block, unless the loop may need the states."""
         if not self._may_look_ahead or self._is_young or event is not binding.Event.PAUSED:
             return nullcontext()
-        return self._lookahead.run(
-            lambda: control.seconds_left > 0 and has_spare_memory(self._memory)
-        )
+        memory = self._memory = self._memory or most_bytes()
+        return self._lookahead.run(lambda: control.seconds_left > 0 and has_spare_memory(memory))
 
     @property
     def seconds_ahead(self) -> float:

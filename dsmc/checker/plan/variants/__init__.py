@@ -60,11 +60,19 @@ def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
 
     The unordered network is tried only if there is a way to `confirm` it.
     """
-    if shortcut := original.shortcut:
-        skipped, original = (yield from check_variant(original)), replace(original, shortcut=None)
-        decision = yield from _take_shortcut(original, shortcut, skipped, confirm)
-        if decision.is_interrupted or not decision.ledger.open:
-            return decision
+    if not original.shortcut:
+        return (yield from _decide_fully(original, confirm))
+    plain = replace(original, shortcut=None)
+    skipped = yield from check_variant(original)
+    first = yield from _take_shortcut(plain, original.shortcut, skipped, confirm)
+    if not first.ledger.open or (first.reported.stops_at_first and first.has_counterexample):
+        return first
+    # If the check must end, this only gives the open properties their true reason.
+    last = yield from _decide_fully(plain, confirm)
+    return last.adopt(first.select(first.ledger.decided), Relation.REFINEMENT)
+
+
+def _decide_fully(original: Variant, confirm: Confirm | None) -> Plan:
     if confirm and unordered.collects_from_queues(original.program):
         decision = yield from _decide_on_queues(original, confirm)
     else:

@@ -142,7 +142,7 @@ class Search(Resource):
         self._should_stop = STOP_CALLBACK()
         self._c.dsmc_observers(self._handle, self._observers.function)
         self._boxes: dict[int, list[int]] = {}
-        self._is_depth_first = False
+        self._is_depth_first = self._is_in_background = False
         self._decided_initially: frozenset[int] = frozenset()
 
     def close(self) -> None:
@@ -167,7 +167,12 @@ class Search(Resource):
     def set_stop_check(self, should_stop: Callable[[], bool]) -> None:
         """Set the function that C polls when the expansion of one state outlasts its time slice."""
         interrupts = self._interrupts
-        self._should_stop = STOP_CALLBACK(lambda: interrupts.pending or should_stop())
+
+        def is_over() -> bool:
+            # During a pause, a pending interrupt may be meant only for the work of that pause.
+            return (interrupts.pending and not self._is_in_background) or should_stop()
+
+        self._should_stop = STOP_CALLBACK(is_over)
         self._c.dsmc_ask(self._handle, self._should_stop)
 
     def set_load_limit(self, messages: int, grows_since: int = 0) -> None:
@@ -197,7 +202,10 @@ class Search(Resource):
         stack for its model. The thread that owns the search handles the limits and Ctrl-C.
         """
         self._c.dsmc_milestone(self._handle, milestone)
-        return Event(self._c.dsmc_run(self._handle, seconds))
+        self._is_in_background = True
+        event = self._c.dsmc_run(self._handle, seconds)
+        self._is_in_background = False
+        return Event(event)
 
     def leave_cores(self, count: int) -> None:
         """Start so many fewer threads from now on."""
