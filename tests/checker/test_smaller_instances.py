@@ -22,6 +22,7 @@ from dsmc.checker.smaller.sizes import Size
 from dsmc.checker.strategies import explicit
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Statistics
+from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
 from dsmc.frontend.variants import derive
 from dsmc.reports.commands.check import report_text
@@ -301,6 +302,21 @@ def test_ctrl_c_in_a_smaller_instance_ends_the_check(spec, eager):
     report = check(*load(spec(DIGITS + DEEP)), Options(engine="python"), interrupt)
     assert (report.interrupted, report.result("deep").word) == (True, "unknown")
     assert report.smaller[0].is_decided
+
+
+def test_the_time_for_instances_is_not_called_the_limit(spec, monkeypatch):
+    run = trial.Trial.run
+
+    def run_out_of_time(one, work):
+        (found, size), stop = run(one, work), time_limit(0.48)
+        results = tuple(replace(result, note=stop) for result in found.results)
+        statistics = replace(found.statistics, stopped=stop)
+        return SmallerInstance(found.flags, found.job, results, statistics), size
+
+    monkeypatch.setattr(trial.Trial, "run", run_out_of_time)
+    report = check(*load(spec(DIGITS + DEEP)), LIMITED)
+    stops = [entry.statistics.stopped for entry in report.attempts if entry.reason == "smaller"]
+    assert stops == ["the plan moved on"]
 
 
 def test_an_instance_stops_when_its_work_runs_out(spec):

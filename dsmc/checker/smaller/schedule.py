@@ -5,7 +5,6 @@ A check that never comes to that loads no other module of this package.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Collection, Iterable
 from typing import TYPE_CHECKING
 
@@ -76,18 +75,18 @@ class Schedule:
         done = self._searched + estimate_overhead(self._known.system, self._runner.log)
         done += measure_work() - self._metered
         had = self._trials.spent if self._trials else 0.0
-        near_limit = _EARLY_SHARE * (self._options.limits.seconds or math.inf)
         allowance = had + find_spare(now, had) if done >= _START_WORK else 0.0
-        if (
-            done >= max(near_limit, _LEAST_WORK)
-            and (self._runner.seconds_left() or 0) <= near_limit
-        ):
+        if done >= _LEAST_WORK and self._is_limit_near(done):
             allowance = max(allowance, _EARLY_WORK)
         if allowance <= had:
             return 0.0
         self._allowance, trials = allowance, self._load()
         self._runner.notice(trials.proceed(allowance, self._runner.seconds_left))
         return trials.spent - had
+
+    def _is_limit_near(self, work: float) -> bool:
+        limit, left = self._options.limits.seconds, self._runner.seconds_left()
+        return bool(limit and left is not None and min(work, limit - left) >= _EARLY_SHARE * limit)
 
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """See `Companion`."""
@@ -125,7 +124,9 @@ class Schedule:
         with catch_stop(runner.notice), enforce_instead(seconds, limits.memory):
             for result in list_decided():
                 self._known.add(result)
-            runner.notice(self._load().proceed(allowance, TimeLeft(seconds), needs_one=is_late))
+            trials = self._load()
+            trials.has_own_time = True
+            runner.notice(trials.proceed(allowance, TimeLeft(seconds), needs_one=is_late))
 
     def _seek_runs(self, names: list[str]) -> None:
         """Look for runs that the symbolic engine cannot find, in instances that can be enumerated."""

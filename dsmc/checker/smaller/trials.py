@@ -21,7 +21,7 @@ from dsmc.checker.smaller.sizes import Size, compare_sizes
 from dsmc.checker.smaller.trial import Precedent, Trial
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import Cause, Stopped, catch_stop, cause_of, time_limit
+from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of, time_limit
 from dsmc.frontend.project import Job, Overrides, apply_overrides
 from dsmc.frontend.typecheck.program import check_spec
 
@@ -57,6 +57,8 @@ class Trials:
         self.spent = self._last = self._due = 0.0
         #: The properties for which `seek` needs runs.
         self._sought: Collection[str] = ()
+        #: Whether the check has ended, so that the time of the instances is not the user's limit.
+        self.has_own_time = False
 
     def proceed(
         self, allowance: float, seconds_left: Callable[[], float | None], *, needs_one: bool = False
@@ -161,6 +163,8 @@ class Trials:
             self._precedents[point] = trial.precedent
         self._last = trial.work
         self.spent += self._last
+        is_late = any(cause_of(result.note) is Cause.TIME_LIMIT for result in found.results)
+        found = _hide_time_limit(found) if self.has_own_time else found
         s = found.statistics
         self._log.append(LogEntry("smaller", found.flags, "smaller instance", s.seconds, s))
         shown = _omit(found, self._known.decided)
@@ -168,7 +172,7 @@ class Trials:
             self._announce(shown)
         self._instances[point] = found
         self.confirmed.add(found)
-        if any(cause_of(result.note) is Cause.TIME_LIMIT for result in found.results):
+        if is_late:
             raise Stopped(time_limit(options.limits.all_seconds))
         self._sizes[point, work] = size
 
@@ -204,6 +208,17 @@ class Trials:
                     yield Growth(
                         dimension.name, low, high, factor.value, factor.is_exact, dimension.fault
                     )
+
+
+def _hide_time_limit(found: SmallerInstance) -> SmallerInstance:
+    """Say that the plan has ended the check of an instance, in place of a limit that nobody set."""
+
+    def reword(stop: str) -> str:
+        return Stop(Cause.ABANDONED) if cause_of(stop) is Cause.TIME_LIMIT else stop
+
+    results = tuple(replace(result, note=reword(result.note)) for result in found.results)
+    statistics = replace(found.statistics, stopped=reword(found.statistics.stopped))
+    return SmallerInstance(found.flags, found.job, results, statistics)
 
 
 def _is_within(point: Point, other: Point) -> bool:
