@@ -140,7 +140,7 @@ def list_undecided_by_walks(system: y.System, numbers: set[int]) -> set[int]:
     idle = build_machine(replace(system, actions=()))  # compiles no action a second time
     initial = some_of(idle.initial)
     violated: list[int] = []
-    steps, seen, tries = 0, set[State](), _TRIES_PER_STEP * _RANDOM_STEPS
+    steps, allowed, tries, seen = 0, 0, 0, set[State]()
 
     def step(groups: list[list[ByAction]], state: State) -> list[State]:
         """Return the successors by a random enabled action of the first group that has one."""
@@ -154,8 +154,10 @@ def list_undecided_by_walks(system: y.System, numbers: set[int]) -> set[int]:
                     return moves
         return []
 
-    while left and initial and tries:
-        if steps >= min(_RANDOM_STEPS, _WALK_LENGTH + _STEPS_PER_STATE * len(seen)):
+    while left and initial:
+        before, allowed = allowed, min(_RANDOM_STEPS, _WALK_LENGTH + _STEPS_PER_STATE * len(seen))
+        tries += _TRIES_PER_STEP * (allowed - before)
+        if steps >= allowed or not tries:
             break
         groups: list[list[ByAction]] = [[], []]
         spared = _REACTIONS if random.below(2) else ()
