@@ -136,6 +136,9 @@ class _Worker:
         try:
             _local.may_fork, _local.workers = False, []
             limits.forget()
+            silent = os.open(os.devnull, os.O_WRONLY)
+            for stream in (1, 2):  # the message of a crash must not end up in the report
+                os.dup2(silent, stream)
             kill_on_close(lifeline, os.getpid())
             self._close_pipes()
             with limits.enforce(memory=memory), os.fdopen(writer, "wb") as pipe:

@@ -41,6 +41,7 @@ def misbehave(path, how):
         {
             "raises": lambda: 1 // 0,
             "dies": lambda: os.kill(os.getpid(), signal.SIGKILL),
+            "complains": lambda: os.write(1, b"crash") and os.write(2, b"crash") and 1 // 0,
             "hangs": lambda: time.sleep(600),
         }[how]()
     return os.getpid()
@@ -58,7 +59,7 @@ def test_results_of_any_size_arrive_in_any_order(tmp_path):
         os.kill(pid, 0)
 
 
-@pytest.mark.parametrize("how", ["raises", "dies", "hangs"])
+@pytest.mark.parametrize("how", ["raises", "dies", "complains", "hangs"])
 def test_the_caller_makes_a_call_that_fails(tmp_path, monkeypatch, capfd, how):
     monkeypatch.setattr(background, "_PATIENCE", 0.1)
     call = (misbehave, tmp_path / "a", how)
