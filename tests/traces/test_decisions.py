@@ -162,11 +162,10 @@ def test_a_crash_inside_a_step_names_the_write_that_it_erases(tmp_path):
     assert "erases this step's write to volatile seen\n" in find_trace(tmp_path, text).render()
 
 
-def test_a_decision_after_the_end_is_not_attributed_to_the_last_step(tmp_path):
+def test_a_decision_is_not_shown_at_a_later_tick(tmp_path):
     text = """const K = 1
     role A { timer fuse: 0..2 = 2; var x: 0..1 = 0; process { x := x; if K == 2 { x := 1 } } }
     ltl changes { A.x == 0 until A.x == 1 }"""
     trace = find_trace(tmp_path, text)
     assert trace.steps[-1].title == "time passes"
-    (cause,) = trace.causes
-    assert cause.startswith(f"after step {trace.length}, the code skips `x := 1`, because K is 1;")
+    assert trace.length not in {one.step for one in trace.culprits}

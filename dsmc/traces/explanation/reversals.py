@@ -39,6 +39,7 @@ from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Reversal, StaleWrite, Switch, TurningPoint
 from dsmc.traces.record.following import Path, count_differences
+from dsmc.traces.record.timers import is_tick
 
 #: A value is stale after so many steps, and omitting its assignment may disable so many.
 _STALE, _DERAILED = 6, 2
@@ -230,11 +231,18 @@ def _find_switch(
         tested = (replays.reverse(k, n) for n in replays.list_deciding(k))
         if confirmed := next(filter(None, tested), None):
             alternative, skipped = confirmed
+            if alternative.start > trace.length and _ends_with_tick(trace):
+                continue  # the spec may have made the decision before time passed
             if not (is_local and any(trace.steps[n].received for n in skipped)):
                 step = min(alternative.start, trace.length)
                 found.append((len(skipped), Reversal(step, switch, alternative)))
     best = [pair for pair in found if pair[1].switch.overruled or len(found) == 1]
     return min(best, key=lambda pair: pair[0])[1] if best else None
+
+
+def _ends_with_tick(trace: TraceData) -> bool:
+    assert trace.execution is not None
+    return any(map(is_tick, trace.execution.steps[-1:]))
 
 
 def _find_stale_write(
