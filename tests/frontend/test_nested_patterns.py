@@ -154,7 +154,7 @@ def test_let_and_a_callback_take_tuples_apart(checked):
         ("(Answer, bool)", "(a, _)", "D203 `a` shadows"),
         ("(Answer, bool)", "(nopes, true); else", "D828 resembles a case of `Answer`"),
         ("option<Result>", "some(failed(nopes)); else", "D828 resembles a case of `Answer`"),
-        ("option<Answer>", "some(nopes); none", ""),
+        ("option<Answer>", "some(nopes); none", "D828 resembles a case of `Answer`"),
         ("(0..1, bool)", "(0, _); (1, _)", "D313 an arm with a number"),
         ("option<Result>", "some(ok(K)); none", "D313 an arm with a number"),
         ("option<Result>", "some(ok(w: 1)); else", "D311 `ok` has no field `w`"),
@@ -286,6 +286,8 @@ def test_a_wrong_message_pattern_has_one_error(tmp_path, pattern, code):
 @pytest.mark.parametrize(
     ("handler", "expected"),
     [
+        ("M(bussy) { skip }", ["D828"]),
+        ("M(result) { skip }", []),
         ("M(some(bussy)) { skip }", ["D828"]),
         ("M(some(failed(nopes))) { skip }", ["D828"]),
         ("M(some(failed(nopes))) { assert nopes == yes }", []),

@@ -140,9 +140,7 @@ class _ArmChecker:
         #: Whether it has a number, a constant or a repeated name.
         self.compares_values = False
 
-    def check(
-        self, pattern: ast.ConstructorPattern, value: x.Expr, *, is_nested: bool = False
-    ) -> Shape | None:
+    def check(self, pattern: ast.ConstructorPattern, value: x.Expr) -> Shape | None:
         """Match a value with a constructor, and return the shape of the values that may fit."""
         checked = constructors.check(self._scope, _read_constructor(pattern), value.type)
         if checked is None:
@@ -150,32 +148,29 @@ class _ArmChecker:
             return None
         case, parts = checked
         self._test_case(value, case)
-        is_nested |= isinstance(value.type, t.Tuple | t.Record)
         fields, shapes = constructors.list_cases(value.type)[case].fields, []
         for index, part in enumerate(parts):
             field = x.Field(value, case, index, fields[index][1])
             if not isinstance(value.type, t.Option):  # with a place, it would read as a written `?`
                 field = field.at(part.span)
-            shapes.append(self._check_part(part, field, is_nested=is_nested))
+            shapes.append(self._check_part(part, field))
         return Shape(case, tuple(shapes))
 
-    def _check_part(self, part: Any, value: x.Expr, *, is_nested: bool) -> Shape | None:
+    def _check_part(self, part: Any, value: x.Expr) -> Shape | None:
         match part:
             case ast.Ident():
-                return self._check_name(part, value, is_nested=is_nested)
+                return self._check_name(part, value)
             case _ if isinstance(part, ast.ConstructorPattern):
-                return self.check(part, value, is_nested=True)
+                return self.check(part, value)
         return self._compare(part, value)
 
-    def _check_name(self, name: ast.Ident, value: x.Expr, *, is_nested: bool) -> Shape | None:
+    def _check_name(self, name: ast.Ident, value: x.Expr) -> Shape | None:
         scope, env, unique = self._scope, self._env, self._scope.fresh(name.text)
         if name.text in self._bound:
             scope.compares[name.span] = True
             self._test_equal(value, self._bound[name.text], name.span)
             self.is_exact, self.compares_values = False, True
-        elif patterns.is_compared(
-            scope, name, value.type, env, patterns.Place.ARM, [self._code], is_nested=is_nested
-        ):
+        elif patterns.is_compared(scope, name, value.type, env, patterns.Place.ARM, [self._code]):
             return self._compare(ast.Name(name).at(name.span), value)
         else:
             self.bindings.append((name.text, unique, value))

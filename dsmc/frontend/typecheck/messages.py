@@ -237,13 +237,7 @@ def _fields(
                 case ast.Name(ast.Ident("_")):
                     pass
                 case ast.Name(ident) if patterns.is_compared(
-                    scope,
-                    ident,
-                    leaf.type,
-                    env,
-                    patterns.Place.FIELD,
-                    code,
-                    is_nested=bool(leaf.path),
+                    scope, ident, leaf.type, env, patterns.Place.FIELD, code
                 ):
                     part = _Part(equal=check_compared(scope, leaf.written, env, leaf.type))
                 case ast.Name(ident):

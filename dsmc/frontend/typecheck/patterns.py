@@ -42,16 +42,13 @@ def is_compared(
     env: Env,
     place: Place,
     code: Iterable[Node | None],
-    *,
-    is_nested: bool = False,
 ) -> bool:
     """Decide whether a name compares with the value of type `of`, or else binds it in `code`.
 
-    Warns of a name that could be meant either way. In a tuple or an inner constructor, which
-    `is_nested` says, that includes a name that resembles a case of its type.
+    Warns of an unused name that could be meant either way.
     """
     compares = name.text != "_" and _names_value(scope, name, of, env, place)
-    doubt = "" if compares else _find_doubt(scope, name, of, place, is_nested=is_nested)
+    doubt = "" if compares else _find_doubt(scope, name, of, place)
     if doubt and name.text not in list_free_names(code):
         message = f"`{name.span.text}` would match every value, but {doubt}"
         help = "write `_` to match every value, or bind another name and test it"
@@ -118,7 +115,7 @@ def _is_foreign(scope: Scope, name: ast.Ident) -> bool:
     return sides == {not is_library(name.span.source)}
 
 
-def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place, *, is_nested: bool) -> str:
+def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
     """Return why a name that binds looks like a value; empty if it does not."""
     if is_library(name.span.source):
         return ""
@@ -132,7 +129,7 @@ def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place, *, is_nes
         return "it is capitalised like a constant"
     if place is Place.ARM and members and name.text in scope.members:
         return f"it is a member of `{scope.members[name.text][0][0]}`"
-    if is_nested and did_you_mean(name.text, members):
+    if did_you_mean(name.text, members):
         return f"it resembles a case of `{t.show(of)}`"
     return ""
 
