@@ -283,7 +283,7 @@ def report_read_errors(path: Path, asked_at: Span, problems: Problems) -> Iterat
     try:
         yield
     except FileNotFoundError:
-        near = did_you_mean(path.name, _neighbours(path))
+        near = did_you_mean(path.name, _list_neighbours(path, Path(asked_at.source.name)))
         if asked_at.text.startswith('"std/'):
             near = (
                 near
@@ -302,9 +302,10 @@ def report_read_errors(path: Path, asked_at: Span, problems: Problems) -> Iterat
             problems.add("D701", asked_at, f"`{path}` cannot be read: {error.strerror}")
 
 
-def _neighbours(path: Path) -> list[str]:
+def _list_neighbours(path: Path, importer: Path) -> list[str]:
+    """Return the names in the folder of a missing file, except that of the file which names it."""
     try:
-        return [other.name for other in path.parent.iterdir()]
+        return [other.name for other in path.parent.iterdir() if other != importer]
     except OSError:
         return []
 

@@ -145,6 +145,15 @@ def test_two_detectors_in_an_imported_file_are_one_error(tmp_path, names):
     assert [(d.code, d.span.line) for d in raised.value.diagnostics] == [("D202", 2)]
 
 
+@pytest.mark.parametrize(
+    ("others", "help"), [({}, ""), ({"mains": ""}, "did you mean `mains.dsm`?")]
+)
+def test_the_importer_is_not_suggested_for_a_missing_import(tmp_path, others, help):
+    with pytest.raises(Mistakes) as raised:
+        jobs_of(tmp_path, 'import "maine.dsm"', **others)
+    assert [(d.code, d.help) for d in raised.value.diagnostics] == [("D701", help)]
+
+
 def test_each_copy_of_a_fault_is_covered(tmp_path):
     text = 'import "r.dsm" as a\nimport "r.dsm" as b\nmodel m { expect covered }'
     (job,) = jobs_of(tmp_path, text, r="role R {}\nfaults { byzantine R at most 1 from start }")
