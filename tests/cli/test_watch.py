@@ -157,6 +157,14 @@ def test_the_watched_files_follow_the_models_and_imports(tmp_path, spec):
 
 
 @slow
+def test_a_missing_file_is_checked_once_it_exists(tmp_path):
+    with Watcher(tmp_path, "counter.dsm") as watcher:
+        assert "watching for counter.dsm;" in watcher.read_check()
+        (tmp_path / "counter.dsm").write_text(counter(2))
+        assert "violated in 2 steps" in watcher.read_check()
+
+
+@slow
 def test_a_local_file_that_replaces_a_standard_one_is_noticed(tmp_path, spec):
     spec.write_text(counter(9) + 'import "std/retry.dsm"\n')
     with Watcher(tmp_path, spec.name) as watcher:

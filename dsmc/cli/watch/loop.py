@@ -102,7 +102,9 @@ class _Watcher:
             return
         if code in (OK, SURPRISE, LIMIT) and (removed := self._outputs.remove_stale()):
             _print_status(f"removed stale traces: {' '.join(map(str, removed))}")
-        _print_status(f"watching {many(inputs.count_existing(), 'file')}; press Ctrl-C to stop")
+        count = inputs.count_existing()
+        files = many(count, "file") if count else f"for {', '.join(map(str, self._files))}"
+        _print_status(f"watching {files}; press Ctrl-C to stop")
 
     def _wait_until_settled(self, changed: Sequence[Path]) -> None:
         """Wait for the end of a save that takes several steps."""
