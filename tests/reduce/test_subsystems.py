@@ -38,7 +38,7 @@ role C[{clients}] {{ var done: bool; start {{ send Do to S.1 }}; on Did {{ done 
         ),
         (
             write("broadcast Did to C"),
-            "`on Do` may use Did messages of several subsystems in one step",
+            "`on Do` may use Do messages of one subsystem and Did messages of another",
             5,
         ),
         (write(rest="invariant p { exists c in C: not c.done }"), "`p` may depend on several", 7),
@@ -53,6 +53,17 @@ def test_side_conditions(text, reason, line):
     with collect_declined() as declined:
         assert (focus_on_one(system, system.properties) is None) == bool(reason)
     assert [(reason in one.reason, one.line) for one in declined] == [(True, line)] * bool(reason)
+
+
+def test_a_message_between_members_is_named_as_their_dependence():
+    system = system_of(
+        "spec s\nmessage Note\ninvariant p { forall n in N: n.got <= 1 }\n"
+        "role N[3] { var got: 0..3; start { broadcast Note to N }; on Note { got += 1 } }"
+    )
+    with collect_declined() as declined:
+        assert focus_on_one(system, system.properties) is None
+    (found,) = declined
+    assert "may use Note messages of one subsystem and `N.got` of another" in found.reason
 
 
 def test_states_add_up(spec):

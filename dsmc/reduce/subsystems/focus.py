@@ -125,7 +125,11 @@ class _Focus:
         owner = divided[0].owner
         for access in divided:
             if access.owner is Extent.SEVERAL or access.owner != owner:
-                return f"may use {self._label(access)} of several subsystems in one step"
+                owners = {one.owner for one in divided if one.variable == access.variable}
+                if Extent.SEVERAL in owners or len(owners) > 1:
+                    return f"may use {self._label(access)} of several subsystems in one step"
+                first, second = self._label(divided[0]), self._label(access)
+                return f"may use {first} of one subsystem and {second} of another"
         assert not isinstance(owner, Extent)
         is_given = x.free_names(owner) <= {param.name for param in action.params}
         if not is_given or reads_state(owner) or not total(owner, self._functions):
