@@ -1,5 +1,7 @@
 """A trace shows the conditions that decide its steps, with the values that they read."""
 
+import re
+
 import pytest
 
 from tests.support.common import ROOT
@@ -74,6 +76,9 @@ CONDITIONS = {
     "if left in {0, 1} { done := true }": "`left in {0, 1}` is true with left = 1",
     "if exists v in seen: v > left { done := true }": "`v > left`: 2 > 1 (with v = 2)",
     "match mode { off => { skip } on_ => { done := true } }": "`mode` is on_",
+    "match (mode, left) { (on_, 1) => { done := true } else => { } }": "`(mode, left)` is (on_, 1)",
+    "match (done, mode) { (false, _) => { done := true } else => { } }": "mode)` is (false, on_)",
+    "match (left, mode) { (2, _) => { } else => { done := true } }": "`(left, mode)` is (1, on_)",
     "for v in seen where v < left { return }; done := true": "no `v in seen where v < left`",
     "left := 2; if left > 1 { done := true }; left := 1": "then `left > 1`: 2 > 1",
 }
@@ -115,6 +120,24 @@ def test_a_test_of_a_thread_is_drawn_if_it_decides_a_wait_or_a_jump(code):
     trace, drawn = read(THREAD % code)
     assert TESTS[code] in drawn
     assert TESTS[code] in trace.render()
+
+
+@pytest.mark.parametrize("head", ["action go", "process"])
+@pytest.mark.parametrize(
+    "pattern", ["(some(v), _, _)", "(some(1), _, _)", "(_, true, _)", "(_, _, K)", "(_, _, 1)"]
+)
+def test_a_part_of_a_pattern_is_not_quoted_as_an_expression(head, pattern):
+    trace, drawn = read(
+        f"""const K = 1
+        role A {{
+          var state: (option<0..2>, bool, 0..2) = (some(1), true, 1)
+          var done: bool = false
+          {head} {{ match state {{ {pattern} => {{ done := true }} else => {{ }} }} }}
+        }}
+        invariant p {{ not A.done }}"""
+    )
+    assert set(re.findall(r"`([^`]*)` is", drawn + trace.render())) <= {"state", "A.done"}
+    assert "(some(1), true, 1)" in trace.render()
 
 
 def test_a_test_that_decides_only_an_unread_write_is_not_drawn():

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from dsmc.base.frozen import Frozen, Node
-from dsmc.base.source import Span
+from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     constructors,
@@ -151,7 +151,9 @@ class _ArmChecker:
         fields, shapes = constructors.list_cases(value.type)[case].fields, []
         for index, part in enumerate(parts):
             field = x.Field(value, case, index, fields[index][1])
-            if not isinstance(value.type, t.Option):  # with a place, it would read as a written `?`
+            # Traces quote an expression by its place, so only a name may lend its place to a field.
+            # The content of an option would read as a written `?`.
+            if isinstance(part, ast.Ident) and not isinstance(value.type, t.Option):
                 field = field.at(part.span)
             shapes.append(self._check_part(part, field))
         return Shape(case, tuple(shapes))
@@ -201,7 +203,9 @@ class _ArmChecker:
             self.tests.append(x.IsCase(value, case))
 
     def _test_equal(self, value: x.Expr, other: x.Expr, span: Span) -> None:
-        self.tests.append(operators.apply(self._scope, _EQUALS, [value, other], span))
+        """The test gets no place, because the text at `span` is only one of its operands."""
+        test = operators.apply(self._scope, _EQUALS, [value, other], span)
+        self.tests.append(replace(test).at(NOWHERE))
 
 
 def _find_member(written: ast.Expr, of: Type) -> int | None:

@@ -191,13 +191,12 @@ class _Decisions:
             if is_empty and isinstance(syntax, ast.ForStatement):
                 return self._describe_empty(syntax, (statement.domain, scope))
             return ""
-        match statement.condition:
-            case x.IsCase(subject) | x.Apply(Op.EQ, (subject, x.Lit())) if not statement.span.text:
-                source = scope.find_definition(subject, must_hold_now=True)
-                subject, scope = source or (subject, scope)
-                is_news = is_quotable(subject) and not self._is_evident(step, subject, scope)
-                value = scope.show(subject) if is_news else None
-                return fill("{} is {}", quote(write_span(subject.span)), value) if value else ""
+        if not statement.span.text and (subject := _find_subject(statement.condition)):
+            source = scope.find_definition(subject, must_hold_now=True)
+            subject, scope = source or (subject, scope)
+            is_news = is_quotable(subject) and not self._is_evident(step, subject, scope)
+            value = scope.show(subject) if is_news else None
+            return fill("{} is {}", quote(write_span(subject.span)), value) if value else ""
         if isinstance(statement, s.If) and isinstance(syntax, ast.IfStatement):
             return self._describe_if(step, statement, syntax, scope)
         return ""
@@ -306,6 +305,21 @@ def _is_other_case(e: x.Expr, scope: Scope) -> bool:
 
 def _state_condition(syntax: ast.IfStatement | ast.WhileStatement, holds: bool) -> str:
     return state_truth(write_span(syntax.condition.span), holds)
+
+
+def _find_subject(condition: x.Expr) -> x.Expr | None:
+    """Return the value that a `match` takes apart, from the condition of one of its arms."""
+    match next(iter(x.conjuncts(condition)), None):
+        case (
+            x.IsCase(part)
+            | x.Apply(Op.EQ, (part, _))
+            | x.Apply(Op.NOT, (x.Field() as part,))  # these two compare with `false` and `true`
+            | (x.Field() as part)
+        ):
+            while isinstance(part, x.Field | x.Convert) and not is_quotable(part):
+                part = part.of
+            return part
+    return None
 
 
 def _find_binder(loop: ast.ForStatement) -> Span:
