@@ -122,6 +122,22 @@ def test_workers_can_be_set_in_a_refinement(spec, checked, line, verdict):
     assert words(checked(text))["racy"] == verdict
 
 
+@pytest.mark.parametrize(
+    ("code", "is_assumed"),
+    [
+        (write_rpc(), True),
+        (write_rpc("const WORKERS = 2"), False),
+        (write_rpc(count="[2]"), False),
+        (write_rpc().replace("BODY", "await true; BODY"), False),
+    ],
+    ids=["default", "set", "counted", "waits"],
+)
+def test_the_report_says_if_workers_has_no_effect(explained, code, is_assumed):
+    assumed = explained(write_race(code)).configuration.group_assumptions()["rpc"]
+    text = "a handler that does not wait is one step, because `WORKERS` is not set"
+    assert (text in assumed) == is_assumed
+
+
 def test_workers_can_be_set_from_outside(spec):
     (job,) = load(spec(write_race(write_rpc())), Overrides(("rpc.WORKERS=2",)))
     assert words(check(job))["once"] == "violated"

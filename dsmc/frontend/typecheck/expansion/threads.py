@@ -30,22 +30,40 @@ class Task(ast.Process):
 
 
 def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
-    """Return the declarations, with a task for each role member that needs one."""
+    """Return the declarations, with a task for each role member that needs one.
+
+    A default thread count that takes no effect adds an assumption, because reports still list its value.
+    """
     outer = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
     values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
     values |= {name.text: value for name, value in instance.constants}
     defaults = {name for name, value in values.items() if value and is_prelude(value.span.source)}
     owners = {item.name.text: item.instance for item in items if isinstance(item, ast.Message)}
-    return [
-        _convert_role(item, outer, defaults, owners) if isinstance(item, ast.Role) else item
+    unused: list[str] = []
+    converted = [
+        _convert_role(item, outer, defaults, owners, unused) if isinstance(item, ast.Role) else item
         for item in items
     ]
+    return [*converted, *map(_assume_one_step, dict.fromkeys(unused))]
+
+
+def _assume_one_step(count: str) -> ast.Assumption:
+    instance, _, name = count.rpartition(".")
+    text = f"a handler that does not wait is one step, because `{name}` is not set"
+    return ast.Assumption(ast.Describe(text, (), instance), None)
 
 
 def _convert_role(
-    role: ast.Role, outer: dict[str, ast.Procedure], defaults: set[str], owners: dict[str, str]
+    role: ast.Role,
+    outer: dict[str, ast.Procedure],
+    defaults: set[str],
+    owners: dict[str, str],
+    unused: list[str],
 ) -> ast.Role:
-    """A count among the `defaults` of standard components applies only to code that waits."""
+    """A count among the `defaults` of standard components applies only to code that waits.
+
+    Where it does not apply, its name is added to `unused`.
+    """
     procedures = outer | {m.name.text: m for m in role.members if isinstance(m, ast.Procedure)}
     blocking = {name for name, p in procedures.items() if p.needs_thread or _blocks(p)}
     waiting = add_callers(blocking, procedures)
@@ -54,7 +72,8 @@ def _convert_role(
 
     def convert(member: Node) -> Iterator[Node]:
         count = getattr(member, "threads", None)
-        if isinstance(count, ast.Name) and count.ident.text in defaults:
+        constant = count.ident.text if isinstance(count, ast.Name) else ""
+        if constant in defaults:
             member = replace(member, threads=None)
         given = next((given for callers, given in counts if calls(member, callers)), None)
         is_counted = not isinstance(member, ast.Hook) and (
@@ -63,6 +82,8 @@ def _convert_role(
         if is_counted or _blocks(member) or (waiting and calls(member, waiting)):
             yield from _convert(member, given or count, names, owners)
         else:
+            if constant in defaults:
+                unused.append(constant)
             yield member
 
     return replace(role, members=tuple(one for member in role.members for one in convert(member)))
