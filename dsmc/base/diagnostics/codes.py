@@ -158,8 +158,8 @@ CODES: dict[str, Page] = {
     ),
     "D214": Page(
         "missing or invalid callback handler",
-        "Each callback without a default needs one handler next to the `use`. The handler names the"
-        " parameters. It always runs, so it has no `from` or `when`.",
+        "Each callback without a default needs one handler next to the `use`. It always runs, so it has"
+        " no `from` or `when`, and each parameter is a name, `_` or a tuple of these.",
         _GREETER + "role R { use g: Greeter }",
         _GREETER + "role R { use g: Greeter; on g.hello() { skip } }",
     ),
@@ -1015,7 +1015,7 @@ CODES: dict[str, Page] = {
     ),
     "D814": Page(
         "a deadline leaves its guard true",
-        "Time cannot pass a deadline whose guard is still true after its body, until some other"
+        "Time cannot pass a deadline whose guard is still true after its body, until a later"
         " step makes the guard false. `dsmc check` shows the run as a violation of `deadline_NAME`.",
         "role A { timer t: 0..1 = 1\n  deadline ring when t == 0 { skip }\n  action reset { t := 1"
         " } }",

@@ -55,8 +55,8 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
                 "D814",
                 f"the deadline `{action.origin.title}` can leave its guard true",
                 action.span,
-                "time stands still until another step makes the guard false",
-                "make the guard false in the body, for example by setting the timer again",
+                "time stands still until a later step makes the guard false",
+                "make the guard false in one run: handle all that is due, or set the timer again",
             )
 
 
