@@ -73,7 +73,7 @@ def test_the_constants_for_tinycc_are_those_of_the_headers(target):
     text = (RUNTIME / "platform_posix.h").read_text("utf-8")
     for_macos = text[text.index("enum {") : text.index("#else")]
     constants = re.findall(r"(\w+) = (\w+)", for_macos)
-    assert len(constants) == 8
+    assert len(constants) == for_macos.count("=") > 0
     lines = ["#include <sys/mman.h>", "#include <time.h>"]
     lines += [f'_Static_assert({name} == {value}, "{name}");' for name, value in constants]
     cross_compile("\n".join(lines), *TARGETS[target][0])
