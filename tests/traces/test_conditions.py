@@ -140,6 +140,20 @@ def test_a_part_of_a_pattern_is_not_quoted_as_an_expression(head, pattern):
     assert "(some(1), true, 1)" in trace.render()
 
 
+def test_the_guard_of_a_hook_is_not_explained_by_its_first_operand():
+    trace, _ = read(
+        """role A {
+          stable x: 0..2 = 1; stable y: 0..2 = 1; stable ready: bool = false
+          stable good: bool = false; ghost restarted: bool = false
+          on restart when x == y and ready { good := true }
+          on restart { restarted := true }
+        }
+        faults { restart A at most 1 }
+        invariant p { A.restarted implies A.good }"""
+    )
+    assert "`x` is 1" not in trace.render()
+
+
 def test_a_test_that_decides_only_an_unread_write_is_not_drawn():
     _, drawn = read(THREAD % "let k = n; if k == 0 { other := true }")
     assert "k == 0" not in drawn

@@ -308,7 +308,15 @@ def _state_condition(syntax: ast.IfStatement | ast.WhileStatement, holds: bool) 
 
 
 def _find_subject(condition: x.Expr) -> x.Expr | None:
-    """Return the value that a `match` takes apart, from the condition of one of its arms."""
+    """Return the one value that decides a condition: the subject of a `match`, or what it compares.
+
+    The tests of a `match` arm have no place in the source, unlike the guard of a hook.
+    """
+    match condition:
+        case x.IsCase(subject) | x.Apply(Op.EQ, (subject, x.Lit())) if condition.span.text:
+            return subject
+        case _ if condition.span.text:
+            return None
     match next(iter(x.conjuncts(condition)), None):
         case (
             x.IsCase(part)
