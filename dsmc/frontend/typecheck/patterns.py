@@ -129,8 +129,8 @@ def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
         return "it is capitalised like a constant"
     if place is Place.ARM and members and name.text in scope.members:
         return f"it is a member of `{scope.members[name.text][0][0]}`"
-    if did_you_mean(name.text, members):
-        return f"it resembles a case of `{t.show(of)}`"
+    if len(name.text) > 1 and (near := did_you_mean(name.text, members)):  # not `n` for `no`
+        return f"it resembles a case of `{t.show(of)}`; {near}"
     return ""
 
 
