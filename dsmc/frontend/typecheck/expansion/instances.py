@@ -256,8 +256,8 @@ class RoleExpander:
         arguments = handler.pattern.arguments or (ast.Name(ast.Ident("_")),) * len(parameters)
         parts = [part for part in map(_read_names, arguments) if part]
         if not len(parts) == len(arguments) == len(parameters) or handler.sender or handler.when:
-            message = "a callback's handler takes every call, so it has a name for each parameter"
-            message += " and no `from` or `when`"
+            message = "a callback's handler must take every call: it needs a name or `_` for each"
+            message += " parameter, and cannot have `from` or `when`"
             help = f"write `{form}`, and test the values with `if` or `match`"
             self._problems.add("D214", handler.pattern.span, message, help=help)
             return default.at(callback.span)
