@@ -315,8 +315,7 @@ def report(event, args):
     if event == "import" and args[0] in ("ray", "networkx", "pygments"):
         print("needless import of", args[0])
     if event == "os.fork" and threading.active_count() > 1:
-        if sys._getframe(1).f_globals["__name__"] != "dsmc.base.background":  # it allows for that
-            print("fork with threads")
+        print("fork with threads")
 sys.addaudithook(report)
 """
     with Watcher(tmp_path, spec, "--always-reduce", "--out", "out", setup=setup) as watcher:

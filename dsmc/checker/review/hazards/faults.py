@@ -36,16 +36,11 @@ def list_doubtful(program: Program) -> list[Fault]:
     ]
 
 
-def shows_all_faults(sample: Sample, faults: dict[int, Fault]) -> bool:
-    """Return whether the sample violates the assertion of each fault, given by number."""
-    return not faults or any(sample.violated >= faults.keys() for _ in sample)
-
-
 def find_impossible(
     program: Program, sample: Sample, faults: dict[int, Fault], searches: Searches
 ) -> Iterator[Diagnostic]:
     """Yield a warning for each fault whose assertion, given by number, is certainly never violated."""
-    if shows_all_faults(sample, faults):
+    if not faults or any(sample.violated >= faults.keys() for _ in sample):
         return
     machine, unseen = sample.machine, faults.keys() - sample.violated
     if machine.error in sample.violated:  # the fault may lie behind a step without a result
