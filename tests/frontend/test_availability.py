@@ -163,7 +163,7 @@ guarantee available(reg)
 @pytest.mark.parametrize(
     ("outcome", "verdict"),
     [
-        ("tx.abort", "holds"),  # without a timeout, no node can notice the partition
+        ("tx.abort", "holds"),  # no code uses a message
         ("receive { Never { tx.commit } timeout { tx.abort } }", "violated"),
         ("either { receive { Never { tx.commit } } } or { tx.abort }", "violated"),
     ],

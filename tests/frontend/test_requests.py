@@ -70,6 +70,16 @@ ABORTS = [
         "violated",
     ),
     ("either { tx.commit } or { tx.abort; tx.begin; tx.abort }", "", "violated"),
+    ("loop { either { skip } or { tx.abort; break } }", "", "violated"),
+    ("loop { either { ready := true } or { tx.abort; break } }", "", "violated"),
+    (
+        "loop { either { if not ready { tx.commit; break } } or { cancel(); break } }",
+        "",
+        "violated",
+    ),
+    ("loop { either { tx.read(0, 0); tx.commit; break } or { cancel(); break } }", "", "holds"),
+    ("either { tx.abort; stop } or { skip }; tx.commit", "", "holds"),
+    ("loop { either { skip } or { tx.abort; break }; tx.commit; break }", "", "holds"),
     ("either { tx.commit } or { cancel() }", "", "holds"),
     (
         "either { tx.commit } or { match some(ready) { some(_) => { cancel() } none => { tx.abort } } }",
@@ -98,6 +108,77 @@ def test_an_abort_is_a_response_only_if_the_client_had_a_choice(checked, code, o
     text = CLIENT.replace("CODE", code).replace("OTHER", other)
     assert checked(text, PARTITION).result("available").word == verdict
     assert_interpreter_agrees(f"{text}faults {{ {PARTITION} }}")
+
+
+#: A client without processes, which has sent its request and may give up.
+RETRYING = """message Read
+message Value
+message Tick
+message Ping synchronous
+history tx: transactions<0..0, 0..1> = 0
+var expired: bool = false
+role Server { on Read { reply Value }; on Ping when expired { skip } }
+role Client {
+  var waiting: bool = false
+  var tries: 0..1 = 0
+  proc succeed() { require waiting; waiting := false; tx.commit }
+  on start { tx.begin; waiting := true; send Read to Server; send Tick to self }
+  on Value when waiting { succeed() }
+  MEMBER
+}
+guarantee available(tx)
+faults { partition at most 1 }
+"""
+QUIT = "waiting := false; tx.abort"
+RETRY = "if tries < 1 { tries += 1; send Read to Server }"
+TIMEOUT = "timeout expire when waiting"
+#: A member of that client, and the verdict. Fairness forces an abort beside a step that stutters.
+FORCED = [
+    (f"{TIMEOUT} {{ either {{ {RETRY} }} or {{ {QUIT} }} }}", "violated"),
+    (f"{TIMEOUT} {{ either {{ skip }} or {{ {QUIT} }} }}", "violated"),
+    (f"{TIMEOUT} {{ either {{ tries := 1 }} or {{ {QUIT} }} }}", "violated"),
+    (f"{TIMEOUT} {{ either {{ tries := 1; tries := 0 }} or {{ {QUIT} }} }}", "violated"),
+    (
+        f"{TIMEOUT} {{ waiting := false; either {{ waiting := true }} or {{ tx.abort }} }}",
+        "violated",
+    ),
+    (f"{TIMEOUT} {{ either {{ tries := 1 }} or {{ {QUIT} }}; tries := 0 }}", "violated"),
+    (f"{TIMEOUT} {{ either {{ tries := 1 }} or {{ {QUIT} }}; require not waiting }}", "violated"),
+    (f"{TIMEOUT} {{ either {{ send Ping to Server }} or {{ {QUIT} }} }}", "violated"),
+    (f"{TIMEOUT} {{ either {{ broadcast Tick to others }} or {{ {QUIT} }} }}", "violated"),
+    (f"on Tick when waiting {{ either {{ send Tick to self }} or {{ {QUIT} }} }}", "violated"),
+    (f"on Tick when waiting {{ {QUIT} }}", "violated"),
+    (f"process {{ atomic {{ require waiting; {QUIT} }} }}", "violated"),
+    (
+        f"{TIMEOUT} {{ either {{ skip }} or {{ atomic {{ {QUIT} }}; receive {{ Tick {{}} }} }} }}",
+        "violated",
+    ),
+    (f"{TIMEOUT} {{ either {{ succeed() }} or {{ {QUIT} }} }}", "holds"),
+    (
+        f"{TIMEOUT} {{ either {{ if tries < 1 {{ tries += 1 }} else {{ succeed() }} }} or {{ {QUIT} }} }}",
+        "holds",
+    ),
+    (
+        f"{TIMEOUT} {{ waiting := false; either {{ skip }} or {{ tx.abort; return }}; tx.commit }}",
+        "holds",
+    ),
+    (f"on Tick when waiting {{ either {{ succeed() }} or {{ {QUIT} }} }}", "holds"),
+]
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize(("member", "verdict"), FORCED)
+def test_an_abort_that_fairness_forces_is_a_refusal(checked, member, verdict):
+    text = RETRYING.replace("MEMBER", member)
+    assert checked(text).result("available").word == verdict
+    assert_interpreter_agrees(text)
+
+
+def test_an_abort_after_a_top_level_action_is_a_refusal(checked):
+    text = CLIENT.replace("CODE", "await expired; tx.abort").replace("OTHER", "")
+    text = text.replace("timeout idle", "action idle")
+    text += "var expired: bool = false\nfair action expire { expired := true }"
+    assert checked(text, PARTITION).result("available").word == "violated"
 
 
 def test_a_stated_refusal_needs_no_partition_and_still_aborts(checked):

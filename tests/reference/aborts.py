@@ -4,11 +4,11 @@ from functools import cache
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import faults, messages, paths, processes
-from tests.reference.dispatch import walk
+from tests.reference import messages, paths, processes
+from tests.reference.state import FAULT
 
 ABORTS = ("abort", "cancel", "refuse")
-_WAITS = ast.Require | ast.AwaitStatement | ast.Pick | ast.Lock | ast.Receive
+_TRAFFIC = ast.Send | ast.Broadcast | ast.Reply | ast.Pattern | ast.Handler | ast.QuorumHandler
 #: The statements through which a branch passes on the way to its first effect.
 _PASSED = ast.Let | ast.Pick | ast.Require | ast.AwaitStatement | ast.Lock | ast.Atomic | ast.Either
 _PASSED |= ast.IfStatement | ast.MatchStatement | ast.Loop | ast.WhileStatement | ast.Labelled
@@ -25,16 +25,31 @@ def enter_branches(run, either, context):
     locals = {one.name: paths.Value(frozenset()) for one in run.locals} | known
     place = paths.Place(context.scope, context.role, locals, stored={})
     chosen = [[] for _ in either.branches]
-    for recorder in (one for one in recorders if one.kind == "transactions" and run.node):
+    for recorder in (one for one in recorders if one.kind == "transactions"):
         aborting = [always_aborts(branch, place, recorder) for branch in either.branches]
         others = (b for b, aborts in zip(either.branches, aborting, strict=True) if not aborts)
-        if any(aborting) and any(can_go_on(run, branch, context.scope) for branch in others):
+        if any(aborting) and any(is_alternative(run, branch, context.scope) for branch in others):
             for own, aborts in zip(chosen, aborting, strict=True):
                 own += [recorder.number] * aborts
     for branch, own in zip(either.branches, chosen, strict=True):
         after = run.fork().push("chosen", None, frozenset(own)) if own else run.fork()
-        after.push("label", None, processes.Mark(None, run.can_pause))
-        yield after.enter(branch, context.scope)
+        yield enter_branch(after, branch, context.scope)
+
+
+def enter_branch(run, branch, scope):
+    return run.push("label", None, processes.Mark(None, run.can_pause)).enter(branch, scope)
+
+
+def is_alternative(run, branch, scope):
+    """Can a branch go on, in a step that completes, and that changes the state if it is fair?"""
+    if not can_go_on(run, branch, scope):
+        return False
+    ends = processes.advance(enter_branch(run.fork(offer=None, throws=False), branch, scope))
+    return any(
+        end.has_failed or end.state != run.origin or not run.enables
+        for end in ends
+        if not end.throws and (end.kind != FAULT or run.kind == FAULT)
+    )
 
 
 def always_aborts(branch, place, recorder):
@@ -91,59 +106,7 @@ def take_choice(run, recorder):
 
 
 @cache
-def can_notice_partition(spec):
-    """Is there a timeout, a timer, a detector, a synchronous message, or a thread that can give up?"""
-    routines = [(role, routine) for role in spec.roles for routine in role.routines]
-    return bool(
-        spec.timers
-        or spec.clocks
-        or spec.monitors
-        or any(form.network == "synchronous" for form in spec.messages)
-        or any(is_periodic(routine) for _, routine in routines)
-        or any(routine.threads and can_give_up(role, routine) for role, routine in routines)
-    )
-
-
-def is_periodic(routine):
-    fairness = getattr(routine.node, "fairness", None)
-    return isinstance(routine.node, ast.Timeout) or fairness in ("fair", "strong fair")
-
-
-def can_give_up(role, routine):
-    if any(isinstance(p, ast.TimeoutArm | ast.Sleep | ast.Interruptible) for p in routine.parts):
-        return True
-    found, atomic = [], set()
-
-    def visit(node, place, facts):
-        if isinstance(node, ast.Atomic):
-            atomic.update(map(id, walk(node)))
-        elif isinstance(node, ast.Labelled):
-            found.append(
-                faults.list_label_clauses(place.scope.spec, place.scope.prefix + node.label)
-            )
-        elif isinstance(node, ast.Either):
-            is_atomic = not atomic.isdisjoint((*place.calls, id(node)))
-            found.extend(may_wait(branch, place, is_atomic) for branch in node.branches)
-        return facts
-
-    paths.follow(
-        routine.node.body, paths.Place(routine.scope, role, {}, stored={}), frozenset(), visit
-    )
-    return any(found)
-
-
-def may_wait(branch, place, is_atomic):
-    """Does some path through a branch meet a wait before its first effect?"""
-    found = []
-
-    def visit(node, place, facts):
-        found.append(bool(facts) and isinstance(node, _WAITS))
-        if is_atomic:
-            return facts
-        if facts and isinstance(node, ast.Atomic):
-            found.append(may_wait(node.body, place, True))
-            return frozenset()
-        return facts if is_passed(place.scope.locate(node), place.role.values[0]) else frozenset()
-
-    paths.follow(branch, place, frozenset(["before any effect"]), visit)
-    return any(found)
+def uses_messages(spec):
+    """Does some code send or receive a message?"""
+    routines = (routine for role in spec.roles for routine in role.routines)
+    return any(isinstance(part, _TRAFFIC) for one in routines for part in (one.node, *one.parts))

@@ -53,7 +53,7 @@ def is_refusal(run, recorder, name):
     is_chosen = aborts.take_choice(run, recorder)
     if name != "abort":
         return name == "refuse"
-    return bool(run.state.cut) and not is_chosen and aborts.can_notice_partition(run.spec)
+    return bool(run.state.cut) and not is_chosen and aborts.uses_messages(run.spec)
 
 
 def list_replicas(spec):

@@ -59,6 +59,8 @@ class Run:
 
     def __init__(self, spec, state, node=None, thread=None):
         self.spec, self.state, self.node, self.thread = spec, state, node, thread
+        #: The state before the step.
+        self.origin = state
         self.stack = self.locals = ()
         self.kind = WORK
         self.enables = self.satisfies = self.failures = frozenset()

@@ -4,7 +4,7 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import aborts, messages, paths, scopes
+from tests.reference import messages, paths, scopes
 
 
 class Send(NamedTuple):
@@ -85,7 +85,7 @@ class Design:
         return [
             send
             for one in self.all
-            if is_initiative(one.routine) and (with_periodic or not aborts.is_periodic(one.routine))
+            if is_initiative(one.routine) and (with_periodic or not is_periodic(one.routine))
             for send in one.sends
             if False in send.has_acted and self.leads_to_update(send)
             if (one.applied and True not in send.has_acted) or not self.passes_on_state(send)
@@ -113,6 +113,11 @@ class Design:
             for sources in receiver.applied
         )
         return any(not (only_merges and answer.message.sources & self.state) for answer in answers)
+
+
+def is_periodic(routine):
+    fairness = getattr(routine.node, "fairness", None)
+    return isinstance(routine.node, ast.Timeout) or fairness in ("fair", "strong fair")
 
 
 def is_initiative(routine):

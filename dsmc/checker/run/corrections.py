@@ -245,6 +245,10 @@ def _infers_availability(job: Job, system: System) -> bool:
     return not {Subject.TRANSACTIONS, Subject.REPLICAS}.isdisjoint(kinds)
 
 
+def _infers_refusals(job: Job, system: System) -> bool:
+    return "abort" in _list_words(job) and _infers_availability(job, system)
+
+
 def _shares_counted_name(job: Job, _: System) -> bool:
     """Do the patterns of a quorum handler and a plain handler have a name in common?"""
     nodes = _list_nodes(job) if "counted" in _list_words(job) else []
@@ -355,6 +359,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "counted-field-names",
         "a quorum could compare the wrong field of a `counted` message that a handler also took",
         _shares_counted_name,
+    ),
+    Correction(
+        "forced-abort",
+        "`available` took some aborts as responses, although a partition had forced them",
+        _infers_refusals,
     ),
 )
 

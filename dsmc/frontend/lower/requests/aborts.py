@@ -1,25 +1,32 @@
 """Infers which aborts of transactions are voluntary.
 
-An abort is voluntary if a node has chosen it: the node took a branch of an `either` on which every path
-aborts, while another branch could go on. The runs that take the other branch show whether it blocks later.
+An abort is voluntary only if a node has chosen it: the node took a branch of an `either` on which every
+path aborts, while another branch could go on. The runs that take the other branch show whether it blocks
+later. Code that this analysis does not understand leaves an abort unmarked, and so a refusal.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import Enum, auto
-from typing import TypeGuard
+from itertools import starmap
+from typing import TypeGuard, TypeVar
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.requests.blocking import Readiness, build_test, may_wait
+from dsmc.frontend.lower.requests.blocking import Readiness, build_test
+from dsmc.frontend.lower.requests.context import Context, find_handler_context
 from dsmc.frontend.lower.requests.paths import Paths, is_injected
-from dsmc.frontend.lower.routines import is_periodic
+from dsmc.frontend.lower.routines import Sending, is_periodic
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import disj
-from dsmc.ir.protocol import NetworkKind, Program
-from dsmc.ir.system import Purpose
+from dsmc.ir.fresh import code_of
+from dsmc.ir.protocol import Handler, Hook, Process, Program, QuorumHandler, RoleAction, RoleCode
+from dsmc.ir.system import Action, Fairness
+
+_Handler = TypeVar("_Handler", Handler, QuorumHandler)
+_Action = TypeVar("_Action", Action, RoleAction, Hook)
 
 
 class _Outcome(Enum):
@@ -36,9 +43,9 @@ def is_abort(statement: s.Statement, history: str) -> TypeGuard[s.Event]:
 
 
 def mark_aborts(program: Program, history: str) -> Program:
-    """Mark the chosen aborts of a history, or all if its nodes cannot tell a partition from a delay."""
-    if _can_notice_partition(program):
-        return _Choices(history).mark_program(program)
+    """Mark the chosen aborts of a history, or all if the program has no message that a partition can stop."""
+    if _uses_messages(program):
+        return _Choices(program, history).mark_program()
 
     def mark_all(block: s.Block) -> s.Block:
         inner = (s.map_parts(statement, lambda e: e, mark_all) for statement in block)
@@ -60,36 +67,69 @@ def _make_voluntary(abort: s.Event) -> s.Event:
 class _Choices:
     """Finds the `either` statements that offer a choice between aborting and going on."""
 
-    def __init__(self, history: str) -> None:
-        self._history = history
-        self._readiness = Readiness()
+    def __init__(self, program: Program, history: str) -> None:
+        self._program, self._history = program, history
+        self._readiness = Readiness(program, history)
 
-    def mark_program(self, program: Program) -> Program:
-        steps = replace(program, codes=tuple(replace(c, processes=()) for c in program.codes))
-        marked = map_all(steps, lambda block: self._mark(block, is_atomic=True))
-        codes = []
-        for code, old in zip(marked.codes, program.codes, strict=True):
-            threads = (replace(p, body=self._mark(p.body, is_atomic=False)) for p in old.processes)
-            codes.append(replace(code, processes=tuple(threads)))
-        return replace(marked, codes=tuple(codes))
+    def mark_program(self) -> Program:
+        program = self._program
+        return replace(
+            program,
+            codes=tuple(map(self._mark_role, program.codes)),
+            actions=tuple(
+                self._mark_action(a, a.fairness is Fairness.NONE) for a in program.actions
+            ),
+        )
 
-    def _mark(self, block: s.Block, *, is_atomic: bool) -> s.Block:
-        def mark(statement: s.Statement) -> s.Statement:
-            is_inside = is_atomic or isinstance(statement, s.Atomic)
-            made = s.map_parts(statement, lambda e: e, lambda b: self._mark(b, is_atomic=is_inside))
+    def _mark_role(self, code: RoleCode) -> RoleCode:
+        def mark_handler(handler: _Handler) -> _Handler:
+            context = find_handler_context(
+                self._program.message(handler.pattern.kind), handler.body
+            )
+            return replace(handler, body=self._mark(handler.body, context))
+
+        def mark_process(process: Process) -> Process:
+            context = Context(is_atomic=False, is_free=not process.is_task)
+            return replace(process, body=self._mark(process.body, context))
+
+        return replace(
+            code,
+            start=tuple(
+                self._mark(one, Context(is_atomic=True, is_free=True)) for one in code.start
+            ),
+            handlers=tuple(map(mark_handler, code.handlers)),
+            quorum_handlers=tuple(map(mark_handler, code.quorum_handlers)),
+            actions=tuple(self._mark_action(one, not is_periodic(one)) for one in code.actions),
+            on_crash=tuple(self._mark_action(hook, True) for hook in code.on_crash),
+            on_restart=tuple(self._mark_action(hook, True) for hook in code.on_restart),
+            processes=tuple(map(mark_process, code.processes)),
+        )
+
+    def _mark_action(self, action: _Action, is_free: bool) -> _Action:
+        context = Context(is_atomic=True, is_free=is_free)
+        return replace(action, body=self._mark(action.body, context))
+
+    def _mark(self, block: s.Block, context: Context) -> s.Block:
+        def mark(position: int, statement: s.Statement) -> s.Statement:
+            if not any(is_abort(one, self._history) for one in s.walk((statement,))):
+                return statement
+            here = context.enter_statement(block, position)
+            made = s.map_parts(
+                statement, lambda e: e, lambda b: self._mark(b, here.enter_block(statement, b))
+            )
             if isinstance(made, s.Choose) and not any(map(is_injected, made.branches)):
-                return replace(made, branches=tuple(self._mark_branches(made, is_atomic)))
+                return replace(made, branches=tuple(self._mark_branches(made, here)))
             return made
 
-        return tuple(map(mark, block))
+        return tuple(starmap(mark, enumerate(block)))
 
-    def _mark_branches(self, either: s.Choose, is_atomic: bool) -> Iterator[s.Block]:
+    def _mark_branches(self, either: s.Choose, context: Context) -> Iterator[s.Block]:
         chosen = [self._choose_abort(branch) for branch in either.branches]
         if not any(chosen):
             yield from either.branches
             return
         others = (one for one, made in zip(either.branches, chosen, strict=True) if not made)
-        ready = [self._readiness.of_branch(one, is_atomic=is_atomic) for one in others]
+        ready = [self._readiness.of_branch(one, context) for one in others]
         ready = [condition for condition in ready if condition != x.FALSE]
         for branch, voluntary in zip(either.branches, chosen, strict=True):
             if not voluntary or not ready or voluntary == branch:
@@ -97,7 +137,7 @@ class _Choices:
             elif x.TRUE in ready:
                 yield voluntary
             else:  # the program counter remembers whether there was a choice
-                test = build_test(disj(*ready), voluntary, branch, is_atomic=is_atomic)
+                test = build_test(disj(*ready), voluntary, branch, is_atomic=context.is_atomic)
                 yield (test.at(either.span),)
 
     def _choose_abort(self, branch: s.Block) -> s.Block | None:
@@ -116,28 +156,13 @@ class _Choices:
         return made if outcomes == {_Outcome.ABORTED} else None
 
 
-def _can_notice_partition(program: Program) -> bool:
-    """Has the program a way to stop waiting, a timer, a failure detector or a synchronous message?"""
-    for code in program.codes:
-        actions = (*code.actions, *(process.action for process in code.processes))
-        if code.clocks or any(action and is_periodic(action) for action in actions):
-            return True
-        if any(_can_give_up(process.body, is_atomic=False) for process in code.processes):
-            return True
-    has_detector = any(variable.purpose is Purpose.DETECTOR for variable in program.variables)
-    has_rendezvous = any(one.network is NetworkKind.SYNCHRONOUS for one in program.messages)
-    return bool(program.timers) or has_detector or has_rendezvous
-
-
-def _can_give_up(block: s.Block, *, is_atomic: bool) -> bool:
-    """Has the code of a thread a timeout, an interrupt, a failing call, or an `either` that may wait?"""
-    for statement in block:
-        if isinstance(statement, s.Receive) and not all(arm.pattern for arm in statement.arms):
-            return True
-        branches = statement.branches if isinstance(statement, s.Choose) else ()
-        if any(is_injected(one) or may_wait(one, is_atomic=is_atomic) for one in branches):
-            return True
-        is_inside = is_atomic or isinstance(statement, s.Atomic)
-        if any(_can_give_up(inner, is_atomic=is_inside) for inner in s.blocks_of(statement)):
-            return True
-    return False
+def _uses_messages(program: Program) -> bool:
+    """Return whether some code sends or receives a message."""
+    if any(code.handlers or code.quorum_handlers for code in program.codes):
+        return True
+    return any(
+        isinstance(one, Sending)
+        or (isinstance(one, s.Receive) and any(a.pattern for a in one.arms))
+        for block in code_of(program)
+        for one in s.walk(block)
+    )

@@ -1,4 +1,4 @@
-"""Says in which states a branch of an `either` can go on without waiting."""
+"""Says in which states a branch of an `either` can go on: it need not wait, and changes the state."""
 
 from __future__ import annotations
 
@@ -9,19 +9,23 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.enabled import Precondition
 from dsmc.frontend.lower.flow import mutexes
-from dsmc.frontend.lower.procs import atomic
+from dsmc.frontend.lower.procs import atomic, redirect_exits
+from dsmc.frontend.lower.requests.context import Context, is_step, list_certain
 from dsmc.frontend.lower.requests.paths import is_injected
+from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import apply, default, disj
+from dsmc.ir.names import own
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.simplify import simplify
 
 #: Ends the code at a point where the branch has got under way.
 _PROCEEDS = s.Leave()
-
-
-def may_wait(branch: s.Block, *, is_atomic: bool) -> bool:
-    """Return whether some path through a branch meets a wait before its first effect."""
-    return _has_wait(_cut(branch, is_atomic))
+#: The flag that a branch has committed or sent a message, and the scope around that branch.
+_CHANGED, _BRANCH = x.Local(own("changed"), t.BOOL), own("branch")
 
 
 def build_test(condition: x.Expr, yes: s.Block, no: s.Block, *, is_atomic: bool) -> s.Statement:
@@ -33,19 +37,88 @@ def build_test(condition: x.Expr, yes: s.Block, no: s.Block, *, is_atomic: bool)
 
 
 class Readiness:
-    """Builds the conditions for one program. They bind no name twice."""
+    """Builds the conditions for one history of a program. They bind no name twice."""
 
-    def __init__(self) -> None:
+    def __init__(self, program: Program, history: str) -> None:
+        self._history = history
         self._precondition = Precondition(NOWHERE, count(1))
+        messages = (one for one in program.messages if one.network is NetworkKind.SYNCHRONOUS)
+        self._synchronous = {one.kind.name for one in messages}
 
-    def of_branch(self, branch: s.Block, *, is_atomic: bool) -> x.Expr:
-        """Return the condition that a branch reaches its first effect without a message or a wait.
+    def of_branch(self, branch: s.Block, context: Context) -> x.Expr:
+        """Return a condition under which a branch changes the state without a message or a wait.
 
-        Atomic code must run to its end. If a loop hides whether it can, the branch counts as blocked.
+        Atomic code must run to its end. Where that is unclear, the branch counts as blocked.
         """
-        code = atomic(_cut(branch, is_atomic), lambda _: "")
-        if not _has_wait(code):
-            return x.TRUE
+        if any(_has_wait(self._build_step((one,), is_atomic=True)) for one in context.after):
+            return x.FALSE
+        code = self._build_step(branch, is_atomic=context.is_atomic)
+        if context.is_free or self._always_changes(branch, context):
+            return self._find_condition(code) if _has_wait(code) else x.TRUE
+        if not context.is_atomic:
+            return x.FALSE
+        return self._find_condition(self._require_change(code, context))
+
+    def _build_step(self, block: s.Block, *, is_atomic: bool) -> s.Block:
+        """Return the first step of a block. A synchronous send waits for a handler that accepts it."""
+
+        def block_sends(inner: s.Block) -> s.Block:
+            mapped = (s.map_parts(one, lambda e: e, block_sends) for one in inner)
+            return tuple(s.Require(x.FALSE) if self._is_synchronous(one) else one for one in mapped)
+
+        return atomic(_cut(block_sends(block), is_atomic), lambda _: "")
+
+    def _is_synchronous(self, statement: s.Statement) -> bool:
+        kinds = list_kinds(statement.message) if isinstance(statement, Sending) else ()
+        return not self._synchronous.isdisjoint(kinds)
+
+    def _find_change(self, statement: s.Statement, context: Context) -> x.Expr:
+        """Return when a statement makes a change that the rest of its step cannot undo."""
+        match statement:
+            case s.Event(self._history, method="commit"):
+                return x.TRUE
+            case s.Send(message) if context.received not in list_kinds(message):
+                return x.TRUE
+            case s.Broadcast(message, _, to) if context.received not in list_kinds(message):
+                return simplify(apply(Op.NE, to, default(to.type)))
+        return x.FALSE
+
+    def _always_changes(self, branch: s.Block, context: Context) -> bool:
+        """Does a branch certainly commit, send, or bring its thread to another control point?"""
+        certain = list(list_certain((*branch, *context.following)))
+        inner = (p for one in certain if isinstance(one, s.Atomic) for p in list_certain(one.body))
+        if any(self._find_change(one, context) == x.TRUE for one in (*certain, *inner)):
+            return True
+        # The first step of the branch starts at the control point of the choice.
+        first = any(map(is_step, list_certain(branch)))
+        return not context.is_atomic and sum(map(is_step, certain)) > first
+
+    def _require_change(self, code: s.Block, context: Context) -> s.Block:
+        """Return atomic code that blocks unless it commits, sends, or gives a variable a new value.
+
+        The rest of the step may restore the variables that it assigns, so those do not count.
+        """
+
+        def record(block: s.Block) -> s.Block:
+            made: list[s.Statement] = []
+            for statement in block:
+                made.append(s.map_parts(statement, lambda e: e, record))
+                if (change := self._find_change(statement, context)) != x.FALSE:
+                    made.append(s.SetLocal(_CHANGED.name, t.BOOL, disj(change, _CHANGED)))
+            return tuple(made)
+
+        others = s.assigned((*context.before, *context.after))
+        bases = (one.place.base for one in s.walk(code) if isinstance(one, s.Assign))
+        old = {v: x.Local(own(f"old {v.name}"), v.type) for v in bases if v.name not in others}
+        return (
+            s.SetLocal(_CHANGED.name, t.BOOL, x.FALSE),
+            *(s.Let(local.name, variable) for variable, local in old.items()),
+            s.Scoped(_BRANCH, redirect_exits(record(code), _BRANCH)),
+            s.Require(disj(_CHANGED, *(apply(Op.NE, *pair) for pair in old.items()))),
+        )
+
+    def _find_condition(self, code: s.Block) -> x.Expr:
+        """Return when atomic code can run to its end; false if a loop hides that."""
         # Weakest preconditions know only variables, so these stand in for the mutable locals.
         writes = (one for one in s.walk(code) if isinstance(one, s.SetLocal))
         mutable = {one.name: x.Global(one.name, one.type) for one in writes}

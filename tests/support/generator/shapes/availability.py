@@ -43,12 +43,17 @@ def write_transactions(either):
         "either { await ready } or { receive { Answer {} } }; h.commit",
         "send Ask to Store.1; receive { Answer { h.commit } }",
     )
+    idles = either("skip", "ready := true", "if not ready { ready := true }")
     ending = either(
         *[f"either {{ {goes_on} }} or {{ {gives_up} }}"] * 6,
         f"atomic {{ either {{ var ok = ready; ok := not ok; require ok; h.commit }} or {{ {abort} }} }}",
         f"receive {{ Answer {{ h.commit }} timeout {{ {abort} }} }}",
         f"receive {{ Answer {{ {gives_up} }} }}",
         f"try {{ {goes_on} }} or {{ {abort} }}",
+        f"loop {{ either {{ {idles} }} or {{ {abort}; break }} }}",
+        f"loop {{ either {{ {goes_on}; break }} or {{ {abort}; break }} }}",
+        f"await ready; {abort}",
+        "pending := true",
         gives_up,
     )
     background = either(
@@ -57,6 +62,9 @@ def write_transactions(either):
         "action prepare when not ready { ready := true }",
         "process other { lock guard { send Ask to Store.1; receive { Answer {} } } }",
     )
+    ends = f"pending := false; {abort}"
+    retries = either(idles, "if ready { pending := false; h.commit } else { ready := true }")
+    expiry = f"timeout expire when pending {{ either {{ {retries} }} or {{ {ends} }} }}"
     variant = either("", "", ", majority", ", sticky")
     return f"""message Ask
 message Answer
@@ -64,9 +72,11 @@ history h: transactions<0..0, 0..1> = 0
 role Store[1] {{ on Ask {{ reply Answer }} }}
 role Site[1] {{
   var ready: bool = {either("true", "false")}
+  var pending: bool = false
   var guard: mutex
   proc finish(ok: bool) {{ if ok {{ h.commit }} else {{ {abort} }} }}
   {background}
+  {expiry if "pending" in ending else ""}
   process main {{
     h.begin
     send Ask to Store.1
