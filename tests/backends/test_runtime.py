@@ -177,13 +177,13 @@ THREADED = {"one word", "bags and sequences", "many successors"}
         if sanitizer != "thread" or name in THREADED or is_evening()
     ],
 )  # fmt: skip
-def test_sanitizers(name: str, sanitizer: str, tmp_path: Path) -> None:
+def test_sanitizers(name: str, sanitizer: str, tmp_path: Path, build_objects) -> None:
     """They have nothing to say, and the search finds what the reference finds, in each manner."""
     system = SYSTEMS[name]()
     wanted = [n for n, p in enumerate(system.properties) if not isinstance(p, (*APART, NoError))]
     source, program = tmp_path / "model.c", tmp_path / "program"
     source.write_text(generate(system, Layout(system)), encoding="utf-8")
-    parts = [*_objects(sanitizer, PARTS, "main.c"), str(source), "-o", str(program)]
+    parts = [*build_objects(sanitizer, PARTS, "main.c"), str(source), "-o", str(program)]
     built = _done(["gcc", *FLAGS, f"-fsanitize={sanitizer}", *parts])
     assert built.returncode == 0, built.stderr
     expected, shortest = _by_reference(system, frozenset(wanted))
@@ -202,12 +202,12 @@ def test_sanitizers(name: str, sanitizer: str, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.skipif("gcc" not in COMPILERS, reason="there is no compiler with sanitizers")
 @pytest.mark.parametrize("name", SYSTEMS)
-def test_sanitizers_of_random_runs(name: str, tmp_path: Path) -> None:
+def test_sanitizers_of_random_runs(name: str, tmp_path: Path, build_objects) -> None:
     """They have nothing to say, and the runs are those of the reference."""
     system = SYSTEMS[name]()
     source, program = tmp_path / "model.c", tmp_path / "program"
     source.write_text(generate(system, Layout(system), walked=True), encoding="utf-8")
-    parts = [*_objects("address,undefined", SIMULATION, "simulate.c"), str(source)]
+    parts = [*build_objects("address,undefined", SIMULATION, "simulate.c"), str(source)]
     built = _done(["gcc", *FLAGS, "-fsanitize=address,undefined", *parts, "-o", str(program)])
     assert built.returncode == 0, built.stderr
     for scheduler in SCHEDULERS:
@@ -232,30 +232,23 @@ def _arguments(system: System, plan: Plan) -> list[str]:
     return [str(int(n)) for n in (*numbers, *sizes, *(1 << 40 for _ in system.properties))]
 
 
-@functools.cache
-def _objects(sanitizer: str, parts: tuple[str, ...], main: str) -> tuple[str, ...]:
-    """Parts of the runtime with what calls them, once for all systems."""
-    if not _works(sanitizer):
-        pytest.skip(f"-fsanitize={sanitizer} does not work here")
-    folder = Path(tempfile.mkdtemp(prefix="dsmc-"))
-    _FOLDERS.append(folder)
-    made = []
-    for path in (*(FOLDER / part for part in parts), ROOT / "tests" / "data" / "c" / main):
-        made.append(str(folder / f"{len(made)}.o"))
-        done = _done(["gcc", *FLAGS, f"-fsanitize={sanitizer}", "-c", "-o", made[-1], str(path)])
-        assert done.returncode == 0, done.stderr
-    return tuple(made)
+@pytest.fixture(scope="session")
+def build_objects(tmp_path_factory):
+    """Return a function that compiles parts of the runtime and a main file, once for all systems."""
 
+    @functools.cache
+    def build(sanitizer, parts, main):
+        if not _works(sanitizer):
+            pytest.skip(f"-fsanitize={sanitizer} does not work here")
+        folder, made = tmp_path_factory.mktemp("objects"), []
+        for path in (*(FOLDER / part for part in parts), ROOT / "tests" / "data" / "c" / main):
+            made.append(str(folder / f"{len(made)}.o"))
+            flags = (*FLAGS, f"-fsanitize={sanitizer}")
+            done = _done(["gcc", *flags, "-c", "-o", made[-1], str(path)])
+            assert done.returncode == 0, done.stderr
+        return tuple(made)
 
-_FOLDERS: list[Path] = []
-
-
-@pytest.fixture(autouse=True, scope="module")
-def clean() -> object:
-    """Remove the objects."""
-    yield
-    for folder in _FOLDERS:
-        shutil.rmtree(folder)
+    return build
 
 
 def _works(sanitizer: str) -> bool:

@@ -15,7 +15,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
-from dsmc.checker.review.hazards.sample import SAMPLE_STEPS, Sample, build_machine, is_true
+from dsmc.checker.review.hazards.sample import Sample, build_machine, is_true
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
 from dsmc.engine.sampling import sample_successors
@@ -25,8 +25,9 @@ from dsmc.ir import types as t
 from dsmc.ir.build import conj, me
 from dsmc.reduce.slice import slice_with_fairness
 
-#: The most successors that are generated from one state in the hope that time is free again.
-_CLOSURE_STEPS = SAMPLE_STEPS // 4
+#: The most successors that are generated in the hope that time is free again: for one group of
+#: deadlines, and from one state.
+_GROUP_STEPS, _CLOSURE_STEPS = 40_000, 10_000
 #: A warning lists this many of the last steps before the timelock.
 _STEPS_SHOWN = 5
 
@@ -92,7 +93,7 @@ class _Group:
         self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
         self._facts = compile_facts(sample.machine, self._guards)
         self._tried: set[State] = set()
-        self._steps_left = SAMPLE_STEPS
+        self._steps_left = _GROUP_STEPS
 
     def find_lock(self, state: State) -> list[y.Action]:
         """Return the deadlines that stop time from a sampled state on; none unless that is certain."""
