@@ -85,9 +85,18 @@ def test_guide_output(path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "number",
-    [MAX_DENSE, MAX_DOMAIN, MAX_ROUNDS, MAX_STATES, MAX_DEPTH, MAX_SCENARIO_STATES, BATCH],
+    ("before", "number"),
+    [
+        ("Values of a map's key type |", MAX_DENSE),
+        ("a `pick` or parameter that is not symbolic |", MAX_DOMAIN),
+        ("Iterations of a `while` in one step |", MAX_ROUNDS),
+        ("States drawn by `dsmc graph` |", MAX_STATES),
+        ("handled in one `synchronous` step |", MAX_DEPTH),
+        ("States searched for a scenario |", MAX_SCENARIO_STATES),
+        ("overshoot `--max-states` by up to", BATCH),
+    ],
 )
-def test_limits_give_the_numbers(number: int) -> None:
-    """As the code has them, with or without commas."""
-    assert re.search(rf"\b({number}|{number:,})\b", LIMITS)
+def test_limits_give_the_numbers(before: str, number: int) -> None:
+    """Each stands in its own row, with or without commas."""
+    (stated,) = re.findall(rf"{re.escape(before)} ([\d,]+)", LIMITS)
+    assert int(stated.replace(",", "")) == number

@@ -21,6 +21,8 @@ from tests.support import agreement, random_systems
 from tests.support.common import TooLarge, compile_once, small_jobs, system_of, unless_too_large
 
 MOST = 5_000
+#: These specs model loss in their own code, and declare no `lose` fault.
+WITHOUT_LOSE = {"heartbeat"}
 
 
 def decided(system: System) -> dict[str, int]:
@@ -47,8 +49,8 @@ def test_models(job: Job) -> None:
     """Their properties that do not notice a loss."""
     system = compile_once(job)
     kept = tuple(prop for prop in system.properties if not isinstance(prop, NOTICE))
-    if not assert_unnoticed(replace(system, properties=kept)):
-        pytest.skip("messages are in queues")
+    is_reduced = assert_unnoticed(replace(system, properties=kept))
+    assert is_reduced == (job.path.stem not in WITHOUT_LOSE)
 
 
 PROPERTIES = (

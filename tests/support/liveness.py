@@ -9,12 +9,30 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import load
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
+from dsmc.frontend.typecheck.models import ExpectProperty
+from dsmc.ir.system import Temporal
 from tests.support import lassos
-from tests.support.common import ROOT
+from tests.support.common import ROOT, compile_once
 from tests.support.lassos import Owed, Word
 
 CORPUS = sorted((ROOT / "tests/data/liveness").glob("*.dsm"))
 JOBS = [pytest.param(job, id=f"{path.stem}-{job.name}") for path in CORPUS for job in load(path)]
+
+
+def _list_violations(job):
+    expected = (one for one in job.expectations if isinstance(one, ExpectProperty))
+    return {one.name for one in expected if one.outcome == "violated"} - {"no_range_error"}
+
+
+JOBS_WITH_LASSOS = [case for case in JOBS if _list_violations(*case.values)]
+
+
+def list_expected_lassos(job):
+    """Return the liveness properties that one of `JOBS_WITH_LASSOS` expects to be violated."""
+    temporal = {one.name for one in compile_once(job).properties if isinstance(one, Temporal)}
+    expected = _list_violations(job) & temporal
+    assert expected
+    return expected
 
 
 def word_of(machine: PythonMachine, slow: lassos.Slow, run: Run, *, fair: bool) -> Word:

@@ -20,7 +20,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.traces.model import Trace
 from dsmc.traces.render import RENDERERS
 from tests.support.common import ROOT, words
-from tests.support.liveness import CORPUS
+from tests.support.liveness import JOBS_WITH_LASSOS, list_expected_lassos
 
 Write = Callable[[str], Path]
 TURNING = """spec turning
@@ -320,13 +320,13 @@ def test_what_an_until_waits_for() -> None:
 # ---------------------------------------------------------------- what is drawn
 
 
-@pytest.mark.parametrize("path", CORPUS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
 @pytest.mark.sampled
-def test_each_form_shows_where_it_goes_round(path: Path) -> None:
-    for job in load(path):
-        for result in check(job).results:
-            if result.trace is not None and result.trace.loop is not None:
-                assert_drawn(result.trace)
+def test_each_form_shows_where_it_goes_round(job) -> None:
+    lassos = {r.name: r.trace for r in check(job).results if r.trace and r.trace.loop is not None}
+    assert lassos.keys() >= list_expected_lassos(job)
+    for trace in lassos.values():
+        assert_drawn(trace)
 
 
 def assert_drawn(trace: Trace) -> None:

@@ -25,7 +25,7 @@ from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.runs.steps import steps_of
 from tests.support import lassos, random_systems
 from tests.support.common import ROOT, TooLarge, compile_once
-from tests.support.liveness import JOBS, word_of
+from tests.support.liveness import JOBS_WITH_LASSOS, list_expected_lassos, word_of
 
 PROPERTIES = (
     "",
@@ -87,21 +87,23 @@ test_random_systems = random_systems.test_of(
 )  # fmt: skip
 
 
-@pytest.mark.parametrize("job", JOBS)
+@pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
 @pytest.mark.sampled
 def test_lassos(job: Job) -> None:
     """The way into the round may change; that it is a fair run and breaks the property does not."""
     machine = PythonMachine(compile_once(job))
     slow = lassos.slow(machine.system)
-    for number, lived in check_temporal_in_python(machine, fair=True).found.items():
-        if lived.run is not None:
-            prop = machine.system.properties[number]
-            found = minimal(machine, number, lived.run).run
-            word = word_of(machine, slow, found, fair=True)
-            assert found.length <= lived.run.length
-            assert lassos.is_run(slow, word)
-            assert lassos.is_fair(slow, word)
-            assert not lassos.holds(slow, word, prop.formula)
+    results = check_temporal_in_python(machine, fair=True).found
+    runs = {number: result.run for number, result in results.items() if result.run is not None}
+    properties = machine.system.properties
+    assert {properties[number].name for number in runs} >= list_expected_lassos(job)
+    for number, run in runs.items():
+        found = minimal(machine, number, run).run
+        word = word_of(machine, slow, found, fair=True)
+        assert found.length <= run.length
+        assert lassos.is_run(slow, word)
+        assert lassos.is_fair(slow, word)
+        assert not lassos.holds(slow, word, properties[number].formula)
 
 
 # ---------------------------------------------------------------- what each pass leaves out
