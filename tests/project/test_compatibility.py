@@ -23,6 +23,8 @@ from tests.support.common import ROOT
 from tests.support.released_names import list_names
 
 GRID = ("grid.dsm", "-D", "N=5")
+#: Internal modules of release 84564059, which ran parts of a check in a forked process.
+REMOVED_MODULES = {"dsmc.base.background", "dsmc.checker.review.foresight"}
 
 
 @pytest.fixture(autouse=True)
@@ -55,6 +57,8 @@ def key_paths(value, path=""):
 @pytest.mark.parametrize("release", sorted(path.name for path in ROOT.glob("tests/data/release*")))
 def test_every_module_path_imports_and_shadows_nothing(release):
     for name in (ROOT / "tests/data" / release / "modules.txt").read_text().split():
+        if name in REMOVED_MODULES:
+            continue
         package, _, child = name.rpartition(".")
         names = vars(importlib.import_module(package or name))
         before = names.get(child)

@@ -17,7 +17,8 @@ from tests.support.common import ROOT
 #: These start many processes or compile C.
 SLOW = re.compile(
     r"client|driver|pytest_plugin|flags|examples|queue|remote_calls|topic|joined_tables|without"
-    r"|smaller_traces|.*_keys|(checkpoint|database|itf)_.*"
+    r"|smaller_traces|.*_keys|(checkpoint|database|itf|drive|wide)_.*"
+    r"|watch|manual|nested_patterns|request_cancel_refuse|inferred_json"
 )
 
 
