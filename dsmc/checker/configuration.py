@@ -108,14 +108,20 @@ class Configuration(Frozen):
 def evaluate_configuration(job: Job) -> Configuration:
     """Return the configuration with the values of its constants, which may take long to compute."""
     checked = check_spec(job.files, job.instance)
-    values = {name: show(literal.type, literal.value) for name, literal in checked.constants}
-    found = read_configuration(job, {n: v for n, v in values.items() if len(v) <= _LONGEST_VALUE})
+    found = read_configuration(job, evaluate_constants(job))
     majorities = tuple(_list_majorities(checked.program)) if checked.program else ()
     punctual = list_punctual_threads(checked.program) if checked.program else ()
     if checked.program:
         inferences = list_inferences(checked.program, checked.program.promises)
         found = replace(found, inferences=inferences)
     return replace(found, assumptions=checked.assumptions, majorities=majorities, punctual=punctual)
+
+
+def evaluate_constants(job: Job) -> dict[str, str]:
+    """Return the value of each constant, unless it is too long to print."""
+    constants = check_spec(job.files, job.instance).constants
+    values = {name: show(literal.type, literal.value) for name, literal in constants}
+    return {name: value for name, value in values.items() if len(value) <= _LONGEST_VALUE}
 
 
 def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:

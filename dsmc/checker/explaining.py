@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
-from dsmc.checker.configuration import read_configuration
+from dsmc.checker.configuration import evaluate_constants, read_configuration
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -67,7 +67,7 @@ def explain_run(
         except LimitReached as limit:
             note = f"the search for its causes stopped: {limit}"
     trace = expand_stretches(add_lanes(state_causes(trace)))
-    trace = replace(trace, constants=read_configuration(job).constants)
+    trace = replace(trace, constants=read_configuration(job, evaluate_constants(job)).constants)
     if not note:
         known[key] = trace
     return Explanation(trace, note)

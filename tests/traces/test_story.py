@@ -147,6 +147,14 @@ invariant p { B.1.seen == {} }""")
     assert build_story(trace).notes[-1] == "constants: CHECK = false"
 
 
+def test_a_derived_constant_is_given_by_its_value(explain):
+    trace = explain("""const FINE = false
+const SCALE = if FINE then 1000 else 1
+role Bucket { var tokens: 0..5000; action add when tokens < 2 * SCALE { tokens += SCALE } }
+invariant p { Bucket.tokens < 2 * SCALE }""")
+    assert build_story(trace).notes[-1] == "constants: SCALE = 1"
+
+
 def test_a_crash_names_the_statement_that_it_prevents(explain):
     trace = explain("""role A {
   stable saved: bool
