@@ -17,6 +17,7 @@ from dsmc.ir.access import head_of, looked_at, of_property
 from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.explanation.origins import Cause, Origin, list_origins
+from dsmc.traces.explanation.overwrites import Overwrites
 from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import is_inside
@@ -47,9 +48,8 @@ class Slice:
         self.accesses = list_accesses(trace)
         #: For each variable, the parts that threads or other code (None) write, apart from faults.
         self._writers = defaultdict[str, set[tuple[Location, Thread | None]]](set)
-        #: The steps and locations in which a thread writes over what another thread has written.
-        self._overwrites: set[tuple[int, Location]] = set()
         self._index_writes()
+        self._overwrites = Overwrites(trace, self.accesses)
         self._origins: dict[Location, list[Origin]] = {}
         conditions = list_conditions(system, prop)
         #: The variables whose every change matters.
@@ -79,12 +79,8 @@ class Slice:
             self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}
 
     def _index_writes(self) -> None:
-        latest: dict[Location, Thread | None] = {}
         for step in self._trace.recorded:
             for target in {a.target for a in self.accesses[step.number] if a.target}:
-                if step.thread and latest.get(target) not in (None, step.thread):
-                    self._overwrites.add((step.number, target))
-                latest[target] = step.thread
                 if not step.fault:
                     self._writers[target.variable].add((target, step.thread))
 
@@ -114,7 +110,8 @@ class Slice:
 
     def extend(self, step: Step) -> Step:
         """Add the step before those added so far, and return it with its relevance marked."""
-        step = replace(step, changes=(*step.changes, *self._find_overwrites(step)))
+        unchanged = self._overwrites.list_unchanged(step, self._watched, self._needed)
+        step = replace(step, changes=(*step.changes, *unchanged))
         step = replace(
             step, recovered=tuple(self._find_recovered(step)), cited=tuple(self._find_cited(step))
         )
@@ -238,24 +235,12 @@ class Slice:
             variable.name not in self._values
         )
 
-    def _find_overwrites(self, step: Step) -> Iterator[Change]:
-        """The variables of a node to which a thread writes the value that another one has written."""
-        accesses = () if step.error else self.accesses[step.number]
-        for one in dict.fromkeys(a.target for a in accesses if a.target and a.replaces):
-            if (step.number, one) not in self._overwrites or not (one.variable and one.keys):
-                continue
-            variable = self._variables[one.variable]
-            if variable.owner and variable.storage not in HIDDEN and not variable.is_hidden:
-                states = self._trace.states[step.number - 1 : step.number + 1]
-                write = describe_location(variable, one.keys, states[0], states[-1])
-                if write.was == write.now:
-                    yield write
-
     def _find_cited(self, step: Step) -> Iterator[Change]:
         for change in step.changes:
             key = (change.owner, change.name)
             if key not in self._cited and self._is_among(change, self._witness):
-                self._cited.add(key)
+                if change.was != change.now:
+                    self._cited.add(key)
                 yield change
 
     def _find_recovered(self, step: Step) -> Iterator[Change]:
