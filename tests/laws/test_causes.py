@@ -120,5 +120,7 @@ def test_the_law_rejects_a_replay_in_which_the_caller_only_blocks(monkeypatch):
     monkeypatch.setattr(culprits, "_find_success", lambda *_: [])
     monkeypatch.setattr(Replays, "finish", stop)
     job, trace = explain(IGNORED)
-    assert "without the failure in step 2, this violation would not have occurred" in trace.causes
+    assert (
+        "without the failure in step 2, the run could have avoided this violation" in trace.causes
+    )
     assert list_differences(job, trace) == ["Failure: the thread only blocks"]

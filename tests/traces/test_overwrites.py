@@ -44,7 +44,10 @@ def explain(text):
     [
         (write_stock("var units: 0..2 = 2", "units"), "units := 1"),
         (write_stock("var units: 0..2 = 2", "units", "1"), "units := 1"),
-        (write_stock("var units: map<bool, 0..2> = [k: 2 for k in bool]", "units[true]"), "units[true] := 1"),
+        (
+            write_stock("var units: map<bool, 0..2> = [k: 2 for k in bool]", "units[true]"),
+            "units[true] := 1",
+        ),
         (write_stock("var shelf: Shelf = Shelf(2)", "shelf.units"), "shelf := Shelf(1)"),
         (SHARED, "count := 1"),
     ],

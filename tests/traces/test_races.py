@@ -9,9 +9,12 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import rank
+from dsmc.traces.explanation import races
+from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.findings import Race
 from dsmc.traces.record.locations import describe_value
 from tests.support.generator import load_text
+from tests.support.laws.causes import confirm_causes
 from tests.support.pictures.facts import find_falsehoods
 
 LOST_UPDATE = """
@@ -260,3 +263,46 @@ def test_only_the_values_of_a_quantifiers_witness_refute_it():
     (result,) = check(load_text(LATE_UNLOCK), Options(threads=1)).results
     cited = {change.name for step in result.trace.steps for change in step.cited}
     assert cited == {"working", "locked"}
+
+
+#: An earlier scan finds the other row, and the update then writes that one.
+CLAIMS = """import "std/database.dsm"
+use outbox: Database<1..2, bool>
+init { outbox.rows[1] := false; outbox.rows[2] := false }
+var seen: set<1..2> = {}
+role Relay[2] {
+  process {
+    let rows = outbox.scan()
+    for id in rows.keys where not rows[id] {
+      if outbox.update_if(id, false, true) { seen += id }
+    }
+  }
+}
+invariant p { 2 in seen implies 1 in seen }
+"""
+SLOTS = """
+var taken: map<1..2, bool>
+var seen: set<1..2> = {}
+role Relay[2] {
+  process {
+    let first = taken[1]
+    let id = if first then 2 else 1
+    await not taken[id]
+    taken[id] := true
+    seen += id
+  }
+}
+invariant p { 2 in seen implies 1 in seen }
+"""
+
+
+@pytest.mark.parametrize("text", [CLAIMS, SLOTS], ids=["component", "variable"])
+def test_a_step_that_would_write_another_row_is_not_moved(text):
+    assert not re.search(r"race on \S*\[2\]", str(explain(text)))
+
+
+def test_the_law_rejects_a_moved_step_that_writes_another_row(monkeypatch):
+    monkeypatch.setattr(races, "list_moved_accesses", lambda *_: {Location("outbox.rows")})
+    outcomes = confirm_causes(load_text(f"spec s\n{CLAIMS}"), explain(CLAIMS))
+    kinds = [difference.kind for outcome in outcomes for difference in outcome.differences]
+    assert kinds == ["Race: the moved step writes another place"]

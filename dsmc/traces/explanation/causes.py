@@ -6,6 +6,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
+from dsmc.traces.explanation.certainty import mark_certain_causes
 from dsmc.traces.explanation.counterfactual import find_missed, narrow_chain
 from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
@@ -41,6 +42,7 @@ def add_causes(
         trace = _add(trace, *find_culprits(trace, replays))
         trace = _add(trace, find_stall(trace, machine, replays))
     trace = mark_interrupted(trace, replays)
+    trace = mark_certain_causes(trace, machine, number, replays)
     if job and trace.length:
         trace = _add(trace, find_decision(trace, job, prop))
     return trace

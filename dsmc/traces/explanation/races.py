@@ -8,6 +8,7 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from dsmc.traces.explanation.conflicts import Conflict, Footprints
+from dsmc.traces.explanation.moves import list_moved_accesses
 from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.components import list_failures
@@ -153,7 +154,10 @@ class _Search:
         return found[::-1]
 
     def _swap(self, pair: _Pair) -> _Swap | None:
-        """Replay the run with the late step, and those that lead to it, before the early one."""
+        """Replay the run with the late step, and those that lead to it, before the early one.
+
+        They must stay the same operations, and the late one must still use the place of the conflict.
+        """
         trace, replays, start = self._trace, self._replays, pair.early.number
         moved = self._list_leading(pair.late.number, start)
         if start in moved or not replays.is_enabled(moved[0], start):
@@ -162,7 +166,10 @@ class _Search:
         outcome = replays.run(start, moved, rest)
         if outcome is None or not outcome.is_harmless:
             return None
-        conflict = self._choose_conflict(pair, self._list_explaining(pair, moved))
+        used = list_moved_accesses(trace, replays, moved, outcome.paths[0])
+        conflicts = self._list_explaining(pair, moved)
+        conflicts = [one for one in conflicts if any(map(one.location.overlaps, used))]
+        conflict = self._choose_conflict(pair, conflicts)
         return conflict and _Swap(pair, moved, conflict, outcome)
 
     def _confirm(self, swap: _Swap) -> Race | None:

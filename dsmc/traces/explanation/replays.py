@@ -64,10 +64,14 @@ class Outcome(NamedTuple):
 
 
 class Confirmation(NamedTuple):
-    """An alternative run, and the steps of the original that it could not take in their order."""
+    """An alternative run, and the steps of the original that it could not take in their order.
+
+    It leads through one of the `changed` states, which follow the change itself.
+    """
 
     alternative: Alternative
     skipped: list[int]
+    changed: list[State]
 
 
 class Actor(NamedTuple):
@@ -161,12 +165,12 @@ class Replays:
         """Other code takes other steps, so it must avert the violation however they are aligned with
         the rest of the run. Otherwise it may only have changed the interleaving.
         """
-        found = []
+        found, states = [], [path.state for path in changed.paths]
         for alignment in _ALIGNMENTS:
             outcome = self._resume(changed, rest, alignment)
             if not (outcome and outcome.is_harmless and (alternative := self.finish(outcome))):
                 return None
-            found.append(Confirmation(alternative, outcome.skipped))
+            found.append(Confirmation(alternative, outcome.skipped, states))
             if not found[0].skipped:
                 break
         return found[0]
@@ -342,6 +346,10 @@ class Replays:
         """Would an enabled step overwrite a value that an earlier step of the run has given the witness?"""
         cited = {(c.owner, c.name) for step in self._trace.steps[1:before] for c in step.cited}
         return any((c.owner, c.name) in cited for c in self.list_changes(before, [item]))
+
+    def decode(self, state: State) -> dict[str, Value]:
+        """Return the values of the variables in a state of a replay."""
+        return self._machine.decode(state)
 
     def list_changes(self, start: int, plan: Iterable[Item]) -> Iterable[Change]:
         """Return what the last step of a plan changes, from the state before step `start`."""

@@ -22,6 +22,7 @@ from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
 from dsmc.ir.stmt import Assign
+from dsmc.traces.explanation.certainty import AnyCause, Runs, mark_if_certain
 from dsmc.traces.explanation.continuation import identify_code, list_failed
 from dsmc.traces.explanation.decisions import Decision, instrument
 from dsmc.traces.explanation.replays import (
@@ -140,6 +141,11 @@ class _Reversals(Replays):
         self._use(-1)
         return None if first.skipped else self._align(first, rest[1:])
 
+    def mark_if_certain(self, cause: AnyCause, number: int, confirmed: Confirmation) -> AnyCause:
+        """Return the cause, marked as certain if no run after a decision's reversal has the violation."""
+        self._use(number if isinstance(self._mutable.decisions[number], Switch) else -1)
+        return mark_if_certain(cause, self._mutable, self._number, Runs(confirmed.changed))
+
     def _use(self, number: int) -> None:
         self._mutable.reversed = number
         self._mutable.met.clear()
@@ -226,18 +232,21 @@ def _find_switch(
     It must overrule another operand, or be the only one. Among several, the one that disables the
     fewest steps is preferred. If it `is_local`, it disables no receipt: such a constant sets the workload.
     """
-    found: list[tuple[int, Reversal]] = []
-    for k, switch in switches.items():
+    found: dict[int, Confirmation] = {}
+    for k in switches:
         tested = (replays.reverse(k, n) for n in replays.list_deciding(k))
         if confirmed := next(filter(None, tested), None):
-            alternative, skipped = confirmed
-            if alternative.start > trace.length and _ends_with_tick(trace):
+            if confirmed.alternative.start > trace.length and _ends_with_tick(trace):
                 continue  # the spec may have made the decision before time passed
-            if not (is_local and any(trace.steps[n].received for n in skipped)):
-                step = min(alternative.start, trace.length)
-                found.append((len(skipped), Reversal(step, switch, alternative)))
-    best = [pair for pair in found if pair[1].switch.overruled or len(found) == 1]
-    return min(best, key=lambda pair: pair[0])[1] if best else None
+            if not (is_local and any(trace.steps[n].received for n in confirmed.skipped)):
+                found[k] = confirmed
+    candidates = [k for k in found if switches[k].overruled or len(found) == 1]
+    if not candidates:
+        return None
+    best = min(candidates, key=lambda k: len(found[k].skipped))
+    alternative = found[best].alternative
+    reversal = Reversal(min(alternative.start, trace.length), switches[best], alternative)
+    return replays.mark_if_certain(reversal, best, found[best])
 
 
 def _ends_with_tick(trace: TraceData) -> bool:
@@ -264,7 +273,8 @@ def _find_stale_write(
                     candidates.append((n - reader, k, n, reader, one))
     for _, k, n, reader, assignment in sorted(candidates):
         if (confirmed := replays.reverse(k, n)) and len(confirmed.skipped) <= _DERAILED:
-            return StaleWrite(n, assignment, reader, confirmed.alternative)
+            write = StaleWrite(n, assignment, reader, confirmed.alternative)
+            return replays.mark_if_certain(write, k, confirmed)
     return None
 
 

@@ -40,6 +40,13 @@ def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> St
     return None
 
 
+def list_neglected(system: y.System) -> list[y.Action]:
+    """Return the work that time does not wait for, although it needs no message."""
+    work = (a for a in system.actions if a.origin.kind.is_work and not is_global_tick(a))
+    ordinary = (action for action in work if action.origin.pace is y.Pace.ORDINARY)
+    return [*ordinary, *(a for a in list_timed_timeouts(system) if not a.origin.holds_time)]
+
+
 class _Run:
     def __init__(
         self, machine: PythonMachine, replays: Replays, steps: tuple[TracedStep, ...]
@@ -48,10 +55,7 @@ class _Run:
         work = [
             a for a in machine.system.actions if a.origin.kind.is_work and not is_global_tick(a)
         ]
-        ordinary = [action for action in work if action.origin.pace is y.Pace.ORDINARY]
-        timed = list_timed_timeouts(machine.system)
-        #: The work that time does not wait for, although it needs no message.
-        self._neglected = [*ordinary, *(a for a in timed if not a.origin.holds_time)]
+        self._neglected = list_neglected(machine.system)
         self._work = sorted(work, key=lambda action: not action.origin.receives)
 
     def find_stalls(self) -> dict[str, dict[int, y.Origin]]:
@@ -60,7 +64,7 @@ class _Run:
         for number, step in enumerate(self._steps if self._neglected else (), 1):
             if is_global_tick(step.action):
                 state = self._replays.states[number - 1]
-                for one in _select_moves(state, self._machine.steps_from(state, self._neglected)):
+                for one in select_moves(state, self._machine.steps_from(state, self._neglected)):
                     found[name_node(one)].setdefault(number, one.action.origin)
         return {node: ticks for node, ticks in found.items() if node}
 
@@ -104,7 +108,7 @@ class _Run:
         self, state: State, nodes: list[str], later: dict[StepKey, deque[int]]
     ) -> TracedStep | None:
         """Return a step of the nodes. A thread chooses as it does `later`, and uses up that step."""
-        steps = _select_moves(state, self._replays.list_steps(state, self._neglected))
+        steps = select_moves(state, self._replays.list_steps(state, self._neglected))
         own = (step for step in steps if name_node(step) in nodes)
         step = min(own, key=lambda one: next(iter(later[one.key]), inf), default=None)
         if step and later[step.key]:
@@ -112,9 +116,9 @@ class _Run:
         return step
 
     def _find_work(self, state: State) -> TracedStep | None:
-        return next(iter(_select_moves(state, self._replays.list_steps(state, self._work))), None)
+        return next(iter(select_moves(state, self._replays.list_steps(state, self._work))), None)
 
 
-def _select_moves(state: State, steps: Iterable[TracedStep]) -> Iterable[TracedStep]:
+def select_moves(state: State, steps: Iterable[TracedStep]) -> Iterable[TracedStep]:
     """Return the steps that change the state without a failure."""
     return (step for step in steps if step.target not in (None, state) and not has_failure(step))

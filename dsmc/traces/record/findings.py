@@ -27,6 +27,8 @@ class Alternative(Frozen):
     steps: tuple[TracedStep, ...]
     #: The name of a thread that waits at its end, and so has not come as far as in the trace.
     waiting: str = ""
+    #: Whether a search has shown that no run with the same change has the violation.
+    is_certain: bool = False
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Alternative)

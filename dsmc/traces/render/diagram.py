@@ -53,7 +53,7 @@ _LEGEND = {
     "timer": "narrow bar: a timer, with a cap where it expires",
     "operation": "wide bar: from beginning to outcome",
     "dependency": "ww, wr, rw brackets: conflicting writes (w) and reads (r)",
-    RACE: "race bracket: the other order avoids the violation",
+    RACE: "race bracket: the other order could avoid the violation",
 }
 #: The entries that name a colour which another mark of the same arrow may replace.
 _ARROW_COLOURS = {"chain": BLUE, "duplicate": PURPLE}

@@ -99,14 +99,17 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
         return fill(ending, change, waiting)
     if trace.is_about_end:
         return Phrase(change, ", the run could have ended without this violation")
-    return Phrase(change, ", this violation would not have occurred")
+    if one.alternative.is_certain:
+        return Phrase(change, ", this violation would not have occurred")
+    return Phrase(change, ", the run could have avoided this violation")
 
 
 def write_caption(trace: TraceData, one: Finding, number: int) -> str:
     """Return what a diagram says about a finding beside a step, if anything."""
     match one:
         case Failure(step) if step == number:
-            return "trigger: without this failure, the run avoids the violation"
+            verb = "avoids" if one.alternative.is_certain else "could avoid"
+            return f"trigger: without this failure, the run {verb} the violation"
         case Race(step) if step == number and trace.execution is None:
             return Phrase("race: comes before ", StepRef(one.late))
         case Race(step) if step == number:

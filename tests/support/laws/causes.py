@@ -24,32 +24,34 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.faults import FAULTS
 from dsmc.ir.ops import RangeError
-from dsmc.ir.show import show
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.record import findings as f
+from dsmc.traces.record.locations import read_entry
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.ticks import Wait
 from dsmc.traces.runs.validate import decides
+from tests.support.laws.certainty import confirm_certainty
+from tests.support.laws.evidence import (
+    MOST_STATES,
+    Refuted,
+    TooLarge,
+    find_node,
+    is_failing,
+    is_tick,
+    list_receipts,
+    require,
+)
 from tests.support.laws.law import AGREES, Law, differ, skip
 
 _CONCLUSION = re.compile(
-    r"would not have occurred$|could have ended without this violation$|, but with .* still waiting$"
+    r"would not have occurred$|could have (avoided|ended without) this violation$"
+    r"|, but with .* still waiting$"
 )
 _FLAG = "law_is_reversed"
-_MOST_STATES = 20_000
 #: The variables that say where a thread is. Other code gives them other names and values.
 _CONTROL = (y.Purpose.COUNTER, y.Purpose.LOOP, y.Purpose.LOCK, y.Purpose.RECEIVED)
-
-
-class Refuted(Exception):
-    """The evidence does not confirm a sentence."""
-
-
-class TooLarge(Exception):
-    """A search has visited too many states."""
 
 
 class Move(NamedTuple):
@@ -57,31 +59,6 @@ class Move(NamedTuple):
 
     source: object
     step: object
-
-
-def require(condition, reason):
-    if not condition:
-        raise Refuted(reason)
-
-
-def find_node(step):
-    return next((show(of, v) for n, v, of in step.labels if n == step.action.origin.node), None)
-
-
-def is_failing(step):
-    origin, events = step.action.origin, step.events
-    is_reported = any(e.kind == s.DESCRIBE and s.is_failure(e.types[0]) for e in events)
-    return is_reported or origin.kind is y.Kind.FAULT or any(e.kind in FAULTS for e in events)
-
-
-def is_tick(step):
-    return step.action.origin.construct is y.Construct.TICK and not step.action.params
-
-
-def list_receipts(step):
-    return [
-        (*e.values[:2], show(e.types[2], e.values[2])) for e in step.events if e.kind == "receive"
-    ]
 
 
 def name_code(step):
@@ -117,6 +94,8 @@ class Claim:
         self.machine.admit([state for state in self.states if state is not None])
         self.prop = next(one for one in self.system.properties if one.name == trace.name)
         self.goal = None
+        #: For a change to the code: a machine that has it, and its states that follow the change.
+        self.changed = None
         if trace.loop is not None:
             formula = self.prop.shown or self.prop.formula
             self.goal = find_goal(self.system, formula, trace.states, trace.loop)
@@ -157,8 +136,27 @@ class Claim:
             require(
                 is_same and list_receipts(move.step) == list_receipts(step), "it is another step"
             )
+        self.check_place(moves[len(moved) - 1], self.original[late - 1])
         rest = [n for n in range(early, self.trace.length + 1) if n not in moved]
         self.check_order(moves, len(moved), rest)
+
+    def check_place(self, move, original):
+        """If the late step of a race changes an entry of a map, it changes no other one in its stead."""
+        name, keys = self.finding.location
+        variable = self.system.variable(name)
+
+        def changes(one, keys):
+            states = map(self.machine.decode, (one.source, one.step.target))
+            before, after = (read_entry(variable, keys, state) for state in states)
+            return before != after
+
+        if keys and changes(original, keys) and not changes(move, keys):
+            of = variable.type
+            for _ in keys[1:]:
+                of = of.value
+            others = [(*keys[:-1], key) for key in t.values(of.key)]
+            is_new = any(changes(move, one) and not changes(original, one) for one in others)
+            require(not is_new, "the moved step writes another place")
 
     def confirm_unfinished(self):
         node, since, before = self.read(r"` at (.*) \(enabled since step (\d+)\).* step (\d+),")
@@ -242,7 +240,7 @@ class Claim:
                 require(set(moving) - {state}, "the run can still end well")
             stack += set(successors[:own]) - seen
             seen.update(stack)
-            if len(seen) > _MOST_STATES:
+            if len(seen) > MOST_STATES:
                 raise TooLarge
 
     # ------------------------------------------------------------ alternative runs
@@ -264,6 +262,7 @@ class Claim:
 
     def follow_alternative(self, guide, states, values):
         """Some run with the values of the alternative must end well."""
+        self.changed = guide.machine, states
         refuted = Refuted("the changed spec has no such run")
         for end, moves in guide.follow({state: [] for state in states}, values).items():
             try:
@@ -438,7 +437,7 @@ class Guide:
 
     def _list_steps(self, state):
         self._visited += 1
-        if self._visited > _MOST_STATES:
+        if self._visited > MOST_STATES:
             raise TooLarge
         steps = [step for step in self.machine.steps_from(state) if step.target is not None]
         return sorted(steps, key=is_failing)
@@ -468,7 +467,9 @@ def confirm_causes(job, trace):
     pairs = [*zip(causes, sentences, strict=True), *((p, trace.turning_point) for p in points)]
     for finding, sentence in pairs:
         try:
-            _TESTS[type(finding)](Claim(job, trace, finding, sentence))
+            claim = Claim(job, trace, finding, sentence)
+            _TESTS[type(finding)](claim)
+            confirm_certainty(claim)
         except Refuted as reason:
             yield differ(f"{type(finding).__name__}: {reason}", f"{trace.name}: {sentence}")
         except TooLarge:

@@ -1,0 +1,69 @@
+"""Checks that steps which a replay moves to an earlier place are still the operations of the trace.
+
+The same code may do something else there. If a thread scans a table and then updates the row that it
+has found, an earlier scan may find another row, and the update is then not the one in the trace.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.ir.system import Purpose, Storage, Variable
+from dsmc.traces.explanation.replays import Replays
+from dsmc.traces.record.accesses import Location, Tracer
+from dsmc.traces.record.changes import Values
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.following import Path
+from dsmc.traces.record.locations import read_entry
+
+
+def list_moved_accesses(
+    trace: TraceData, replays: Replays, moved: list[int], path: Path
+) -> set[Location]:
+    """Return the locations that the last of the `moved` steps uses in a run that begins with them.
+
+    Return none if that step, or another one with an effect outside its thread, reads other values of
+    local names. Leave out those of components if it reads other values of the user's variables, which
+    may be the arguments of its operation.
+    """
+    assert trace.execution is not None
+    system, late = trace.execution.system, moved[-1]
+    states = list(map(replays.decode, path.list_states()[: len(moved) + 1]))
+    for number, before in zip(moved, states, strict=False):
+        is_operation = number == late or _has_outside_effect(trace.steps[number])
+        changed = _list_changed_inputs(trace, number, before)
+        if is_operation and any(variable.storage is Storage.LOCAL for variable in changed):
+            return set()
+    before, after = states[-2:]
+    accesses = Tracer(system).list_accesses(path.list_steps()[len(moved) - 1], before, after)
+    used = {one for a in accesses for one in (*a.sources, a.target) if one and one.variable}
+    if any(map(_is_users, _list_changed_inputs(trace, late, before))):
+        return {one for one in used if not system.variable(one.variable).is_in_component}
+    return used
+
+
+def _has_outside_effect(step: Step) -> bool:
+    """Does a step send, use a component, or change a variable other than its thread's own?"""
+    return bool(step.sent or step.operations or any(change.place for change in step.changes))
+
+
+def _is_users(variable: Variable) -> bool:
+    is_internal = (
+        variable.is_in_component or variable.is_hidden or variable.storage is Storage.GHOST
+    )
+    return variable.purpose is Purpose.DECLARED and not is_internal
+
+
+def _list_changed_inputs(trace: TraceData, number: int, before: Values) -> Iterator[Variable]:
+    """Yield the variables in which a step of the trace would read other values in another state."""
+    assert trace.execution is not None
+    system, original = trace.execution.system, trace.states[number - 1]
+    written: list[Location] = []
+    for access in trace.execution.accesses[number]:
+        for source in access.sources:
+            if source.variable and not any(one.contains(source) for one in written):
+                variable, keys = system.variable(source.variable), source.keys
+                if read_entry(variable, keys, original) != read_entry(variable, keys, before):
+                    yield variable
+        if access.target and access.replaces:
+            written.append(access.target)
