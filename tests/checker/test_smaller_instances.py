@@ -442,3 +442,28 @@ def test_the_list_of_attempts_is_not_advised_where_it_is_shown(spec, monkeypatch
     explained = run(path, *FLAGS, "--explain-reductions").output
     assert "attempts took" in explained
     assert "lists them" not in explained
+
+
+#: The fee always fits in the opening balance, and nothing but a limit leaves the check undecided.
+FEE = """const OPENING = 500
+var balance: 0..OPENING = OPENING
+var charged: bool
+action charge when not charged { charged := true; balance -= 499 }
+invariant solvent { balance >= 0 }
+"""
+
+
+def test_a_range_error_that_lowering_causes_is_not_shown(spec, eager):
+    announced = []
+    report = check(*load(spec(DIGITS + FEE)), LIMITED, on_smaller=announced.append)
+    assert any("OPENING" in one.description for one in report.attempts)
+    assert not [one for one in (*announced, *report.smaller) if one.violations]
+    assert not [one for one in report.smaller if "OPENING" in one.flags]
+    assert not [one for one in report.growth if one.name == "OPENING"]
+    assert "out of range" not in report_text(report)
+
+
+def test_a_range_error_that_the_requested_instance_has_too_is_shown(spec):
+    text = DIGITS + f"var small: 0..1\naction spill when {TOTAL} >= 12 {{ small := side + 2 }}\n"
+    report = check(*load(spec(text)), LIMITED)
+    assert [result.name for result, _ in report.list_smaller_violations()] == ["no_range_error"]

@@ -38,11 +38,9 @@ class ConfirmedRuns:
     def add(self, found: SmallerInstance) -> None:
         """Decide the properties whose traces replay, unless a model expects the shortest trace."""
         traces = {r.name: r.trace for r in found.results if r.name not in self._found}
-        if not (any(traces.values()) and self._known.system):
+        if not (any(traces.values()) and self._can_replay()):
             return
         machine = self._target.machine
-        if machine.is_sampled and count_widest_fold(machine.system) > MAX_DOMAIN:
-            return  # only choices are sampled, so each step would go through the whole quantifier
         for number, prop in enumerate(machine.system.properties):
             is_wanted = number not in self._target.expected_lengths
             if is_wanted and (run := _replay(machine, number, traces.get(prop.name))):
@@ -56,6 +54,13 @@ class ConfirmedRuns:
                     self._found[prop.name] = evidence, number
                     earlier = self._known.decided.get(prop.name, result)
                     self._known.add(result if earlier.is_unexplained else earlier)
+
+    def has_error(self, trace: Trace | None) -> bool:
+        """Return whether the steps of a range error lead to one in the requested instance too."""
+        if trace is None or not self._can_replay():
+            return False
+        machine = self._target.machine
+        return retrace(machine, machine.error, trace) is not None
 
     def __contains__(self, name: str) -> bool:
         return name in self._found
@@ -73,6 +78,13 @@ class ConfirmedRuns:
                 evidence.conclude([n]).transfer(Relation.REFINEMENT, evidence, system).entries
             )
         return Ledger({**ledger.entries, **entries, **ledger.select(ledger.with_run).entries})
+
+    def _can_replay(self) -> bool:
+        """Only choices are sampled, so each step would go through the whole of a wide quantifier."""
+        if self._known.system is None:
+            return False
+        machine = self._target.machine
+        return not (machine.is_sampled and count_widest_fold(machine.system) > MAX_DOMAIN)
 
     @cached_property
     def _target(self) -> Subject:

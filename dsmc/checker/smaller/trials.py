@@ -13,7 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.known import KnownResults
 from dsmc.checker.options import Growth, Options, Report, SmallerInstance
-from dsmc.checker.results import LogEntry
+from dsmc.checker.results import LogEntry, Result
 from dsmc.checker.smaller.confirming import ConfirmedRuns
 from dsmc.checker.smaller.dimensions import Dimension, list_dimensions, lower_values
 from dsmc.checker.smaller.order import Point, move, plan_trials
@@ -24,6 +24,7 @@ from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of, time_limit
 from dsmc.frontend.project import Job, Overrides, apply_overrides
 from dsmc.frontend.typecheck.program import check_spec
+from dsmc.ir.system import NoError
 
 #: An instance is due when the allowance covers the work of the last one, or this share of the work that
 #: it may take. One that takes all of that shows that the requested check is far from its end.
@@ -32,6 +33,7 @@ _COVERED = 0.2
 _LEAST_BOUND, _LEAST_FACTOR = 2.0, 1.1
 #: `seek` skips an instance with more choices in one step, because replaying its runs is no counted work.
 _WIDEST_SOUGHT = 1 << 10
+_OWN_ERROR = "it has a range error that the same steps do not show in the requested instance"
 
 
 class Trials:
@@ -165,6 +167,11 @@ class Trials:
         self.spent += self._last
         is_late = any(cause_of(result.note) is Cause.TIME_LIMIT for result in found.results)
         found = _hide_time_limit(found) if self.has_own_time else found
+        if error := self._find_own_error(found):
+            found = _retract(found, error)
+            size = size._replace(
+                attempts=()
+            )  # the error cut its runs short, so it measures nothing
         s = found.statistics
         self._log.append(LogEntry("smaller", found.flags, "smaller instance", s.seconds, s))
         shown = _omit(found, self._known.decided)
@@ -175,6 +182,15 @@ class Trials:
         if is_late:
             raise Stopped(time_limit(options.limits.all_seconds))
         self._sizes[point, work] = size
+
+    def _find_own_error(self, found: SmallerInstance) -> Result | None:
+        """Return the range error of an instance, unless the requested one has it too.
+
+        Lowering a constant can narrow a type, or take away an amount that the code subtracts.
+        """
+        violated = (result for result in found.results if result.verdict is Verdict.VIOLATED)
+        error = next((result for result in violated if isinstance(result.prop, NoError)), None)
+        return None if error is None or self.confirmed.has_error(error.trace) else error
 
     def _is_news(self, point: Point, found: SmallerInstance) -> bool:
         violated = {r.name for earlier in self._instances.values() for r in earlier.violations}
@@ -219,6 +235,13 @@ def _hide_time_limit(found: SmallerInstance) -> SmallerInstance:
     results = tuple(replace(result, note=reword(result.note)) for result in found.results)
     statistics = replace(found.statistics, stopped=reword(found.statistics.stopped))
     return SmallerInstance(found.flags, found.job, results, statistics)
+
+
+def _retract(found: SmallerInstance, error: Result) -> SmallerInstance:
+    """Return the instance as an undecided one, without the trace of its range error."""
+    unknown = Result(error.prop, Verdict.UNKNOWN, note=_OWN_ERROR)
+    results = tuple(unknown if result is error else result for result in found.results)
+    return SmallerInstance(found.flags, found.job, results, found.statistics)
 
 
 def _is_within(point: Point, other: Point) -> bool:
