@@ -13,6 +13,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.checker.configuration import evaluate_constants, read_configuration
+from dsmc.checker.recording import limit_recording
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -50,14 +51,19 @@ def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace
 def explain_run(
     job: Job, machine: PythonMachine, number: int, run: Run, *, tests_causes: bool
 ) -> Explanation | None:
-    """Return the trace of a run as reports show it, but without the faults that it needs."""
+    """Return the trace of a run as reports show it, but without the faults that it needs.
+
+    Raises `LimitReached` if a limit leaves no time or memory to record the run.
+    """
     from dsmc.traces.explanation.causes import add_causes, drop_untested
     from dsmc.traces.wording.causes import state_causes
 
     known, key = _explained.setdefault(machine, {}), (job.name, number, run, tests_causes)
     if key in known:
         return Explanation(known[key])
-    if (recorded := record_run(job, machine, number, run)) is None:
+    with limit_recording(run):
+        recorded = record_run(job, machine, number, run)
+    if recorded is None:
         return None
     trace, note = drop_untested(recorded), ""
     if tests_causes:

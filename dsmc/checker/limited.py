@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import ParamSpec
 
@@ -14,7 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.checker.expectations import unexpected
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import Result, Surprise
+from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.verdicts import has_counterexample
 from dsmc.engine.outcome import Limits, Statistics, Verdict
 from dsmc.engine.stop import FIRST_FOUND, Cause, catch_stop, cause_of
@@ -46,8 +46,8 @@ def enforce_limits(limits: Limits) -> AbstractContextManager[None]:
 
 
 def limited(check: Callable[P, Report]) -> Callable[P, Report]:
-    """Decorate a function of `job`, `options` and optionally `program` and `known`, so that a limit,
-    Ctrl-C or lack of memory in any phase gives a report and not an exception.
+    """Decorate a function of `job`, `options` and optionally `program`, `known` and `runner`, so that
+    a limit, Ctrl-C or lack of memory in any phase gives a report and not an exception.
     """
     signature = inspect.signature(check)
 
@@ -66,10 +66,23 @@ def limited(check: Callable[P, Report]) -> Callable[P, Report]:
             is_enough = options.first and has_counterexample(known.decided.values())
             if is_enough and not caught.is_interrupt:
                 stop = FIRST_FOUND
-            return _report_known(job, known.system, known.decided, stop, seconds)
-        return report_unknown(job, options, stop, given.get("program"), seconds)
+            report = _report_known(job, known.system, known.decided, stop, seconds)
+        else:
+            report = report_unknown(job, options, stop, given.get("program"), seconds)
+        runner = given.get("runner")
+        return _add_counts(report, runner.log) if runner else report
 
     return run
+
+
+def _add_counts(report: Report, log: Sequence[LogEntry]) -> Report:
+    """Return the report of an abandoned check with the counts of its largest search of the spec."""
+    searches = [entry.statistics for entry in log if entry.statistics and not entry.variant]
+    if not searches:
+        return report
+    largest = max(searches, key=lambda search: search.states)
+    statistics = replace(largest, complete=False, stopped=report.statistics.stopped)
+    return replace(report, statistics=statistics)
 
 
 @hurry()

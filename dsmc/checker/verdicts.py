@@ -7,11 +7,13 @@ enters here too.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
+from dsmc.base.limits import LimitReached
 from dsmc.checker.coverage.vacuity import Probed, Vacuity
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.ledger import (
@@ -29,6 +31,7 @@ from dsmc.checker.ledger import (
     record_removed_assertion,
 )
 from dsmc.checker.options import Options, Report
+from dsmc.checker.recording import limit_recording
 from dsmc.checker.results import UNEXPLAINED, Result
 from dsmc.checker.subject import Subject
 from dsmc.engine.doubts import DoubtKind
@@ -240,12 +243,19 @@ class Evidence:
         return self._replay_scenario(number, prop) if isinstance(prop, y.Scenario) else None
 
     def list_traces(self) -> dict[str, Trace | None]:
-        """Map the names of the decided properties, and of those with a doubted run, to their traces."""
+        """Map the names of the decided properties, and of those with a doubted run, to their traces.
+
+        Those are left out whose runs a limit keeps from being recorded.
+        """
         numbers = {n for n in self.ledger.decided if not self.is_implicit(n)} | {
             *self._searched.runs
         }
-        properties = enumerate(self.system.properties)
-        return {prop.name: self.find_trace(n) for n, prop in properties if n in numbers}
+        traces, runs = {}, self._searched.runs
+        for number, prop in enumerate(self.system.properties):
+            if number in numbers:
+                with suppress(LimitReached), limit_recording(runs.get(number)):
+                    traces[prop.name] = self.find_trace(number)
+        return traces
 
     def find_artefacts(self, number: int) -> frozenset[Artefact]:
         """Return how the run that decides a property may depend on the merging of messages."""
@@ -331,7 +341,11 @@ class Evidence:
         explain = partial(
             explain_run, self._job, self._machine, number, tests_causes=self._options.minimise
         )
-        if (found := explain(run)) is None:
+        try:
+            found = explain(run)
+        except LimitReached:
+            return replace(self.judge_unexplained(number), shortest=shortest)
+        if found is None:
             from dsmc.traces.wording.beginning import beginning
 
             note = entry.note or beginning(self._machine, prop)
@@ -341,10 +355,11 @@ class Evidence:
         notes, faultless = [entry.note, found.note], None
         if other := self.findings.faultless.get(number):
             validate(self._machine, number, other.run, fair=self._options.fair)
-            found = explain(other.run)
-            assert found is not None
-            faultless = replace(found.trace, needs=other.needs)
-            notes.append(found.note)
+            with suppress(LimitReached):
+                found = explain(other.run)
+                assert found is not None
+                faultless = replace(found.trace, needs=other.needs)
+                notes.append(found.note)
         note = "; ".join(filter(None, dict.fromkeys(notes)))
         result = Result(prop, verdict, steps, trace, note, shortest=shortest, artefacts=artefacts)
         return replace(result, faultless=faultless)

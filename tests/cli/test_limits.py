@@ -8,13 +8,15 @@ import sys
 import threading
 import time
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from click.testing import CliRunner
 
 import dsmc
 from dsmc.base import limits
-from dsmc.checker import api
+from dsmc.checker import api, explaining, recording
+from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
 from dsmc.cli import main
@@ -240,3 +242,36 @@ def test_python_engine_needs_no_posix_functions(write):
     )
     options = ["--engine", "python", "--max-time", "100", "--max-memory", "2G"]
     assert run_process("check", write(COUNTER), *options, prelude=prelude).returncode == 0
+
+
+CLIMB = "var x: 0..600\naction up_one when x < 600 { x += 1 }\ninvariant low { x < 600 }\n"
+
+
+@pytest.mark.parametrize("is_cached", [False, True])
+def test_a_long_run_is_not_recorded_in_the_long_overtime(
+    is_cached, write, tmp_path, monkeypatch, expire_in
+):
+    """The limit expires while the long run is recorded. Only the short run still gets its trace."""
+    record = explaining.record
+
+    def record_slowly(machine, prop, run, **names):
+        if run.length > recording.LONG_RUN:
+            wait_for_interrupt()
+        return record(machine, prop, run, **names)
+
+    monkeypatch.setattr(explaining, "record", record_slowly)
+    expire_in(explaining, "record", overtime=recording.RECORDING_OVERTIME)
+    (job,) = dsmc.load(write(CLIMB + "invariant lower { x < 2 }\ninvariant fits { x <= 600 }"))
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last")) if is_cached else None
+    report = api.check(job, dsmc.Options(minimise=False, engine="python"), cache=cache)
+    low, lower, fits = report.results
+    assert (low.word, low.steps, low.is_unexplained) == ("violated", 600, True)
+    assert (lower.trace.length, fits.word) == (2, "holds")
+    assert (report.statistics.states, report.statistics.complete) == (601, True)
+
+
+def test_an_abandoned_check_reports_the_counts_of_its_search(write, monkeypatch):
+    monkeypatch.setattr(explaining, "record", Mock(side_effect=MemoryError))
+    report = dsmc.check(*dsmc.load(write(CLIMB)), dsmc.Options(minimise=False, engine="python"))
+    assert report.result("low").is_unexplained
+    assert (report.statistics.states, report.statistics.complete) == (601, False)

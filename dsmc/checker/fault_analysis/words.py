@@ -96,7 +96,6 @@ def _text(what: str, less: str, name: str, result: Result) -> str:
         case Verdict.HOLDS:
             return f"needs: {what}; {name} holds {less}"
         case Verdict.VIOLATED:
-            assert result.trace is not None
             assert result.steps is not None
             how = _how(result.trace, result.steps)
             return f"does not need: {what}; {name} is also violated {less}, {how}"
@@ -104,14 +103,16 @@ def _text(what: str, less: str, name: str, result: Result) -> str:
             return f"may need: {what}; it is unknown whether {name} holds {less} ({result.note})"
 
 
-def _how(trace: Trace, count: int) -> str:
-    """`in 4 steps with a crash`"""
+def _how(trace: Trace | None, count: int) -> str:
+    """`in 4 steps with a crash`. A limit can leave a run without its trace."""
+    length = f"in {count} step{'s' * (count != 1)}"
+    if trace is None:
+        return length
     start, *steps = trace.steps
     kinds = Counter(start.fault for _ in start.crashed)
     kinds.update(step.fault for step in first_of(steps) if step.fault)
     failures = ["a failure of a component"] if list_failures(trace) else []
     faults = " and ".join([*(_many(kind, count) for kind, count in kinds.items()), *failures])
-    length = f"in {count} step{'s' * (count != 1)}"
     return f"{length} with {faults}" if faults else length
 
 

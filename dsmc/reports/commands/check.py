@@ -431,6 +431,8 @@ def _covered(report: Report) -> str:
         how = "cached" if cached else f"in {seconds}"
         return f"{counts}, depth {statistics.depth}; exhaustive, {how}"
     why = statistics.stopped or "all properties are decided"
+    if not statistics.states and statistics.stopped and any(r.steps for r in report.results):
+        return f"stopped: {why}"  # the search that found the runs left no counts
     depth = f"complete to depth {statistics.complete_depth}"
     if not statistics.depth:
         depth = "initial states not fully enumerated"
