@@ -26,7 +26,7 @@ _LARGE_STACK_BYTES = 64 << 20
 _RESERVED_WORDS = 1 << 15
 _TOO_DEEP = Diagnostic(
     "D409", "a statement or expression is nested too deeply to compile", NOWHERE, "",
-    "move part of it into a `fun`, or use `match` for a long `else if` chain",
+    "move part of it into a `fun`",
 )  # fmt: skip
 
 _lock = threading.Lock()

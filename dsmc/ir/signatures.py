@@ -24,6 +24,11 @@ Interval: TypeAlias = tuple[int, int]
 WIDEST = t.Int(-(1 << 62), 1 << 62)
 
 
+def is_within_limit(of: t.Int) -> bool:
+    """Return whether a range is part of `WIDEST`."""
+    return WIDEST.low <= of.low and of.high <= WIDEST.high
+
+
 # ---------------------------------------------------------------- the common type of two
 
 

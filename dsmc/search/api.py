@@ -1,4 +1,4 @@
-"""Chooses the engine for a search or a simulation. Python takes over if no C compiler works.
+"""Chooses the engine for a search or a simulation. Python takes over where C cannot run.
 
 The other engines and Ray are imported on first use, because most checks are small and need none of them.
 """
@@ -117,7 +117,11 @@ class _AbortedSpace(PythonSpace):
 
 def _describe_fallback(error: Exception, config: SearchConfig = SearchConfig()) -> str:  # noqa: B008
     """Say that Python ran in place of C, and which settings it therefore ignored."""
-    note = f"no C compiler works here ({error}): the slower Python engine ran"
+    from dsmc.backends.c.codegen.support import UnrepresentableError
+
+    declines = isinstance(error, UnrepresentableError)
+    cause = "the C engine cannot run this spec" if declines else "no C compiler works here"
+    note = f"{cause} ({error}): the slower Python engine ran"
     if config.checkpoint:
         note += "; it writes no checkpoint"
     if config.fingerprints or config.depth_first:
@@ -155,7 +159,7 @@ def walk(
     engine: str,
     watch: Watcher | None = None,
 ) -> Simulated:
-    """Simulate random runs, and evaluate the `wanted` properties. Without a compiler, use Python."""
+    """Simulate random runs, and evaluate the `wanted` properties. Where C cannot run, use Python."""
     if engine == SAMPLING:
         from dsmc.backends.symbolic.randomised import RandomisedMachine
 

@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 
 from dsmc.backends.c.codegen.generate import generate
-from dsmc.backends.c.codegen.layout import Layout, can_answer
+from dsmc.backends.c.codegen.layout import Layout
+from dsmc.backends.c.codegen.support import find_obstacle
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.cache.key import write_out
@@ -26,7 +27,7 @@ def digest(path: Path) -> str:
     """Of the texts of the first model of a file: the reference's, C, and C with symmetry."""
     system = compile_job(load(path)[0])
     texts = [PythonMachine(system).source]
-    if can_answer(system.observers):
+    if not find_obstacle(system):
         layout, types = Layout(system), symmetry(system).types
         texts += [generate(system, layout, named) for named in ((), types)]
     return hashlib.sha256("\n".join(texts).encode()).hexdigest()

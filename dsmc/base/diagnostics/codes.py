@@ -242,7 +242,7 @@ CODES: dict[str, Page] = {
     ),
     "D308": Page(
         "possible integer overflow",
-        "Integers, including intermediate results, are limited to 2^62.",
+        "The results of arithmetic, including intermediate ones, are limited to ±2^62.",
         "const M = 2000000000\nvar x: 0..M = 0\ninvariant i { x * x * x > -1 }",
         "const M = 2000\nvar x: 0..M = 0\ninvariant i { x * x * x > -1 }",
     ),
@@ -402,8 +402,8 @@ CODES: dict[str, Page] = {
     ),
     "D409": Page(
         "nesting too deep to compile",
-        "The generated program supports about 90 nested blocks and 200 nested parentheses. Use"
-        " functions or `match` to reduce the nesting.",
+        "The generated program supports about 190 nested operations, such as the terms of one sum,"
+        " and at least 10 nested loops. Move a part of the code into a function.",
     ),
     "D419": Page(
         "spec too large",
@@ -752,6 +752,11 @@ CODES: dict[str, Page] = {
         "`dsmc check --strategy lineage` checks `invariant`, `quiescent` and `eventually name { e }`"
         " properties. It does not support histories, `explore while`, or the faults `fail` and `lose"
         " reply of`. The default strategy supports all of these.",
+    ),
+    "D721": Page(
+        "no C code for this spec",
+        "Generated C holds neither integers beyond ±2^62, nor history events with a bag or an"
+        " unbounded sequence. `dsmc check` and `dsmc simulate` run such a spec in Python.",
     ),
     "D725": Page(
         "no usable fault budgets",

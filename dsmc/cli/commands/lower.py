@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.source import NOWHERE
 from dsmc.cli.options import (
     one_model,
     or_mistakes,
@@ -47,10 +49,15 @@ def _c(system: System) -> str:
     """Without the headers that every such file begins with."""
     from dsmc.backends.c.codegen.generate import generate
     from dsmc.backends.c.codegen.layout import Layout
+    from dsmc.backends.c.codegen.support import UnrepresentableError
     from dsmc.backends.choices import check_listed
 
     check_listed(system)
-    text = generate(system, Layout(system))
+    try:
+        text = generate(system, Layout(system))
+    except UnrepresentableError as error:
+        message, help = f"the C engine cannot run this spec: {error}", "use `--to python`"
+        raise Mistakes((Diagnostic("D721", message, NOWHERE, "", help),)) from None
     return text[text.index("/* The system `") :]
 
 

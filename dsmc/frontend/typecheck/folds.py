@@ -10,7 +10,7 @@ from dsmc.frontend.typecheck.elsewhere import a_function, suggest_key
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.signatures import UNBOUNDED, WIDEST
+from dsmc.ir.signatures import UNBOUNDED, WIDEST, is_within_limit
 
 
 def quantified(scope: Scope, e: ast.Quantified, env: Env) -> x.Expr:
@@ -75,11 +75,12 @@ def fold(scope: Scope, e: ast.Fold, env: Env) -> x.Expr:
         help = "" if word == "sum" else suggest_key(word, body.type)
         scope.problems.add("D301", e.value.span, message, help=help)
         return POISON
-    of = body.type
-    if word == "sum":
-        of = t.Int(min(0, most * of.low), max(0, most * of.high))
-        of = of if WIDEST.low <= of.low and of.high <= WIDEST.high else WIDEST
-    return x.Fold(x.Quantifier(word), binders, body, of)
+    if word != "sum":
+        return x.Fold(x.Quantifier(word), binders, body, body.type)
+    of = t.Int(min(0, most * body.type.low), max(0, most * body.type.high))
+    total = x.Fold(x.Quantifier.SUM, binders, body, of)
+    # A collection without a bound is seldom as long as it could be, so the limit is tested at run time.
+    return total if is_within_limit(of) else x.Convert(total.at(e.span), WIDEST)
 
 
 def _bound(most: int) -> int | None:

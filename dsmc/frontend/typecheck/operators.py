@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from decimal import Decimal
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
@@ -29,7 +30,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, WRITTEN, Form, Op
-from dsmc.ir.signatures import WIDEST
+from dsmc.ir.signatures import is_within_limit
 from dsmc.ir.types import Type
 from dsmc.ir.width import count_elements
 
@@ -44,7 +45,8 @@ def apply(scope: Scope, spelling: tuple[Form, str], args: list[x.Expr], span: Sp
         if signature is not None:
             wanted = zip(args, signature.params, strict=True)
             converted = tuple(convert(scope, a, p, a.span) for a, p in wanted)
-            return _bounded(scope, x.Apply(op, converted, signature.result).at(span))
+            applied = x.Apply(op, converted, signature.result).at(span)
+            return _bounded(scope, applied) if op in _ARITHMETIC else applied
     if any(map(t.is_sparse, given)) and (found := sparse_sets.apply(scope, spelling[1], args)):
         return found.at(span)
     if spelling[1] in ("min", "max") and (found := extrema.select(scope, spelling[1], args, span)):
@@ -97,14 +99,18 @@ def _compare_tuples(scope: Scope, symbol: str, args: Sequence[x.Expr], span: Spa
     return share(scope, expand, *(e for e in args if not isinstance(e, x.Make)))
 
 
+#: The other operators only pass a number on, as a lookup in a map does.
+_ARITHMETIC = (Op.ADD, Op.SUB, Op.MUL, Op.DIV, Op.MOD, Op.NEG)
+
+
 def _bounded(scope: Scope, e: x.Expr) -> x.Expr:
     of = e.type
-    if isinstance(of, t.Int) and not (WIDEST.low <= of.low and of.high <= WIDEST.high):
+    if isinstance(of, t.Int) and not is_within_limit(of):
         scope.problems.add(
             "D308",
             e.span,
             "this expression may overflow",
-            label=f"up to {max(abs(of.low), of.high):.1e}",
+            label=f"up to {Decimal(max(abs(of.low), of.high)):.1e}",
             help="narrow the ranges of its operands",
         )
         return POISON

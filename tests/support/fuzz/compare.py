@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 from dsmc.analyses.prove import prove
-from dsmc.backends.c.codegen.layout import can_answer
+from dsmc.backends.c.codegen.support import find_obstacle
 from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
@@ -195,7 +195,7 @@ def _compare_encoding(system):
 def _compare_canonical_forms(system):
     """The engines choose other forms, but find the same orbits. Range errors depend on the names."""
     machine, types = PythonMachine(system), symmetry(system).types
-    if not types or not can_answer(system.observers):
+    if not types or find_obstacle(system):
         return
     options = {"limits": Limits(states=STATES), "to_the_end": True}
     slow = explore(machine, frozenset(), canonical=forms(machine, types), **options)

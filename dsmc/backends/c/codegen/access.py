@@ -175,4 +175,4 @@ def raised(code: str, of: Type) -> str:
     value = constant(code)
     if value is not None:
         return signed(value + low(of))
-    return f"((i64){code} + {signed(low(of))})" if low(of) else f"(i64){code}"
+    return f"(i64)({code} + (u64){signed(low(of))})" if low(of) else f"(i64){code}"

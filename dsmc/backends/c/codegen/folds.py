@@ -12,6 +12,7 @@ from dsmc.backends.c.codegen.ops import add_rank, empty
 from dsmc.backends.unroll import unrolled
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.signatures import WIDEST, is_within_limit
 from dsmc.ir.types import Type
 
 if TYPE_CHECKING:
@@ -99,10 +100,29 @@ def _one(emit: Expressions, e: x.Fold) -> str:
 
 
 def _sum(emit: Expressions, e: x.Fold) -> str:
+    if isinstance(e.type, t.Int) and not is_within_limit(e.type):
+        return _saturating_sum(emit, e)
     name = emit.w.name("t")
     emit.w.line(f"i64 {name} = 0;")
     _each(emit, e, lambda: emit.w.line(f"{name} += {emit.value(e.body)};"))
     return name
+
+
+def _saturating_sum(emit: Expressions, e: x.Fold) -> str:
+    """Return the sum, or another number beyond ±2^62 if it is. The halves of the words are added apart."""
+    high, low = emit.w.name("high"), emit.w.name("low")
+    emit.w.line(f"i64 {high} = 0, {low} = 0;")
+
+    def body() -> None:
+        value = emit.w.number("i64", emit.value(e.body))
+        emit.w.line(f"{low} += {value} & 0xffffffffll;")
+        emit.w.line(f"{high} += ({value} >> 32) + ({low} >> 32);")
+        emit.w.line(f"{low} &= 0xffffffffll;")
+
+    _each(emit, e, body)
+    most = (WIDEST.high >> 32) + 1
+    clamped = f"({high} < -{most} ? -{most} : {high} > {most} ? {most} : {high})"
+    return f"({clamped} * {1 << 32}ll + {low})"
 
 
 def _extreme(emit: Expressions, e: x.Fold) -> str:

@@ -7,11 +7,11 @@ from dsmc.backends.c.codegen.canonical import Canonical
 from dsmc.backends.c.codegen.deciders import Deciders
 from dsmc.backends.c.codegen.ends import Tags
 from dsmc.backends.c.codegen.functions import Functions
-from dsmc.backends.c.codegen.layout import Layout, can_answer
+from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.steps import Steps
 from dsmc.backends.c.codegen.stubborn import generate_selection
-from dsmc.backends.c.toolchain.tinycc import CompileError
+from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
 from dsmc.backends.fairness import list_groups
 from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.properties import list_predicates
@@ -39,10 +39,11 @@ def generate(
     With `stubborn` sets, a state has only the successors that those select.
     If it is `walked`, every step is kept, also one that leads nowhere new or beyond the bound, and a
     word behind each state says which step it is by: `runtime/simulate.h` says how.
+    Raises `UnrepresentableError`.
     """
     tags = Tags.WHO if walked else Tags.NONE
-    if not can_answer(system.observers):
-        raise CompileError("a history or a refinement mapping has values without a fixed width")
+    if obstacle := find_obstacle(system):
+        raise UnrepresentableError(obstacle)
     pool = Pool([one.variable for one in system.observers])
     return _Module(system, layout, symmetric, tags, pool, stubborn).text()
 

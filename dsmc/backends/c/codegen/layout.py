@@ -8,7 +8,7 @@ both back ends read each other's states.
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import TypeAlias
 
 from dsmc.backends.codec import Register, low, mask, width
@@ -16,7 +16,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
-from dsmc.ir.system import Observer, System
+from dsmc.ir.system import System
 from dsmc.ir.types import Type
 
 #: The bits of a word.
@@ -204,9 +204,3 @@ def _joined(part: list[int]) -> int:
 def leaves_of(type: Type) -> int:
     """How many leaves of 32 bits an element of a box is."""
     return max(1, -(-bits_in_box(type) // 32))
-
-
-def can_answer(observers: Sequence[Observer]) -> bool:
-    """Are events about values of a fixed width only?"""
-    types = (of for one in observers for occasion in one.occasions for of in occasion.types)
-    return all(form(of) is not Form.BOX for of in types)

@@ -212,12 +212,13 @@ def _item(emit: Expressions, e: Apply) -> str:
 
 
 C: dict[Op, Row] = {
-    Op.ADD: "({0} + {1})",
-    Op.SUB: "({0} - {1})",
-    Op.MUL: "({0} * {1})",
+    # An operand that is made of small literals has the C type `int`.
+    Op.ADD: "((i64){0} + {1})",
+    Op.SUB: "((i64){0} - {1})",
+    Op.MUL: "((i64){0} * {1})",
     Op.DIV: _divided("quotient"),
     Op.MOD: _divided("modulo"),
-    Op.NEG: "(-{0})",
+    Op.NEG: "(-(i64){0})",
     Op.LEAST: _extreme("<"),
     Op.GREATEST: _extreme(">"),
     Op.EQ: _equal(""),

@@ -98,7 +98,7 @@ class Registers:
         """The code of a register."""
         if not isinstance(type, t.Int):
             return text
-        return f"(u64)({text} - {signed(low(type))})" if low(type) else f"(u64){text}"
+        return f"((u64){text} - (u64){signed(low(type))})" if low(type) else f"(u64){text}"
 
     def place(self, text: str, type: Type) -> str:
         """The place of a register among all values of a type."""

@@ -1,0 +1,181 @@
+"""The engines agree on integers around each power of two from 2^31 to 2^64, or C declines."""
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.backends.c.codegen.support import find_obstacle
+from dsmc.checker.api import load
+from dsmc.cli import main
+from dsmc.frontend.project import Overrides
+from tests.support import agreement, encoding
+from tests.support.common import system_of, words
+from tests.support.engines import FINDERS, PROVERS, get_engine, list_found, run_engine
+
+POWERS = range(31, 65)
+#: The bounds of a range, given a power of two.
+RANGES = {
+    "unsigned": lambda top: (0, top - 1),
+    "one more": lambda top: (0, top),
+    "negative": lambda top: (-top, 0),
+    "signed": lambda top: (-top // 2, top // 2 - 1),
+    "symmetric": lambda top: (-top, top),
+    "narrow": lambda top: (top - 1, top + 1),
+}
+#: The bounds pass through every kind of place. A wrong value breaks `kept`, or hides the last step.
+PLACES = """type Big = LOW..HIGH
+record Pair { flag: bool, value: Big }
+message Carry(value: Big, flag: bool)
+history h: register<Big> = LOW
+fun other(v: Big): Big = if v == LOW then HIGH else LOW
+var stage: 0..3 = 0
+var plain: Big = LOW
+var pair: Pair = Pair(true, LOW)
+var maybe: option<Big> = none
+var table: map<bool, Big> = [k: HIGH for k in bool]
+var short: seq<Big, 2> = [HIGH]
+var long: seq<Big> = [LOW]
+var heap: bag<Big> = [HIGH]
+var some_of: set<Big> = {HIGH}
+role Peer {
+  action go(v in [LOW, HIGH]) when stage == 0 and v > LOW {
+    var w: Big = other(v)
+    stage := 1; plain := v; pair.value := v; maybe := some(w); table[true] := w
+    short += w; long += v; heap += w; some_of += w
+    begin h.write(v); end h.write
+    send Carry(v, true) to self
+  }
+  on Carry(v, true) when v == HIGH { begin h.read; end h.read -> v; stage := 2 }
+  action finish when stage == 2 and (choose e in heap: true) == LOW and table[false] > table[true] {
+    stage := 3
+  }
+}
+guarantee linearizable(h)
+invariant kept {
+  stage == 0 or plain == HIGH and pair == Pair(true, HIGH) and maybe == some(LOW)
+  and short == [HIGH, LOW] and long.last == HIGH and LOW in some_of and some_of.len == 2
+}
+invariant unfinished { stage < 3 }
+"""
+
+
+def write_bounds(low, high):
+    return f"const LOW = {low}\nconst HIGH = {high}\n"
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("shape", RANGES)
+@pytest.mark.parametrize("power", POWERS)
+def test_a_value_keeps_its_meaning_in_every_place(power, shape):
+    low, high = RANGES[shape](1 << power)
+    system = system_of(write_bounds(low, high) + PLACES)
+    assert agreement.assert_agree(system).decided == {"unfinished": 3}
+    assert bool(find_obstacle(system)) == (max(-low, high) > 1 << 62)
+    if not find_obstacle(system):
+        agreement.assert_c_agrees(system)
+
+
+@pytest.mark.parametrize("power", range(31, 63))
+def test_arithmetic_reaches_each_power(power):
+    """The conditions give operands that C would take as 32-bit integers."""
+    half, a, b = 1 << power - 1, 1 << power // 2, 1 << power - power // 2
+    system = system_of(f"""var is_set: bool = false
+    action flip {{ is_set := not is_set }}
+    fun either_of(yes: bool, n: 0..{half}): 0..{half} = if yes then n else 0
+    invariant product {{ not is_set or (if is_set then {a} else 0) * {b} == {2 * half} }}
+    invariant total {{ ((if is_set then {half} else 0) + {half} > {half}) == is_set }}
+    invariant difference {{ (-{half} - (if is_set then {half} else 0) < -{half}) == is_set }}
+    invariant opposite {{ (-(if is_set then -{2 * half} else 0) > 0) == is_set }}
+    invariant quotient {{ (-either_of(is_set, {half}) div {half - 1} == -2) == is_set }}""")
+    assert agreement.assert_agree(system).decided == {}
+    agreement.assert_c_agrees(system)
+    encoding.assert_same_steps(system)
+
+
+BEYOND = 1 << 63
+#: Each has one number that C cannot hold, and violates `ok` in two steps.
+LONE = {
+    "literal": f"invariant ok {{ x < 2 or x > {2 * BEYOND} }}",
+    "negative literal": f"invariant ok {{ x < 2 or x < -{2 * BEYOND} }}",
+    "local": f"action test when x == 1 {{ var y = {BEYOND}; if y > x {{ x := 2 }} }}",
+    "parameter": f"action test(v in {BEYOND}..{BEYOND}) when x == 1 and v > x {{ x := 2 }}",
+    "function": f"fun above(n: 0..2): bool = {BEYOND} > n\ninvariant ok {{ x < 2 or not above(x) }}",
+    "initial value": f"var y: bool in {{ {BEYOND} > x }}\ninvariant ok {{ x < 2 or not y }}",
+    "bound": f"explore while x < {BEYOND}\ninvariant ok {{ x < 2 }}",
+}
+
+
+@pytest.mark.parametrize("place", LONE)
+def test_one_large_number_is_enough(spec, place):
+    text = LONE[place]
+    most = 2 if "invariant" in text else 1
+    text += "\ninvariant ok { x < 2 }" * (most == 1)
+    (job,) = load(spec(f"var x: 0..2 = 0\naction up when x < {most} {{ x += 1 }}\n{text}"))
+    assert list_found(run_engine(job, "c")) == {"ok"}
+
+
+WATERMARK = """const LOW = 0
+const HIGH = 1
+var mark: LOW..HIGH = LOW
+var n: 0..2 = 0
+fair action count_up when n < 2 { n += 1 }
+fair action finish when n == 2 and mark < HIGH { mark := HIGH }
+invariant open { mark < HIGH }
+invariant ends { mark == LOW or mark == HIGH }
+"""
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("way", PROVERS + FINDERS)
+@pytest.mark.parametrize(
+    "bounds", [(0, 2 * BEYOND - 1), (-BEYOND, BEYOND - 1), (-(1 << 62), 1 << 62)]
+)
+def test_every_way_to_check_finds_the_violation(spec, way, bounds):
+    text = WATERMARK + "eventually closed { mark == HIGH }" * (way in PROVERS)
+    (job,) = load(spec(text), Overrides((f"LOW={bounds[0]}", f"HIGH={bounds[1]}")))
+    report = run_engine(job, way)
+    assert list_found(report) == {"open"}
+    if way in PROVERS:
+        assert words(report)["ends"] == words(report)["closed"] == "holds"
+    if way.endswith("c") and way != "symbolic":
+        assert ("the C engine cannot run" in get_engine(report).note) == (bounds[1] > 1 << 62)
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("shape", ["unsigned", "signed"])
+@pytest.mark.parametrize("power", POWERS)
+def test_the_symbolic_engine_finds_a_single_value(spec, power, shape):
+    low, high = RANGES[shape](1 << power)
+    (job,) = load(
+        spec(f"""{write_bounds(low, high)}var x: LOW..HIGH = LOW
+        action put(v in LOW..HIGH) when x == LOW and v != {high - 2} {{ x := v }}
+        invariant missed {{ x != {high - 2} }}
+        invariant hit {{ x <= {high - 3} or x == HIGH }}""")
+    )
+    report = run_engine(job, "symbolic")
+    assert (words(report)["missed"], words(report)["hit"]) == ("holds", "violated")
+    assert str(high - 1) in report.results[1].trace.render("text").replace(",", "")
+
+
+@pytest.mark.parametrize("way", ["python", "c", "symbolic"])
+@pytest.mark.parametrize(
+    ("signs", "found"),
+    [((1, 1, -1), {"zero"}), ((-1, -1, 1, 1), set()), ((1, 1), {"no_range_error"})]
+    + [((sign,) * 4, {"no_range_error"}) for sign in (1, -1)],
+)
+def test_a_sum_beyond_the_limit_is_a_range_error(spec, way, signs, found):
+    top = 1 << 62
+    (job,) = load(
+        spec(f"""var terms: seq<-{top}..{top}> = {[sign * top for sign in signs]}
+        var total: -{top}..{top} = 0
+        action add {{ total := sum(e for e in terms) }}
+        invariant zero {{ total == 0 }}""")
+    )
+    report = run_engine(job, way)
+    assert (list_found(report), report.statistics.engine.name) == (found, way)
+
+
+def test_lower_says_why_there_is_no_c(spec):
+    path = spec(f"var x: 0..{BEYOND} = 0\naction a {{ x := 1 }}")
+    done = CliRunner().invoke(main, ["lower", str(path), "--to", "c"])
+    assert done.exit_code == 2
+    assert "D721" in done.output
