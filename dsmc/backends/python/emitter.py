@@ -40,10 +40,8 @@ class Emitter(Expressions):
                 return self._field(e)
             case x.IsCase(of, case):
                 return f"({self._tag(of)} == {case})"
-            case x.Cond(condition, yes, no):
-                with self.knowing(condition):
-                    first = self.value(yes)
-                return f"({first} if {self.test(condition)} else {self.value(no)})"
+            case x.Cond():
+                return self._cond(e)
             case x.Let(name, value, body):
                 return self.let(name, self.value(value), self.value(body))
             case x.Fold():
@@ -57,6 +55,16 @@ class Emitter(Expressions):
                 return conversion.convert(self, e)
             case _:
                 assert_never(e)
+
+    def _cond(self, e: x.Expr) -> str:
+        """Write a chain of conditions in one pair of parentheses, because Python nests only 200."""
+        arms = []
+        while isinstance(e, x.Cond):
+            with self.knowing(e.condition):
+                yes = self.value(e.yes)
+            arms.append(f"{yes} if {self.test(e.condition)} else ")
+            e = e.no
+        return f"({''.join(arms)}{self.value(e)})"
 
     def _observe(self, e: x.Observe) -> str:
         step = self.pool.name_observation(e.observer, e.event)

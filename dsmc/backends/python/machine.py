@@ -30,6 +30,7 @@ from dsmc.backends.python.generate import (
     generate_traced,
 )
 from dsmc.backends.python.layout import Layout
+from dsmc.backends.python.nesting import compile_source
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import refusing_deep_nesting
@@ -154,7 +155,7 @@ class PythonMachine:
     def _compiled(self, source: str) -> dict[str, Any]:
         namespace: dict[str, Any] = dict(self._pool.objects)
         with refusing_deep_nesting():
-            code = compile(source, f"<{self.system.name}>", "exec")
+            code = compile_source(source, f"<{self.system.name}>")
         exec(code, namespace)  # noqa: S102
         return namespace
 

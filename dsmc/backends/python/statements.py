@@ -52,11 +52,17 @@ class Statements(Assignments):
         if self._traced and not all(map(certain, parts)):
             self._computing(*parts)
 
+    def note_heading(self, labels: list[str], part: x.Expr) -> None:
+        """Before a part of an action's heading that may fail, note the labels that are known by then."""
+        if self._traced and not certain(part):
+            self.line(f"so_far[:2] = ({''.join(f'{self.e.local(n)}, ' for n in labels)}), ()")
+            self._computing(*_list_written(part))
+
     def _computing(self, *parts: x.Expr) -> None:
         """Note what may have no value: if the step has no result, its trace says what had none."""
         if self._traced:
             texts = (" ".join(part.span.text.split()) for part in parts if not certain(part))
-            told = " or ".join(f"`{text}`" for text in texts if text)
+            told = " or ".join(f"`{text}`" for text in dict.fromkeys(texts) if text)
             self.line(f"so_far[2] = '{escape_python(told)}'")
 
     # ------------------------------------------------------------ blocks
@@ -199,7 +205,9 @@ class Statements(Assignments):
             case s.Require(x.Lit(False)):
                 pass
             case s.Require(condition):
-                self._reading(condition)
+                super()._reading(condition)
+                if self._traced and not certain(condition):
+                    self._computing(*_list_written(condition))
                 test = self.e.test(condition)
                 with self.e.knowing(_lasting(condition)):
                     self.inside(f"if {test}:", lambda: self.apart(then))
@@ -248,7 +256,7 @@ class Statements(Assignments):
                     self.inside(f"if {test}:", lambda: self._way(then))
 
         self._remember()
-        self.inside(f"for {local} in {choices(self.e, domain, pick.type)}:", chosen)
+        self.write_choice(f"for {local} in {choices(self.e, domain, pick.type)}:", chosen)
         self._forget()
 
     def _choose(self, branches: tuple[s.Block, ...], then: Then) -> None:
@@ -335,6 +343,13 @@ def _conditions(statement: s.If) -> Iterator[x.Expr]:
     match statement.orelse:
         case (s.If() as other,):
             yield from _conditions(other)
+
+
+def _list_written(*conditions: x.Expr) -> Iterator[x.Expr]:
+    """Yield each condition, or the parts that have a place in the source if lowering has built it."""
+    for e in conditions:
+        parts = () if e.span.text or certain(e) else x.children(e)
+        yield from _list_written(*parts) if parts else (e,)
 
 
 def _lasting(condition: x.Expr) -> x.Expr:

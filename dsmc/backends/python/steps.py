@@ -175,9 +175,11 @@ class Steps:
         stages = staged(action, self._system)
 
         def go() -> None:
-            self._each(w, stages.action.params, lambda: self._taken(w, stages.action, end))
+            self._each(w, stages.action.params, 0, lambda: self._taken(w, stages.action, end))
 
         def start() -> None:
+            if w.logs and action.params:
+                w.line("ev = ()")  # `write_choice` may pass it on
             if stages.first == x.TRUE:
                 go()
             else:
@@ -185,23 +187,25 @@ class Steps:
 
         w.apart(start)
 
-    def _each(self, w: Statements, params: tuple[Param, ...], then: Then) -> None:
-        """What is done for each choice of parameters."""
-        if not params:
+    def _each(self, w: Statements, params: tuple[Param, ...], done: int, then: Then) -> None:
+        """What is done for each choice of the parameters after the first `done`."""
+        if done == len(params):
             then()
             return
-        param, rest = params[0], params[1:]
+        param, names = params[done], [one.name for one in params[: done + 1]]
+        w.note_heading(names[:-1], param.domain)
         items = choices(w.e, param.domain, param.type)
 
         def chosen() -> None:
             if param.where == x.TRUE:
-                self._each(w, rest, then)
+                self._each(w, params, done + 1, then)
                 return
+            w.note_heading(names, param.where)
             test = w.e.test(param.where)
             with w.e.knowing(param.where):
-                w.inside(f"if {test}:", lambda: self._each(w, rest, then))
+                w.inside(f"if {test}:", lambda: self._each(w, params, done + 1, then))
 
-        w.inside(f"for {w.e.local(param.name)} in {items}:", chosen)
+        w.write_choice(f"for {w.e.local(param.name)} in {items}:", chosen)
 
     def _taken(self, w: Statements, action: Action, end: Then) -> None:
         """One step, its parameters chosen."""
@@ -211,8 +215,9 @@ class Steps:
             w.line("ev = ()")
         if self._traced:
             w.line(f"so_far[:] = [{_tuple(w, [p.name for p in action.params])}, ev, '']")
-        for name, value in action.names:
+        for number, (name, value) in enumerate(action.names, len(action.params)):
             if self._traced or name in used:
+                w.note_heading(_labels(action)[:number], value)
                 w.line(f"{w.e.local(name)} = {w.e.value(value)}")
         if self._traced and action.names:
             w.line(f"so_far[0] = {_tuple(w, _labels(action))}")

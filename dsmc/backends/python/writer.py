@@ -16,6 +16,8 @@ from dsmc.ir.access import reads_state
 
 #: What is written after a statement, in the state that it leaves.
 Then: TypeAlias = Callable[[], None]
+#: Python nests 20 loops in a function. Choices take at most this many, and leave the rest to the spec.
+_MOST_CHOICE_LOOPS = 10
 
 
 class Writer:
@@ -30,6 +32,7 @@ class Writer:
         self.lines: list[str] = []
         self._indent = 1
         self._count = 0
+        self._choice_loops = 0  # those that are open in the current function
         self._clear = 0  # saved up: bits of the packed state to clear …
         self._set = 0  # … and bits to set
         self._owned: set[str] = set()  # Python variables that may be changed
@@ -49,6 +52,18 @@ class Writer:
         if len(self.lines) == start:
             self.line("pass")
         self._indent -= 1
+
+    def write_choice(self, head: str, body: Then) -> None:
+        """Write the loop over the values of a choice. Its body is all that comes after the choice."""
+
+        def continue_in_function() -> None:
+            name = self.name("rest")
+            self._define(name, (), body)
+            self.line(f"{name}({', '.join(self.state())})")
+
+        self._choice_loops += 1
+        self.inside(head, body if self._choice_loops < _MOST_CHOICE_LOOPS else continue_in_function)
+        self._choice_loops -= 1
 
     def name(self, prefix: str) -> str:
         """A fresh name."""
@@ -126,7 +141,9 @@ class Writer:
             self.line(f"def {name}({', '.join((*parameters, *state))}):")
             self._indent += 1
             self.line("if due: poll()")
+            outer_loops, self._choice_loops = self._choice_loops, 0
             body()
+            self._choice_loops = outer_loops
             self._indent -= 1
 
         self.apart(write)

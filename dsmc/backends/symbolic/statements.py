@@ -12,6 +12,7 @@ from itertools import chain
 from typing import Any, TypeAlias
 
 from dsmc.backends.assertions import instrument_init, list_assertions
+from dsmc.backends.python.nesting import compile_source
 from dsmc.backends.python.runtime import nested
 from dsmc.backends.symbolic import operations as run
 from dsmc.backends.symbolic.choosing import Chooser
@@ -74,7 +75,7 @@ class Compiler:
         defined: dict[str, Code] = {}
         with refusing_deep_nesting():
             source = "\n    ".join((f"def code({parameters}):", *body))
-            exec(compile(source, "<symbolic>", "exec"), self._e.namespace, defined)  # noqa: S102
+            exec(compile_source(source, "<symbolic>"), self._e.namespace, defined)  # noqa: S102
         return defined["code"]
 
     # ------------------------------------------------------------ statements

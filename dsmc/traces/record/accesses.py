@@ -183,15 +183,16 @@ class Tracer(Interpreter[_Path]):
             if after and after[v.name] != before[v.name]
         )
         start = _Path(before, {name: value for name, value, _ in step.labels})
-        with suppress(RangeError, RecursionError):
-            guards = (*(param.where for param in action.params), action.guard)
-            head = [
-                self._read(e, start) if e in guards else Access(self._find_sources(e, start))
-                for e in head_of(action)
-            ]
-            for end in islice(self.run(action.body, start), _MAX_PATHS):
-                if after and all(end.state[v] == after[v] for v in before.keys() - self._ignored):
-                    return [*head, *end.accesses]
+        if after is not None:  # a step that fails in its heading lacks some labels
+            with suppress(RangeError, RecursionError):
+                guards = (*(param.where for param in action.params), action.guard)
+                head = [
+                    self._read(e, start) if e in guards else Access(self._find_sources(e, start))
+                    for e in head_of(action)
+                ]
+                for end in islice(self.run(action.body, start), _MAX_PATHS):
+                    if all(end.state[v] == after[v] for v in before.keys() - self._ignored):
+                        return [*head, *end.accesses]
         read = looked_at([*head_of(action), *s.all_exprs(action.body)], self._functions)
         sources = frozenset(Location(name) for name in read if name not in self._ignored)
         targets = sorted(s.assigned(action.body) - self._ignored)
