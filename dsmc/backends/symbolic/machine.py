@@ -44,7 +44,7 @@ class SymbolicMachine:
     ) -> None:
         self.system, self.explorer, self.narrow = system, explorer, narrow
         self.flow = Flow(system, narrow)
-        reported = Reported(system, self.flow.observers, narrow)
+        self.reported = reported = Reported(system, self.flow.observers, narrow)
         #: The type of each item of a state.
         self.types = (*(variable.type for variable in system.variables), reported.type)
         expressions = Expressions(system, narrow, observe or reported.observe)

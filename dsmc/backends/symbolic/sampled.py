@@ -50,6 +50,8 @@ Offers: TypeAlias = dict[Type, set[Register]]
 
 #: The random values of each choice in each state, and in the initialisation.
 _DRAWS, _INITIAL_DRAWS = 2, 6
+#: Stands for the initialisation where the number of an action is expected.
+_INIT = -1
 #: The number of states whose values are remembered.
 _REMEMBERED = 20_000
 
@@ -68,8 +70,8 @@ class SampledMachine(PythonMachine):
         self._offers, self._random = {} if offers is None else offers, random
         #: The values for the paths from each state, and from None for those of the initialisation.
         self._witnesses: dict[State | None, Offers] = {}
-        #: The states with a step that the symbolic engine cannot execute.
-        self._unsupported: set[State | None] = set()
+        #: The states in which the symbolic engine cannot follow every path, with those actions' numbers.
+        self._unsupported: dict[State | None, set[int]] = {}
         #: The states in which all values are enumerated, because a known run needs one that is not found.
         self._enumerated: set[State | None] = set()
 
@@ -102,7 +104,7 @@ class SampledMachine(PythonMachine):
         """See `PythonMachine`. If no step gives all the variables their values, each is tried alone."""
         variables = self.system.variables
         wide = [n for n, v in enumerate(variables) if v.name in values and has_wide_integer(v.type)]
-        wanted, paths = tuple(values.get(v.name) for v in variables), self._list_paths(state)[1]
+        wanted, paths = tuple(values.get(v.name) for v in variables), self._list_paths(state)
 
         def list_agreeing(numbers: Sequence[int]) -> list[Path]:
             parts = (part for path in paths for part in self._compare(path, wanted, numbers))
@@ -113,7 +115,7 @@ class SampledMachine(PythonMachine):
 
     def has_all_steps(self, state: State | None) -> bool:
         """See `PythonMachine`. It has if all values that take one path lead to the same state."""
-        paths = self._list_paths(state)[1]
+        paths = self._list_paths(state)
         with suppress(OpenQueryError):
             return state not in self._unsupported and all(map(self._has_one_target, paths))
         return False
@@ -128,13 +130,12 @@ class SampledMachine(PythonMachine):
 
     def has_all_fair_steps(self, state: State) -> bool:
         """See `PythonMachine`. A fair action has one constraint for each value of its parameters."""
-        values = self._decode_values(state)
+        self._find_witnesses(state)
         for number in self._wide_actions:
             action = self.system.actions[number]
             if action.fairness is Fairness.NONE:
                 continue
-            paths = self._symbolic.list_steps(number, values, Condition())
-            if any(isinstance(path.result, UnsupportedError) for path in paths):
+            if number in self._unsupported.get(state, ()):
                 return False
             has_wide_key = any(
                 is_wide_domain(p.domain) for p in action.params if p.name in action.key
@@ -181,6 +182,17 @@ class SampledMachine(PythonMachine):
         return SymbolicMachine(self.system, explorer, observe=_skip_observer)
 
     @cached_property
+    def _observing(self) -> SymbolicMachine:
+        """Unlike `_symbolic`, it runs the observers, which multiplies the paths."""
+        return SymbolicMachine(self.system, self._symbolic.explorer)
+
+    @cached_property
+    def _visible(self) -> list[int]:
+        """The numbers of the variables that are not observers."""
+        observers = {observer.variable for observer in self.system.observers}
+        return [n for n, v in enumerate(self.system.variables) if v.name not in observers]
+
+    @cached_property
     def _wide_actions(self) -> list[int]:
         return [n for n, action in enumerate(self.system.actions) if chooses_widely(action)]
 
@@ -191,21 +203,26 @@ class SampledMachine(PythonMachine):
             t.default(self._symbolic.types[-1]),
         )
 
-    def _list_paths(self, state: State | None) -> tuple[Values | None, list[Path]]:
-        """Return a state's values, and the paths through those of its steps that make a wide choice."""
-        machine, values = self._symbolic, None
+    def _list_paths(self, state: State | None) -> list[Path]:
+        """Return the paths through the steps from a state that make a wide choice."""
+        return [path for paths in self._group_paths(state).values() for path in paths]
+
+    def _group_paths(self, state: State | None) -> dict[int, list[Path]]:
+        """Return the same paths by the number of their action."""
+        machine = self._symbolic
         if state is None:
-            paths = machine.list_initial()
+            groups = {_INIT: machine.list_initial()}
         else:
             values, start = self._decode_values(state), Condition()
-            paths = [p for n in self._wide_actions for p in machine.list_steps(n, values, start)]
-        if any(isinstance(path.result, UnsupportedError) for path in paths):
-            self._unsupported.add(state)
-        return values, [path for path in paths if path.chosen]
+            groups = {n: machine.list_steps(n, values, start) for n in self._wide_actions}
+        for number, paths in groups.items():
+            if _has_unsupported(paths):
+                self._unsupported.setdefault(state, set()).add(number)
+        return {n: [path for path in paths if path.chosen] for n, paths in groups.items()}
 
-    def _compare(self, path: Path, other: Values | None, variables: Sequence[int]) -> list[Path]:
+    def _compare(self, path: Path, other: Values, variables: Sequence[int]) -> list[Path]:
         """Split a path by whether it leads to the `other` state."""
-        if other is None or isinstance(path.result, Exception):
+        if isinstance(path.result, Exception):
             return [path]
         parts = self._symbolic.compare(path.result[0], other, path.condition, variables)
         return [part._replace(chosen=path.chosen) for part in parts]
@@ -215,29 +232,61 @@ class SampledMachine(PythonMachine):
             if len(self._witnesses) >= _REMEMBERED:
                 self._witnesses.clear()
             witnesses = self._witnesses[state] = {}
-            values, paths = self._list_paths(state)
-            every = range(len(self.system.variables))
-            self._add_choices(
-                witnesses, (p for one in paths for p in self._compare(one, values, every))
-            )
-            if state is None:  # a trace shows the initial values that could have been others
-                self._add_largest_choices(witnesses, paths)
+            for number, paths in self._group_paths(state).items():
+                parts = paths if state is None else self._split_by_change(state, number, paths)
+                if not self._add_choices(witnesses, parts) or _has_unsupported(parts):
+                    self._unsupported.setdefault(state, set()).add(number)
+                if state is None:  # a trace shows the initial values that could have been others
+                    self._add_largest_choices(witnesses, paths)
         return witnesses
 
+    def _split_by_change(self, state: State, number: int, paths: Sequence[Path]) -> list[Path]:
+        """Split the paths through an action into parts that change the state and parts that do not."""
+        values = self._decode_values(state) if paths else ()
+        parts = [part for path in paths for part in self._compare(path, values, self._visible)]
+        unchanged = (part for part in parts if part.result is True)
+        if self.system.observers and any(map(self._has_several_choices, unchanged)):
+            parts += self._list_observer_changes(state, number)
+        return parts
+
+    def _has_several_choices(self, path: Path) -> bool:
+        solver, constraints = self._symbolic.explorer.solver, path.condition.constraints
+        terms = list_terms(tuple(chosen.value for chosen in path.chosen))
+        with suppress(OpenQueryError):
+            return any(len(solver.list_values(constraints, term.linear, 2)) > 1 for term in terms)
+        return True
+
+    def _list_observer_changes(self, state: State, number: int) -> Iterator[Path]:
+        """Yield the paths through an action that fail, or change an observer and nothing else."""
+        values = self._decode_values(state)
+        self._observing.reported.continue_from(self.decode(state))
+        for path in self._observing.list_steps(number, values, Condition()):
+            for part in self._compare(path, values, self._visible):
+                is_observed = part.result is True and any(
+                    path.result[0][n] != values[n]
+                    for n in range(len(self.system.variables))
+                    if n not in self._visible
+                )
+                if is_observed or isinstance(part.result, Exception):
+                    yield part
+
     def _list_paths_to(self, here: State | None, there: State) -> Iterator[Path]:
-        observers = {observer.variable for observer in self.system.observers}
-        visible = [n for n, v in enumerate(self.system.variables) if v.name not in observers]
-        for path in self._list_paths(here)[1]:
-            parts = self._compare(path, self._decode_values(there), visible)
+        for path in self._list_paths(here):
+            parts = self._compare(path, self._decode_values(there), self._visible)
             yield from (part for part in parts if part.result is True)
 
-    def _add_choices(self, offers: Offers, paths: Iterable[Path]) -> None:
-        """Add the smallest choices that take each path."""
+    def _add_choices(self, offers: Offers, paths: Iterable[Path]) -> bool:
+        """Add the smallest choices that take each path. Return whether Z3 has found them all."""
+        has_all = True
         for path in paths:
             terms = list_terms(tuple(chosen.value for chosen in path.chosen))
-            with suppress(OpenQueryError):
+            try:
                 smallest = self._find_smallest(path.condition, [term.linear for term in terms])
+            except OpenQueryError:
+                has_all = False
+            else:
                 _record(offers, path, smallest)
+        return has_all
 
     def _add_largest_choices(self, offers: Offers, paths: Iterable[Path]) -> None:
         """Add the largest choices that take each path."""
@@ -286,6 +335,10 @@ def _record(offers: Offers, path: Path, values: Iterator[int]) -> None:
     for of, value in path.chosen:
         known = map_terms(value, partial(_take_next, values))
         offers.setdefault(of, set()).add(encode(of, known))
+
+
+def _has_unsupported(paths: Iterable[Path]) -> bool:
+    return any(isinstance(path.result, UnsupportedError) for path in paths)
 
 
 def _skip_observer(*_: object) -> int:

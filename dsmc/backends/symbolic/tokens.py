@@ -7,11 +7,11 @@ the token for its place in that list. The history of tokens has the same verdict
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import islice
 from typing import NamedTuple
 
-from dsmc.backends.codec import encode
+from dsmc.backends.codec import decode, encode
 from dsmc.backends.python.machine import numbered
 from dsmc.backends.symbolic.operations import (
     list_part_types,
@@ -65,6 +65,21 @@ class Reported:
         parts = dict.fromkeys(part for of in given for part in t.inside(of))
         return [of for of in parts if isinstance(of, t.Int) and is_wide_integer(of, self._narrow)]
 
+    def continue_from(self, states: Mapping[str, int]) -> None:
+        """Prepare for a step from a concrete state, in which the observers remember real values.
+
+        Each value that has been reported is then its own token.
+        """
+        for (name, of), table in self._tables.items():
+            observer = self._observers[name]
+            reported = [
+                integer
+                for _, (event, _, registers) in numbered(observer).list_origins([states[name]])
+                for own, register in zip(observer.occasions[event].types, registers, strict=True)
+                for integer in _list_integers(own, decode(own, register))
+            ]
+            self._tables[name, of] = _make_table(table.place, observer, of, reported)
+
     def observe(self, name: str, event: int, span: Span, state: int, *args: Value) -> int:
         """Return the state of an observer after an event. The first two arguments name the client."""
         observer = self._observers[name]
@@ -104,12 +119,14 @@ def _only_compares(observer: Observer) -> bool:
     return not (observer.refines or history.definition or history.object == "counter")
 
 
-def _make_table(place: int, observer: Observer, of: t.Int) -> _Table:
+def _make_table(place: int, observer: Observer, of: t.Int, reported: Iterable[int] = ()) -> _Table:
     history = observer.history
     known = list(_list_integers(history.type, history.start)) if history.type else []
     if history.object == "replicas":  # each replica first shows the default value
         known.append(t.default(of))
-    fixed = tuple(dict.fromkeys(value for value in known if of.low <= value <= of.high))
+    fixed = tuple(
+        dict.fromkeys(value for value in (*known, *reported) if of.low <= value <= of.high)
+    )
     free = (value for value in range(of.low, of.high + 1) if value not in fixed)
     return _Table(place, fixed, tuple(islice(free, MOST_TOKENS)))
 
