@@ -17,7 +17,6 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.limits import polled
 from dsmc.base.source import NOWHERE
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.types import Type, Value
 
 Register: TypeAlias = "int | tuple[Register, ...]"
@@ -218,9 +217,7 @@ def _part(register: int, shift: int, type: Type) -> Value:
 
 def _decode_boxed(type: Type, register: tuple[Register, ...]) -> Value:
     match type:
-        case t.Bag(of):
-            return tuple(sorted((decode(of, r) for r in register), key=lambda v: sort_key(of, v)))
-        case t.Seq(of) | t.Map(_, of):
+        case t.Bag(of) | t.Seq(of) | t.Map(_, of):
             return tuple(decode(of, r) for r in register)
         case t.Option() | t.Tuple() | t.Record() | t.Message():
             case, *fields = register

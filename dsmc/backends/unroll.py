@@ -9,7 +9,6 @@ from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Action
@@ -57,7 +56,7 @@ def _few_values(domain: x.Expr, most: int) -> list[Value] | None:
         case x.Apply(Op.ALL, _, t.Set(of)) if 0 < (t.size(of) or 0) <= most:
             return list(t.values(of))
         case x.Lit(values, t.Set(of)) if len(values) <= most:
-            return sorted(values, key=lambda value: sort_key(of, value))
+            return list(t.sort_set(of, values))
         case x.Apply(Op.RANGE, (x.Lit(first), x.Lit(last))) if last - first < most:
             return list(range(first, last + 1))
         case _:

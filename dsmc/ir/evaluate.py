@@ -32,7 +32,7 @@ from dsmc.ir.expr import (
     Quantifier,
 )
 from dsmc.ir.ops import OPS, Op, RangeError
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import Type, Value, rank
 
 #: How deep functions may call each other.
 MAX_DEPTH = 1000
@@ -140,17 +140,6 @@ def _apply(e: Apply, world: World, names: Mapping[str, Value]) -> Value:
     return args[0][index] if op is Op.GET else info.evaluate(args[0], index, args[2])
 
 
-def rank(type: Type, value: Value) -> int:
-    """The place of a value among all values of its type, from 0."""
-    match type:
-        case t.Role() | t.Enum() | t.Symbols() | t.NodeId() | t.Bool():
-            return int(value)
-        case t.Int(low, _):
-            return int(value - low)
-        case _:
-            return next(i for i, v in enumerate(t.values(type)) if v == value)
-
-
 def make(type: Type, args: list[Value], case: int = 0) -> Value:
     """A variant or collection from its parts."""
     match type:
@@ -159,7 +148,7 @@ def make(type: Type, args: list[Value], case: int = 0) -> Value:
         case t.Set():
             return frozenset(args)
         case t.Bag(of):
-            return tuple(sorted(args, key=lambda v: sort_key(of, v)))
+            return t.sort_bag(of, args)
         case _:
             return tuple(args)
 
@@ -190,25 +179,9 @@ def _call(function: str, args: list[Value], world: World) -> Value:
 def members(type: Type, value: Value) -> Iterator[Value]:
     """The elements of a collection in the order in which they are gone through."""
     if isinstance(type, t.Set):
-        yield from sorted(value, key=lambda v: sort_key(type.of, v))
+        yield from t.sort_set(type.of, value)
     else:
         yield from value
-
-
-def sort_key(type: Type, value: Value) -> Value:
-    """A key that puts the values of a type in type order."""
-    match type:
-        case t.Set(of):
-            return sum(1 << rank(of, v) for v in value)
-        case t.Option() | t.Tuple() | t.Record() | t.Message():
-            types = t.field_types(type, value[0])
-            return (value[0], *(sort_key(of, v) for of, v in zip(types, value[1:], strict=True)))
-        case t.Map(_, of):
-            return tuple(sort_key(of, v) for v in value)
-        case t.Seq(of) | t.Bag(of):
-            return (len(value), *(sort_key(of, v) for v in reversed(value)))
-        case _:
-            return value
 
 
 def _list_domain(domain: Expr, world: World, names: Mapping[str, Value]) -> Iterable[Value]:

@@ -13,9 +13,8 @@ from typing import Any, Generic, TypeAlias, TypeVar
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import rank
 from dsmc.ir.ops import RangeError
-from dsmc.ir.types import Value
+from dsmc.ir.types import Value, rank
 
 Point = TypeVar("Point")
 #: The end of each path through some code, with the name of the block that it is leaving, if any.

@@ -6,7 +6,6 @@ import functools
 from random import Random
 
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 
 #: The default for the most elements of a collection.
 MOST_ELEMENTS = 8
@@ -34,7 +33,7 @@ def draw_value(of: t.Type, random: Random, most: int = MOST_ELEMENTS) -> t.Value
             return tuple(_draw_elements(element, bound, random, most))
         case t.Bag(element, bound):
             elements = _draw_elements(element, bound, random, most)
-            return tuple(sorted(elements, key=lambda one: sort_key(element, one)))
+            return t.sort_bag(element, elements)
         case _:
             raise AssertionError(of)
 

@@ -6,9 +6,8 @@ from collections import Counter
 from typing import assert_never
 
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import DUE
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import Type, Value, sort_key
 
 
 def show(type: Type, value: Value) -> str:

@@ -9,11 +9,10 @@ from typing import assert_never
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import shown, written
 from dsmc.ir.ops import CHAINED, LEVELS, OPS, Form, Op
 from dsmc.ir.show import show
-from dsmc.ir.types import Type
+from dsmc.ir.types import Type, sort_key
 
 #: How tightly operators bind that have a sign; a sign before its operand binds tightest.
 _LEVEL = {sign: level for level, signs in enumerate(LEVELS, start=1) for sign in signs}

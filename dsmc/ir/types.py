@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import functools
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, combinations_with_replacement, product
 from typing import Any, TypeAlias, TypeGuard
 
@@ -292,39 +292,6 @@ def _power(base: int | None, exponent: int | None) -> int | None:
     return int(min(base**exponent, _HUGE)) if exponent <= MAX_DENSE else _HUGE
 
 
-def values(type: Type) -> Iterator[Value]:
-    """All plain values of a type, in type order."""
-    match type:
-        case Bool():
-            yield from (False, True)
-        case Int(low, high):
-            yield from range(low, high + 1)
-        case Enum() | Symbols() | Role() | NodeId():
-            yield from range(names_count(type))
-        case Option() | Tuple() | Record() | Message():
-            for case in range(len(cases(type))):
-                for fields in product(*map(values, field_types(type, case))):
-                    yield (case, *fields)
-        case Set(of):
-            members = list(values(of))
-            for bits in range(1 << len(members)):
-                yield frozenset(m for i, m in enumerate(members) if bits >> i & 1)
-        case Map(key, value):
-            count = size(key)
-            assert count is not None
-            yield from product(values(value), repeat=count)
-        case Seq(of, bound):
-            assert bound is not None, "an unbounded type has no list of values"
-            yield from chain.from_iterable(product(values(of), repeat=n) for n in range(bound + 1))
-        case Bag(of, bound):
-            assert bound is not None, "an unbounded type has no list of values"
-            members = list(values(of))
-            bags = (c for n in range(bound + 1) for c in combinations_with_replacement(members, n))
-            yield from sorted(tuple(sorted(bag)) for bag in bags)
-        case Unknown() | Empty():
-            return
-
-
 def parts(type: Type) -> tuple[Type, ...]:
     """The types that a type is made of."""
     spend()
@@ -418,3 +385,100 @@ def default(type: Type) -> Value:
             return ()
         case Unknown() | Empty():
             return None
+
+
+# ---------------------------------------------------------------- the order of values
+#
+# `choose` and `for` visit a type or a dense set in the order of `values`, and a bag or a sparse set in the
+# order of `sort_key`. The two differ only for bounded sequences. Generated Python and C have the same
+# orders by construction: a dense set has one bit for each of `values`, and a bag is sorted by register.
+
+
+def values(type: Type) -> Iterator[Value]:
+    """All plain values of a type, in type order."""
+    match type:
+        case Bool():
+            yield from (False, True)
+        case Int(low, high):
+            yield from range(low, high + 1)
+        case Enum() | Symbols() | Role() | NodeId():
+            yield from range(names_count(type))
+        case Option() | Tuple() | Record() | Message():
+            for case in range(len(cases(type))):
+                for fields in product(*map(values, field_types(type, case))):
+                    yield (case, *fields)
+        case Set(of):
+            members = list(values(of))
+            for bits in range(1 << len(members)):
+                yield frozenset(m for i, m in enumerate(members) if bits >> i & 1)
+        case Map(key, value):
+            count = size(key)
+            assert count is not None
+            yield from product(values(value), repeat=count)
+        case Seq(of, bound):
+            assert bound is not None, "an unbounded type has no list of values"
+            yield from chain.from_iterable(product(values(of), repeat=n) for n in range(bound + 1))
+        case Bag(of, bound):
+            assert bound is not None, "an unbounded type has no list of values"
+            members = list(values(of))
+            bags = (c for n in range(bound + 1) for c in combinations_with_replacement(members, n))
+            yield from (sort_bag(of, bag) for bag in sorted(map(sorted, bags)))
+        case Unknown() | Empty():
+            return
+
+
+def rank(type: Type, value: Value) -> int:
+    """The place of a value among all values of its type, from 0."""
+    match type:
+        case Role() | Enum() | Symbols() | NodeId() | Bool():
+            return int(value)
+        case Int(low, _):
+            return int(value - low)
+        case _:
+            return rank_values(type)[value]
+
+
+@functools.lru_cache(256)
+def rank_values(of: Type) -> dict[Value, int]:
+    """Return the values of a type in type order, each with its position."""
+    return {value: place for place, value in enumerate(values(of))}
+
+
+def sort_set(of: Type, elements: Iterable[Value]) -> tuple[Value, ...]:
+    """Return the elements of a dense set in the order in which loops visit them."""
+    return tuple(sorted(elements, key=functools.partial(_make_rank_key, of)))
+
+
+def sort_bag(of: Type, elements: Iterable[Value]) -> tuple[Value, ...]:
+    """Return the plain value of a bag, which has its elements in the order in which loops visit them."""
+    return tuple(sorted(elements, key=functools.partial(sort_key, of)))
+
+
+def sort_key(type: Type, value: Value) -> Value:
+    """Return a key that orders values as the elements of a bag, like their registers in the codec."""
+    if isinstance(type, Seq) and fixed(type):
+        return (len(value), *(sort_key(type.of, v) for v in reversed(value)))
+    return _combine_keys(type, value, sort_key)
+
+
+def _make_rank_key(type: Type, value: Value) -> Value:
+    """Return a key that orders values like `rank`. It lists only the types of bags."""
+    match type:
+        case Seq(of):
+            return (len(value), *(_make_rank_key(of, v) for v in value))
+        case Bag():
+            return rank(type, value)
+    return _combine_keys(type, value, _make_rank_key)
+
+
+def _combine_keys(type: Type, value: Value, key: Callable[[Type, Value], Value]) -> Value:
+    """Order a dense set by its bit vector, and other values lexicographically by their parts."""
+    match type:
+        case Set(of):
+            return sum(1 << rank(of, v) for v in value)
+        case Option() | Tuple() | Record() | Message():
+            return (value[0], *map(key, field_types(type, value[0]), value[1:]))
+        case Map(_, of) | Seq(of) | Bag(of):
+            return tuple(key(of, v) for v in value)
+        case _:
+            return value

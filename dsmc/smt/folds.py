@@ -42,7 +42,7 @@ def members(at: Context, domain: x.Expr, world: World, among: Known = ()) -> lis
             all_, places = v.constants(of), _places(of, among)
             found = [Member(all_[n], value[n]) for n in places]
         case t.Bag(of):
-            all_, places = v.constants(of), _places(of, among)
+            all_, places = v.constants(of), _order_for_bag(of, among)
             found = [Member(all_[n], sc.less(0, value[n]), value[n]) for n in places]
         case t.Seq():
             length, places = value
@@ -58,6 +58,13 @@ def _places(of: Type, among: Known) -> Sequence[int]:
     every = v.universe(of)
     fits = (all(element[1 + place] == value for place, value in among) for element in every)
     return tuple(n for n, fit in enumerate(fits) if fit) if among else range(len(every))
+
+
+@functools.lru_cache(4096)
+def _order_for_bag(of: Type, among: Known) -> Sequence[int]:
+    """Return the same places in the order of a bag's elements."""
+    every = v.universe(of)
+    return sorted(_places(of, among), key=lambda n: t.sort_key(of, every[n]))
 
 
 def _known(binder: x.Binder) -> Known:

@@ -17,7 +17,6 @@ from math import inf
 from typing import Any, TypeAlias
 
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.types import Type, Value
 from dsmc.smt import scalar as sc
 from dsmc.smt.scalar import Number, Scalar, Truth
@@ -286,10 +285,10 @@ def plain(type: Type, value: Symbolic, read: Callable[[Scalar], Any]) -> Value:
             return tuple(plain(of, part, read) for part in value[1][: read(value[0])])
         case t.Bag(of) if form(type) is not type:
             held = plain(form(type), value, read)
-            return tuple(sorted(held, key=lambda one: sort_key(of, one)))
+            return t.sort_bag(of, held)
         case t.Bag(of):
             counts = zip(universe(of), value, strict=True)
-            return tuple(v for v, count in counts for _ in range(read(count)))
+            return t.sort_bag(of, (v for v, count in counts for _ in range(read(count))))
         case _:
             return read(value)
 

@@ -1,7 +1,7 @@
 """Types (language.md, "Types"): their values, their defaults and the check on assignment."""
 
 from functools import cached_property
-from itertools import combinations, combinations_with_replacement, product
+from itertools import combinations, combinations_with_replacement, islice, product
 from math import inf
 
 from dsmc.ir.ops import RangeError
@@ -13,6 +13,8 @@ from tests.reference.values import (
     Record,
     Seq,
     Some,
+    StoredSeq,
+    StoredSet,
     Variant,
     as_node,
     make_bag,
@@ -21,12 +23,16 @@ from tests.reference.values import (
 )
 
 MOST_VALUES = 100_000
+#: A set of a type with more values is large.
+SMALL_TYPE = 4096
 
 
 class Type:
     """A type that accepts everything. Subclasses restrict it."""
 
     shape = object
+    #: The types of the values inside a value.
+    parts = ()
 
     def fit(self, value):
         """Return the value as this type stores it, or raise a range error."""
@@ -47,6 +53,11 @@ class Type:
             if len(found) > MOST_VALUES:
                 raise Unsupported(f"a type with more than {MOST_VALUES} values is enumerated")
         return sort(found)
+
+    @cached_property
+    def is_bounded(self):
+        """Is the type free of bags, large sets and unbounded sequences?"""
+        return all(part.is_bounded for part in self.parts)
 
     def make_default(self, context):
         return self.values[0]
@@ -127,7 +138,7 @@ class Listed(Type):
 
 class Option(Type):
     def __init__(self, element):
-        self.element = element
+        self.element, self.parts = element, (element,)
 
     def fit(self, value):
         return None if value is None else Some([self.element.fit(value[0])])
@@ -148,6 +159,10 @@ class Option(Type):
 class Product(Type):
     def __init__(self, types):
         self.types = types
+
+    @property
+    def parts(self):
+        return self.types
 
     def make(self, parts):
         return tuple(parts)
@@ -218,6 +233,7 @@ class Form(Product):
 class Enum(Type):
     def __init__(self, forms):
         self.forms = {form.tag: form for form in forms}
+        self.parts = self.forms.values()
 
     def fit(self, value):
         if value[0] not in self.forms:
@@ -239,6 +255,11 @@ class Collection(Type):
 
     def __init__(self, element, capacity=inf):
         self.element, self.capacity = element, capacity
+
+    def make(self, elements):
+        made = self.stored(elements)
+        made.type = self
+        return made
 
     def fit(self, value):
         if len(value) > self.capacity:
@@ -262,23 +283,35 @@ class Collection(Type):
 
 
 class SetType(Collection):
-    shape = make = frozenset
+    shape, stored = frozenset, StoredSet
+
+    @cached_property
+    def is_bounded(self):
+        try:
+            first = list(islice(self.element.generate(), SMALL_TYPE + 1))
+        except Unsupported:  # an inferred type is taken to be small
+            return type(self.element) in (Type, Inferred)
+        return len(first) <= SMALL_TYPE and self.element.is_bounded
 
     def generate(self):
         members = self.element.values
         sizes = range(len(members) + 1)
-        return (frozenset(one) for size in sizes for one in combinations(members, size))
+        return (self.make(one) for size in sizes for one in combinations(members, size))
 
 
 class SeqType(Collection):
-    shape = make = Seq
+    shape, stored = Seq, StoredSeq
+
+    @cached_property
+    def is_bounded(self):
+        return self.capacity != inf and self.element.is_bounded
 
     def choose(self, members, size):
         return product(members, repeat=size)
 
 
 class BagType(Collection):
-    shape = Bag | Seq
+    shape, is_bounded = Bag | Seq, False
     make = staticmethod(make_bag)
     choose = staticmethod(combinations_with_replacement)
 
@@ -287,7 +320,7 @@ class MapType(Type):
     shape = Map
 
     def __init__(self, key, value):
-        self.key, self.value = key, value
+        self.key, self.value, self.parts = key, value, (value,)
 
     def fit(self, value):
         if isinstance(self.key, Inferred):

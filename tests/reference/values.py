@@ -4,6 +4,7 @@ Booleans, integers, tuples and sets are Python's own, and `none` is None.
 """
 
 from collections import Counter
+from functools import partial
 from itertools import product
 
 from dsmc.ir.ops import RangeError
@@ -26,6 +27,10 @@ class SoleNode(frozenset):
     __slots__ = ()
 
 
+class StoredSet(frozenset):
+    """A set that was given a declared `type`, on which its order depends."""
+
+
 class Some(tuple):
     __slots__ = ()
 
@@ -34,14 +39,20 @@ class Seq(tuple):
     __slots__ = ()
 
 
+class StoredSeq(Seq):
+    """A sequence that was given a declared `type`, on which its order depends."""
+
+    type = None
+
+
 class Bag(tuple):
-    """The elements in type order, with repetitions."""
+    """The elements, sorted by `rank`, with repetitions."""
 
     __slots__ = ()
 
 
 class Map(tuple):
-    """The (key, value) pairs of a total or partial map, in the type order of the keys."""
+    """The (key, value) pairs of a total or partial map, sorted by the `rank` of the keys."""
 
     __slots__ = ()
 
@@ -95,7 +106,7 @@ def as_nodes(value):
 
 
 def rank(value):
-    """Return a key that sorts values in type order."""
+    """Return a key that compares tuples, and sorts values whatever their declared types are."""
     if isinstance(value, int):
         return value
     if isinstance(value, Individual):
@@ -113,13 +124,37 @@ def sort(values):
     return sorted(values, key=rank)
 
 
+def is_bounded(value):
+    """Is the value's type free of bags, large sets and unbounded sequences? A literal's type is."""
+    if declared := isinstance(value, StoredSet | StoredSeq) and value.type:
+        return declared.is_bounded
+    has_parts = isinstance(value, tuple | frozenset)
+    return not isinstance(value, Bag) and (not has_parts or all(map(is_bounded, value)))
+
+
+def make_order_key(value, is_in_bag=False):
+    """Return a key that sorts values in type order. A large set counts as a bag."""
+    if not isinstance(value, tuple | frozenset):
+        return rank(value)
+    if isinstance(value, Variant):
+        return (value.form.rank, *(make_order_key(part, is_in_bag) for part in value[1:]))
+    if isinstance(value, frozenset) and is_bounded(value):
+        return tuple(sorted(map(make_order_key, value), reverse=True))
+    if isinstance(value, frozenset | Bag):
+        return tuple(sorted(make_order_key(part, True) for part in value))
+    keys = tuple(make_order_key(part, is_in_bag) for part in value)
+    if isinstance(value, Seq) and is_bounded(value):
+        return (len(keys), *(reversed(keys) if is_in_bag else keys))
+    return keys
+
+
 def list_elements(domain):
     """Return what a loop or quantifier over the domain visits, in order."""
-    if isinstance(domain, frozenset):
-        return sort(domain)
+    if isinstance(domain, frozenset | Bag):
+        return sorted(domain, key=partial(make_order_key, is_in_bag=not is_bounded(domain)))
     if isinstance(domain, Map):
-        return domain.list_keys()
-    if isinstance(domain, Seq | Bag):
+        return sorted(domain.list_keys(), key=make_order_key)
+    if isinstance(domain, Seq):
         return list(domain)
     return list(product(*map(list_elements, domain)))  # a tuple type
 

@@ -14,8 +14,9 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, evaluate, make, members, rank
+from dsmc.ir.evaluate import World, evaluate, make, members
 from dsmc.ir.ops import RangeError
+from dsmc.ir.types import rank
 from tests.support.common import TooLarge
 from tests.support.observers import observing
 

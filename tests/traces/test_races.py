@@ -8,7 +8,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import rank
+from dsmc.ir.types import rank
 from dsmc.traces.explanation import races
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.findings import Race

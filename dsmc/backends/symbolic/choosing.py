@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from dsmc.backends.symbolic.operations import rank_values
 from dsmc.backends.symbolic.paths import Chosen, Explorer, Number
 from dsmc.ir import types as t
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import Type, Value, rank_values
 from dsmc.ir.width import has_wide_integer
 
 

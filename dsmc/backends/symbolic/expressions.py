@@ -127,7 +127,7 @@ class Expressions:
         known = self._settle(self.write(key), key.type, "a key of a map", key)
         if isinstance(of, t.SCALARS):
             return f"{known} - {self.refer(of.low)}" if isinstance(of, t.Int) else known
-        return f"{self.refer(run.rank_values(of))}[{known}]"
+        return f"{self.refer(t.rank_values(of))}[{known}]"
 
     def list_elements(self, domain: x.Expr, *, is_ordered: bool) -> str:
         """Return the code for the elements of a domain as a sequence, in type order if `is_ordered`."""

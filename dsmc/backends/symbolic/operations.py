@@ -15,7 +15,7 @@ from dsmc.backends.symbolic.paths import MOST_VALUES, Number, Term, UnsupportedE
 from dsmc.base.limits import polled
 from dsmc.base.source import Span
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import convert, make, sort_key
+from dsmc.ir.evaluate import convert, make
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import is_wide_integer
@@ -203,13 +203,7 @@ def sort_bags(of: Type, value: Value) -> Value:
 @functools.lru_cache(4096)
 def sort_set(of: Type, elements: frozenset[Value]) -> tuple[Value, ...]:
     """Return the elements of a dense set in type order."""
-    return tuple(sorted(elements, key=functools.partial(sort_key, of)))
-
-
-@functools.lru_cache(256)
-def rank_values(of: Type) -> dict[Value, int]:
-    """Return the values of a type in type order, each with its position."""
-    return {value: rank for rank, value in enumerate(t.values(of))}
+    return t.sort_set(of, elements)
 
 
 def check_capacity(elements: Iterable[Value], bound: int | None) -> Value:

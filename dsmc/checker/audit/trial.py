@@ -12,12 +12,13 @@ from dsmc.base.limits import poll
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, evaluate, members, rank
+from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.joining import ends_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import Function
+from dsmc.ir.types import rank
 from dsmc.ir.width import count_elements, is_wide_domain
 from dsmc.smt.steps import is_in
 from dsmc.smt.workspace import cache_in_workspace

@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection
 from itertools import product
 
+from dsmc.backends.c.codegen.support import find_large_integer, list_expressions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
@@ -27,14 +28,18 @@ from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.histories.declarations import Family, Subject, list_parts
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.expr import FALSE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
 from dsmc.ir.ops import RangeError
+from dsmc.ir.signatures import is_within_limit
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal, Transition
 from dsmc.ir.types import BOOL
+from dsmc.ir.width import list_wide_choices
 
 
 class Correction(Frozen):
@@ -264,6 +269,45 @@ def _shares_counted_name(job: Job, _: System) -> bool:
     return not plain.isdisjoint(quorums)
 
 
+def _may_overflow_in_c(_: Job, system: System) -> bool:
+    """C wrapped integers beyond its limit, and computed with literals in 32 bits."""
+
+    def is_made_of_literals(e: x.Expr) -> bool:
+        if isinstance(e, x.Cond):
+            return is_made_of_literals(e.yes) and is_made_of_literals(e.no)
+        is_arithmetic = isinstance(e, x.Apply | x.Convert) and isinstance(e.type, t.Int)
+        return isinstance(e, Lit) or (
+            is_arithmetic and all(map(is_made_of_literals, x.children(e)))
+        )
+
+    return find_large_integer(system) is not None or any(
+        isinstance(e, x.Apply)
+        and isinstance(e.type, t.Int)
+        and max(-e.type.low, e.type.high) >= 1 << 31
+        and is_made_of_literals(e)
+        for e in list_expressions(system)
+    )
+
+
+def _has_large_sum(_: Job, system: System) -> bool:
+    sums = (e.of for e in list_expressions(system) if isinstance(e, x.Convert))
+    return any(
+        isinstance(e, x.Fold) and isinstance(e.type, t.Int) and not is_within_limit(e.type)
+        for e in sums
+    )
+
+
+def _may_order_symbolically(job: Job, system: System) -> bool:
+    """The symbolic engine had its own order for some elements that contain a sequence or a bag."""
+    if not list_wide_choices(system) or _list_words(job).isdisjoint({"choose", "for"}):
+        return False
+    return any(
+        (isinstance(of, t.Bag) and not t.fixed(of.of))
+        or (isinstance(of, t.Set) and any(isinstance(part, t.Seq) for part in t.inside(of.of)))
+        for of in {e.type for e in list_expressions(system)}
+    )
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -364,6 +408,23 @@ CORRECTIONS: tuple[Correction, ...] = (
         "forced-abort",
         "`available` took some aborts as responses, although a partition had forced them",
         _infers_refusals,
+    ),
+    Correction(
+        "integer-overflow",
+        "the C engine could overflow on large integers",
+        _may_overflow_in_c,
+        is_in_system=False,
+    ),
+    Correction(
+        "sum-overflow",
+        "a `sum` could exceed 2^62 without a range error",
+        _has_large_sum,
+    ),
+    Correction(
+        "symbolic-order",
+        "the symbolic engine visited a collection of collections in another order",
+        _may_order_symbolically,
+        is_in_system=False,
     ),
 )
 

@@ -15,8 +15,7 @@ from typing import TypeAlias, assert_never
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import Type, Value, sort_key
 from dsmc.reduce.symmetry.permute import Named, names_in
 
 

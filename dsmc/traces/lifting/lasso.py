@@ -16,8 +16,8 @@ from dsmc.base.frozen import replace
 from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.system import Fairness, Purpose
+from dsmc.ir.types import sort_key
 from dsmc.reduce.interface import Expand, Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.traces.lifting.lifter import Lifter, list_forgotten

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import TypeAlias
 
-from dsmc.ir.evaluate import sort_key
+from dsmc.ir.types import sort_key
 from dsmc.ir.width import has_wide_integer
 from dsmc.traces.minimal.acts import Act
 

@@ -7,10 +7,9 @@ from collections.abc import Sequence
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import rank
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Storage, System, Variable
-from dsmc.ir.types import Value
+from dsmc.ir.types import Value, rank
 from dsmc.traces.record.accesses import Location, Tracer
 from dsmc.traces.record.changes import Values, make_change
 from dsmc.traces.record.data import Change, TraceData

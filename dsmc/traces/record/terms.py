@@ -8,10 +8,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import DUE
 from dsmc.ir.show import show, show_message
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import Type, Value, sort_key
 
 
 class Shown(NamedTuple):

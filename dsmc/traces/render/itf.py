@@ -12,10 +12,9 @@ from typing import Any
 
 from dsmc.base.files import format_json
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import legible, make_identifier, shown
 from dsmc.ir.show import show
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import Type, Value, sort_key
 from dsmc.traces.record.data import TraceData
 
 #: The arguments of `render` for each file extension.

@@ -12,7 +12,6 @@ from dsmc.analyses.conformance.reading.names import Names
 from dsmc.analyses.conformance.reading.ranges import OutOfRange
 from dsmc.analyses.conformance.reading.records import DECODER
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import sort_key
 from dsmc.ir.show import show
 from dsmc.ir.types import Type, Value
 
@@ -38,13 +37,13 @@ def convert(of: Type, value: Any, names: Names) -> Value:
             value = DECODER.decode(value)
     if element := t.element_of(of):
         members = frozenset(convert(element, one, names) for one in _list_items(of, value))
-        return (0, _sort(element, members)) if t.is_sparse(of) else members
+        return (0, t.sort_bag(element, members)) if t.is_sparse(of) else members
     match of:
         case t.Seq(element, bound) | t.Bag(element, bound):
             items = tuple(convert(element, one, names) for one in _list_items(of, value))
             if bound is not None and len(items) > bound:
                 raise OutOfRange(of, len(items), value)
-            return _sort(element, items) if isinstance(of, t.Bag) else items
+            return t.sort_bag(element, items) if isinstance(of, t.Bag) else items
         case t.Map():
             return _convert_map(of, value, names)
         case t.Tuple() | t.Record():
@@ -164,10 +163,6 @@ def _mask_nested(text: str) -> str:
 def _split_pair(text: str) -> tuple[str, str] | None:
     found = _PAIR.fullmatch(text)
     return (found[1].strip("\"'"), found[2]) if found else None
-
-
-def _sort(of: Type, values: Any) -> tuple[Value, ...]:
-    return tuple(sorted(values, key=lambda value: sort_key(of, value)))
 
 
 def _reject(of: Type, value: object, help: str = "") -> NoReturn:

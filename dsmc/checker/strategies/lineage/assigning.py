@@ -11,9 +11,9 @@ from dsmc.checker.strategies.lineage.reasons import Reasons
 from dsmc.checker.strategies.lineage.slots import Slot, Slots, Values
 from dsmc.checker.strategies.lineage.things import Made, Scope, Thing, exactly
 from dsmc.ir import stmt as s
-from dsmc.ir.evaluate import rank
 from dsmc.ir.execute import update_variable
 from dsmc.ir.expr import Expr
+from dsmc.ir.types import rank
 from dsmc.smt.monotone import TRUE, Id
 
 

@@ -18,11 +18,10 @@ from dsmc.checker.strategies.lineage.slots import Slot, Slots
 from dsmc.checker.strategies.lineage.things import Scope, exactly
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import rank
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import System
-from dsmc.ir.types import Value
+from dsmc.ir.types import Value, rank
 from dsmc.smt.monotone import TRUE, Id
 
 

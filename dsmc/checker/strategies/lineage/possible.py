@@ -11,10 +11,11 @@ from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import evaluate, members, sort_key
+from dsmc.ir.evaluate import evaluate, members
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import MESSAGE
 from dsmc.ir.system import Action, Kind, Param, Purpose
+from dsmc.ir.types import sort_key
 
 
 class Possible:

@@ -22,11 +22,11 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
-from dsmc.ir.evaluate import World, evaluate, rank
+from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import MESSAGE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.system import Action
-from dsmc.ir.types import Value
+from dsmc.ir.types import Value, rank
 
 Known = dict[str, Value]
 

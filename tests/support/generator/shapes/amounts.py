@@ -73,6 +73,14 @@ _TABLES = {
     ),
 }
 
+#: Collections of collections, whose order depends on their types: both kinds, and two elements.
+_NESTED = (
+    ("set", "seq<Amount>", "[$name, $name]", "[$name]"),
+    ("set", "seq<Amount, 2>", "[$name, LOW]", "[LOW, $name]"),
+    ("bag", "seq<Amount, 2>", "[$name, LOW]", "[LOW, $name]"),
+    ("bag", "bag<Amount>", "[$name, HIGH]", "[$name]"),
+    ("set", "set<Amount>", "{$name, HIGH}", "{$name}"),
+)
 #: For a variable `box` of each type: its first value, the statements that change it, and tests of it.
 _CONTAINERS = {
     "option<Amount>": (
@@ -115,6 +123,22 @@ _CONTAINERS = {
         ("box := [[$name, $name]]", "if box != [] { for e in box.first { $target := e } }"),
         ("box == [[$name, $name]]", "(exists e in box: $name in e)"),
     ),
+    **{
+        f"{outer}<{inner}>": (
+            "{}" if outer == "set" else "[]",
+            (
+                f"var p: {inner} = {pair}; var q: {inner} = {other}; require box.len == 0;"
+                " box += p; box += q",
+                "for e in box { for n in e { $target := n } }",
+                "if box.len > 0 { $target := max(n for n in (choose e in box: true)) }",
+            ),
+            (
+                "(box.len > 0 and (choose e in box: true).len == 1)",
+                "(box.len > 0 and $name in (choose e in box: true))",
+            ),
+        )
+        for outer, inner, pair, other in _NESTED
+    },
     "map<bool, Amount>": (
         "[k: LOW for k in bool]",
         ("box[$bool] := $amount", "$target := box[flag]"),
