@@ -11,9 +11,9 @@ from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
+from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime, require_time
 from dsmc.checker.configuration import evaluate_constants, read_configuration
-from dsmc.checker.recording import limit_recording
+from dsmc.checker.recording import LONG_RUN, limit_recording
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -44,6 +44,8 @@ def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace
         run = Run((next(s for s in machine.starts if starts_badly(machine, prop, s)),))
     key = job.name, number, run
     if run.states and key not in known:
+        if run.length > LONG_RUN:
+            require_time()
         known[key] = record(machine, prop, run, spec=machine.system.title, model=job.name)
     return known.get(key)
 

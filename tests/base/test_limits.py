@@ -231,3 +231,13 @@ def test_memory_is_measured_with_and_without_proc(has_proc, tmp_path, monkeypatc
     resident = psutil.Process().memory_info().rss
     assert resources.resident_bytes() == pytest.approx(resident, rel=0.2)
     assert resident / 2 < resources.most_bytes() < psutil.virtual_memory().total
+
+
+def test_long_work_does_not_begin_after_the_limit_was_caught():
+    with enforce(1, spent=10):
+        with overtime(1000):
+            limits.require_time()
+        limits._local.canceller.quiet_until = float("inf")  # as if it had just been caught
+        poll()
+        with pytest.raises(LimitReached):
+            limits.require_time()
