@@ -13,6 +13,7 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.values import narrow_choices
+from dsmc.checker.earlier_counts import accept_earlier_counts
 from dsmc.checker.expectations import compare_verdicts, list_pins, refuse_unknown, unexpected
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, refuse_no_start
@@ -94,7 +95,12 @@ def prove(
     proof = _prove_system(job, system, most, seconds)
     options = Options(limits=Limits(seconds=seconds).with_left(seconds_left()))
     pinned = add_pins(_as_report(proof), options, partial(_prove_variant, most), None)
-    return _compare(replace(proof, interrupted=pinned.interrupted), pinned.surprises)
+    proof = _compare(replace(proof, interrupted=pinned.interrupted), pinned.surprises)
+    if proof.interrupted:
+        return proof
+    options = replace(options, limits=options.limits.with_left(seconds_left()))
+    unmet, _, interrupted = accept_earlier_counts(job, proof.surprises, options)
+    return replace(proof, surprises=unmet, interrupted=interrupted)
 
 
 def _compare(proof: Proof, of_pins: tuple[Surprise, ...]) -> Proof:

@@ -15,6 +15,7 @@ from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
 from dsmc.checker.api import MOST_ALIKE, compile_job, judge_run
+from dsmc.checker.earlier_counts import accept_earlier_counts
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.options import Options, apply_settings
@@ -132,7 +133,7 @@ def simulate(
         r for r in results
         if r.verdict is not Verdict.UNKNOWN or not isinstance(r.prop, y.NoError) or r.name in named
     )  # fmt: skip
-    return Simulation(job, system, plan, told, simulated, _surprises(job, results))
+    return Simulation(job, system, plan, told, simulated, _surprises(job, results, plan))
 
 
 def _build_replayers(system: System, plan: Plan, simulated: Simulated) -> dict[int, PythonMachine]:
@@ -222,7 +223,10 @@ def _explain_unknown(job: Job, prop: Property, simulated: Simulated) -> Result:
     return Result(prop, Verdict.UNKNOWN, note=note)
 
 
-def _surprises(job: Job, results: tuple[Result, ...]) -> tuple[Surprise, ...]:
+def _surprises(job: Job, results: tuple[Result, ...], plan: Plan) -> tuple[Surprise, ...]:
     """Return the expectations that the runs refute."""
     found = (*compare_sampled(job, results), *compare_pins_with(job, results))
-    return tuple(surprise for surprise in found if not surprise.unknown)
+    unmet = accept_earlier_counts(
+        job, found, Options(limits=Limits(seconds=plan.seconds))
+    ).surprises
+    return tuple(surprise for surprise in unmet if not surprise.unknown)

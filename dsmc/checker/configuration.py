@@ -22,6 +22,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
     get_imported_network,
     resolve_network,
 )
+from dsmc.frontend.typecheck.expansion.threads import ThreadCount
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children
 from dsmc.ir.names import written
@@ -55,7 +56,7 @@ class Configuration(Frozen):
     #: What component instances assume: pairs of an instance and a text.
     assumptions: tuple[tuple[str, str], ...] = ()
     majorities: tuple[MajorityNodes, ...] = ()
-    #: The threads that use `sleep` or `timeout after`: pairs of a role and the name of a process.
+    #: The punctual threads, declared or inferred: pairs of a role and the name of a process.
     punctual: tuple[tuple[str, str], ...] = ()
     inferences: tuple[Inference, ...] = ()
 
@@ -96,7 +97,7 @@ class Configuration(Frozen):
         several = len(self.punctual) > 1
         return (
             f"{threads} (time passes only while {'they wait' if several else 'it waits'}, or a node"
-            f" is paused, slow or down; to drop this assumption, allow {pauses})"
+            f" is paused, slow or down; to drop this assumption, allow {pauses} or write `not punctual`)"
         )
 
     def __str__(self) -> str:
@@ -110,7 +111,8 @@ def evaluate_configuration(job: Job) -> Configuration:
     checked = check_spec(job.files, job.instance)
     found = read_configuration(job, evaluate_constants(job))
     majorities = tuple(_list_majorities(checked.program)) if checked.program else ()
-    punctual = list_punctual_threads(checked.program) if checked.program else ()
+    threads = list_punctual_threads(checked.program) if checked.program else ()
+    punctual = tuple((thread.role.name, thread.name) for thread in threads)
     if checked.program:
         inferences = list_inferences(checked.program, checked.program.promises)
         found = replace(found, inferences=inferences)
@@ -121,7 +123,14 @@ def evaluate_constants(job: Job) -> dict[str, str]:
     """Return the value of each constant, unless it is too long to print."""
     constants = check_spec(job.files, job.instance).constants
     values = {name: show(literal.type, literal.value) for name, literal in constants}
+    values |= _list_unset(job)
     return {name: value for name, value in values.items() if len(value) <= _LONGEST_VALUE}
+
+
+def _list_unset(job: Job) -> dict[str, str]:
+    """Return `none` for each thread count whose default, if it were set, would change the model."""
+    counts = (one for one in list_items(job.files, job.instance) if isinstance(one, ThreadCount))
+    return {one.name.text: "none" for one in counts if one.is_ignored}
 
 
 def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
@@ -162,6 +171,7 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
     definitions = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
     definitions |= {name.text: value for name, value in instance.constants}
     constants = {name: quote(value) if value else "?" for name, value in definitions.items()}
+    constants |= _list_unset(job)
     detectors = [item for item in (*items, instance.detector) if isinstance(item, ast.Detector)]
     return Configuration(
         tuple({**constants, **(values or {})}.items()),

@@ -15,7 +15,13 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.sizes import TOO_LARGE
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
-from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
+from dsmc.frontend.typecheck.models import (
+    ExpectAll,
+    Expectation,
+    ExpectCount,
+    ExpectProperty,
+    ExpectTolerance,
+)
 from dsmc.ir import system as y
 from dsmc.ir.system import Property, System
 
@@ -219,7 +225,17 @@ def _compared(expected: ExpectProperty, result: Result) -> Iterator[Surprise]:
     elif expected.steps is not None and result.steps != expected.steps:
         told = f"{result.word} in {_steps(result.steps)}"
         may_fit = not result.shortest and (result.steps or 0) > expected.steps
-        yield Surprise(f"{wanted} in {_steps(expected.steps)}", told, result.name, may_fit)
+        yield Surprise(describe_count(expected), told, result.name, may_fit)
+
+
+def describe_count(expected: Expectation) -> str:
+    """Return an expectation with a count as a surprise quotes it, or nothing if it has no count."""
+    match expected:
+        case ExpectCount(what, number):
+            return f"{what} {number}"
+        case ExpectProperty(steps=int(steps)):
+            return f"{expected.name} {expected.word} in {_steps(steps)}"
+    return ""
 
 
 def _steps(count: int | None) -> str:
@@ -237,7 +253,7 @@ def _of_count(expected: ExpectCount, statistics: Statistics) -> Iterator[Surpris
     number, whole = getattr(statistics, expected.what), statistics.complete
     if number != expected.number or not whole:
         told = f"{number}" if whole else f"{number} when the search stopped"
-        yield Surprise(f"{expected.what} {expected.number}", told, "", not whole)
+        yield Surprise(describe_count(expected), told, "", not whole)
 
 
 def _missing(job: Job, known: tuple[str, ...], shown: set[str]) -> list[Surprise]:

@@ -6,7 +6,7 @@ therefore calls this module, or runs after `procs`, which applies `fold_conditio
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sized
+from collections.abc import Callable, Iterable, Mapping, Sized
 from contextlib import suppress
 
 from dsmc.base.budget import BudgetError, count_inner_steps
@@ -18,11 +18,14 @@ from dsmc.ir.access import reads_state
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import Functions
 
 #: The values of the locals that are bound to constants.
 Known = Mapping[str, t.Value]
+#: Returns the value of a condition if its constant parts decide it.
+Decider = Callable[[x.Expr], bool | None]
 
 #: The work that folding may spend on one expression. A costlier one is left to the search (`D844`).
 _FOLDING_STEPS = 50_000
@@ -72,8 +75,7 @@ def decide(condition: x.Expr, functions: Functions, known: Known) -> bool | None
         case x.Apply(Op.NOT, (inner,)):
             return None if (value := decide_part(inner)) is None else not value
         case x.Apply(Op.AND | Op.OR as op, parts):
-            values, decisive = set(map(decide_part, parts)), op is Op.OR
-            return decisive if decisive in values else None if None in values else not decisive
+            return _join(op, map(decide_part, parts))
         case x.Apply(Op.IMPLIES, (premise, conclusion)):
             return decide_part(x.Apply(Op.OR, (x.negation(premise), conclusion), t.BOOL))
         case x.Cond(test, yes, no):
@@ -92,6 +94,33 @@ def decide(condition: x.Expr, functions: Functions, known: Known) -> bool | None
             if_empty = quantifier is x.Quantifier.FORALL
             return if_empty if decide_part(body) is if_empty else None
     return None
+
+
+def select_decider(program: Program) -> Decider:
+    """Return `decide` for the functions of a program, or the weaker rule of release 0.4.0."""
+    if not program.folds_conditions:
+        return decide_by_simplifying
+    functions = {function.name: function for function in program.functions}
+    return lambda condition: decide(condition, functions, {})
+
+
+def decide_by_simplifying(condition: x.Expr) -> bool | None:
+    """Like `decide`, but it knows only the Boolean operators and what `simplify` reduces."""
+    match condition:
+        case x.Apply(Op.NOT, (inner,)):
+            return None if (value := decide_by_simplifying(inner)) is None else not value
+        case x.Apply(Op.AND | Op.OR as op, parts):
+            return _join(op, map(decide_by_simplifying, parts))
+    if reads_state(condition) or x.free_names(condition):
+        return None
+    known = simplify(condition)
+    return bool(known.value) if isinstance(known, x.Lit) else None
+
+
+def _join(op: Op, parts: Iterable[bool | None]) -> bool | None:
+    """Return the value of an `and` or `or`, some of whose parts may be unknown."""
+    values, decisive = set(parts), op is Op.OR
+    return decisive if decisive in values else None if None in values else not decisive
 
 
 def bind(name: str, value: x.Expr, functions: Functions, known: Known) -> Known:

@@ -136,6 +136,10 @@ class Process(Node):
     on_receipt: Block = ()
     #: What traces call it, if that is not its name.
     title: str = ""
+    #: Whether time waits for its steps. None if that is neither declared nor inferred yet.
+    is_punctual: bool | None = None
+    #: If not empty, lowering adds a witness of this name: a thread waits for a duration.
+    wait_witness: str = ""
 
     @property
     def is_handler(self) -> bool:
@@ -374,6 +378,8 @@ class Program(Frozen):
     majorities: tuple[Majority, ...] = ()
     unselected: Unselected = Unselected()
     handled_messages: tuple[HandledMessage, ...] = ()
+    #: False to treat conditions over constants as release 0.4.0 did, whose counts `expect` lines may state.
+    folds_conditions: bool = True
 
     @property
     def error_name(self) -> str:

@@ -215,3 +215,28 @@ def test_only_the_server_that_was_called_can_answer(checked, call):
         faults {{ byzantine Server.2 }}
         invariant genuine {{ User.1.answer }}""")
     assert words(report)["genuine"] == "holds"
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        """component Store {
+          const ALLOW_WIPE = false
+          var wiped: bool = false
+          var scratch: bool = false
+          hide scratch
+          action wipe when ALLOW_WIPE { wiped := true }
+        }
+        role A { use store: Store }
+        faults { mutate store.wipe at most 1 }
+        invariant intact { not A.store.wiped }""",
+        """import "std/database.dsm"
+        use db: Database<bool, bool>
+        role A { process { db.write(true, true) } }
+        faults { mutate db.disconnect at most 1 }
+        invariant intact { db.lost == {} }""",
+    ],
+    ids=["hidden", "standard"],
+)
+def test_mutate_runs_an_action_that_constants_turn_off(checked, text):
+    assert checked(text).result("intact").word == "violated"

@@ -26,6 +26,7 @@ NO_EXAMPLE = {
     "D409",
     *(f"D61{n}" for n in range(7)),
     "D818",
+    "D846",
     *(f"D82{n}" for n in range(7)),
     *(code for code in CODES if code.startswith("D7")),
 }

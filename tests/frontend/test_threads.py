@@ -91,6 +91,7 @@ def write_race(code, body=RACE):
         ("role R { timeout[2] t when not seen { BODY } }", "violated"),
         ("role R[2] { timeout[1] t when not seen { BODY } }", "violated"),
         (write_rpc(), "holds"),
+        (write_rpc("const WORKERS = none"), "holds"),
         (write_rpc("const WORKERS = 1"), "holds"),
         (write_rpc("const WORKERS = 2"), "violated"),
         (write_rpc(count="[2]"), "violated"),
@@ -136,6 +137,14 @@ def test_the_report_says_if_workers_has_no_effect(explained, code, is_assumed):
     assumed = explained(write_race(code)).configuration.group_assumptions()["rpc"]
     text = "a handler that does not wait is one step, because `WORKERS` is not set"
     assert (text in assumed) == is_assumed
+
+
+@pytest.mark.parametrize("given", [(), ("rpc.WORKERS=none",)])
+def test_workers_without_effect_is_reported_as_none(spec, given):
+    text = write_race(write_rpc("const WORKERS = 3" if given else ""))
+    report = check(load(spec(text), Overrides(given))[0])
+    assert words(report)["once"] == "holds"
+    assert dict(report.configuration.constants)["rpc.WORKERS"] == "none"
 
 
 def test_workers_can_be_set_from_outside(spec):

@@ -405,3 +405,4 @@ def connect_callbacks(role):
             body = ast.Block((*lets, *handler.body.items)) if lets else handler.body
             callback.body, callback.is_handled = routine.scope.locate(body), True
             callback.threads = handler.threads and routine.scope.locate(handler.threads)
+            callback.punctuality = handler.punctuality

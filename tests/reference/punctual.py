@@ -1,4 +1,4 @@
-"""Which threads are punctual (semantics.md, "Time"): those that the constants let reach a timed wait."""
+"""Which threads are punctual (semantics.md, "Time"): declared, or able to reach a timed wait."""
 
 from typing import Any, NamedTuple
 
@@ -54,10 +54,36 @@ def list_punctual(role):
     return {
         number
         for number, (routine, _) in enumerate(role.threads)
-        for one in (starts if routine in starts else [routine])
-        if any(isinstance(part, ast.Sleep | ast.TimeoutArm) for part in one.parts)
-        and any(WAITS in follow(one.node.body, place) for place in list_starts(one, role))
+        if is_punctual(starts if routine in starts else [routine], role)
     }
+
+
+def is_punctual(routines, role):
+    """Is the thread of some routines punctual? The handlers of their callbacks may declare it too."""
+    called = (p for one in routines for p in scopes.list_reached(one.body, role)[1])
+    declarers = (*(one.node for one in routines), *called)
+    if declared := [one.is_punctual for code in declarers for one in code.punctuality]:
+        return all(declared)
+    return any(
+        WAITS in follow(one.node.body, place)
+        for one in routines
+        if any(isinstance(part, ast.Sleep | ast.TimeoutArm) for part in one.parts)
+        for place in list_starts(one, role)
+    )
+
+
+def leads_to_fault(node, place):
+    """Is it an `emit fault`, or a block or a call that has one outside all branches and loops?"""
+    match node:
+        case None:
+            return False
+        case ast.Describe(word=ast.Ident("fault")):
+            return True
+        case ast.Block(items):
+            return any(leads_to_fault(item, place) for item in items)
+        case ast.Atomic(inner) | ast.Labelled(_, inner):
+            return leads_to_fault(inner, place)
+    return any(leads_to_fault(body, inner) for body, inner in place.list_calls(node))
 
 
 def list_starts(routine, role):
@@ -66,7 +92,12 @@ def list_starts(routine, role):
     if isinstance(node, ast.Process) and node.count:
         numbers = [number for one, number in role.threads if one is routine]
         places = [place.bind({node.name.text: n}) for place in places for n in numbers]
-    return [place for place in places if place.decide(getattr(node, "when", None)) is not False]
+    return [place for place in places if allows(getattr(node, "when", None), node.body, place)]
+
+
+def allows(condition, block, place):
+    """May a block with a condition be entered? The condition of a fault may hold a budget."""
+    return place.decide(condition) is not False or leads_to_fault(block, place)
 
 
 def follow(node, place):
@@ -90,6 +121,10 @@ def land(ends, jump):
 def follow_items(items, place):
     ends = set()
     for position, item in enumerate(items):
+        is_guard = isinstance(item, ast.Require | ast.AwaitStatement | ast.Pick)
+        if is_guard and leads_to_fault(ast.Block(items[position + 1 :]), place):
+            place = place.bind({item.name.text: VARIES} if isinstance(item, ast.Pick) else {})
+            continue
         own = follow(item, place)
         ends |= own - {NEXT}
         if NEXT not in own:
@@ -120,7 +155,8 @@ def follow_parts(node, place):
             return set() if place.decide(condition) is False else {NEXT}
         case ast.IfStatement(condition, then, orelse):
             taken = {True: [then], False: [orelse], None: [then, orelse]}
-            return follow_all(taken[place.decide(condition)])
+            is_free = leads_to_fault(then, place) or leads_to_fault(orelse, place)
+            return follow_all(taken[None if is_free else place.decide(condition)])
         case ast.Either(branches):
             return follow_all(branches)
         case ast.MatchStatement(subject, arms):
@@ -129,9 +165,13 @@ def follow_parts(node, place):
             arm, bound = select_arm(arms, value, Context(place.scope, None, None, place.known))
             return follow(arm.body, place.bind(bound))
         case ast.Receive(arms):
-            arms = [arm for arm in arms if place.decide(arm.when) is not False]
+            arms = [arm for arm in arms if allows(arm.when, arm.body, place)]
             timed = {WAITS for arm in arms if getattr(arm, "after", None)}
             return timed | follow_all(arm.body for arm in arms)
+        case ast.ForStatement(name, _, _, body) if leads_to_fault(body, place):
+            return land({NEXT} | follow(body, place.bind({name.text: VARIES})), "break")
+        case ast.WhileStatement(_, body) if leads_to_fault(body, place):
+            return land({NEXT} | follow(body, place), "break")
         case ast.ForStatement(_, _, where, body):
             cases = (one for one in place.list_cases(node) if one.decide(where) is not False)
             return land({NEXT}.union(*(follow(body, one) for one in cases)), "break")

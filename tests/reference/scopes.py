@@ -179,11 +179,16 @@ class Constant:
 
     @property
     def is_set(self):
-        return self.name in self.scope.spec.settings
+        """A count of threads in a standard component is not set by the value `none`."""
+        node, _ = self.scope.spec.settings.get(self.name, (None, None))
+        is_unset = self.node.name.text == "WORKERS" and isinstance(node, ast.Nothing)
+        return node is not None and not is_unset
 
     @cached_property
     def value(self):
-        node, scope = self.scope.spec.settings.get(self.name, (self.node.value, self.scope))
+        node, scope = (
+            self.scope.spec.settings[self.name] if self.is_set else (self.node.value, self.scope)
+        )
         if node is None:
             raise Unsupported(f"the constant {self.name} has no value")
         value = scope.compute(node)
@@ -322,7 +327,7 @@ class Procedure:
         #: Whether code that calls it needs a thread.
         self.takes_steps = has_hide_line(scope) and not is_callback and not self.is_atomic
         #: The `n` of `on[n] c.f(x)`, as `Code`.
-        self.threads = None
+        self.threads, self.punctuality = None, ()
         self.is_handled = False
 
     @cached_property

@@ -33,6 +33,8 @@ class Purpose(enum.Enum):
     HANDLERS = "does every handler run?"
     PITFALLS = "does the safe form of a pitfall change a verdict?"
     IMPOSSIBLE_FAULTS = "can every declared fault happen?"
+    WAITS = "does each thread that is inferred to be punctual reach a wait?"
+    EARLIER_COUNTS = "did an earlier release give the count that an `expect` line states?"
 
 
 class Log(enum.Enum):
@@ -123,6 +125,12 @@ def _limit_warning(request: Request) -> Limits:
     return _limit(request, SLOW_WARNING_STATES if is_slow else WARNING_STATES)
 
 
+def _limit_waits(request: Request) -> Limits:
+    """A search that has decided the properties can usually decide this as well."""
+    states = request.statistics.states if request.statistics else 0
+    return _limit(request, max(_limit_warning(request).states or 0, 2 * states))
+
+
 def _keep_simple(reductions: Reductions) -> Reductions:
     """Keep the reductions that need no solver, and that leave out no fault and no message."""
     return reductions.without(name for name in SWITCHES if name not in ("symmetry", "dead_values"))
@@ -161,15 +169,18 @@ POLICIES: Mapping[Purpose, Policy] = {
     Purpose.HANDLERS: Policy("coverage", Log.SHARED),
     Purpose.PITFALLS: Policy("warnings", Log.COPIED, is_optional=True),
     Purpose.IMPOSSIBLE_FAULTS: Policy("warnings", Log.COPIED, is_optional=True),
+    Purpose.WAITS: Policy("warnings", Log.COPIED, is_optional=True),
+    Purpose.EARLIER_COUNTS: Policy("", Log.OWN),
 }
 #: The labels of the searches that decide no property of the parent.
 LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if policy.label))
 
-_WARNINGS = (Purpose.PITFALLS, Purpose.IMPOSSIBLE_FAULTS)
+_WARNINGS = (Purpose.PITFALLS, Purpose.IMPOSSIBLE_FAULTS, Purpose.WAITS)
 _PROBES = (Purpose.ANTECEDENTS, Purpose.COVERED, Purpose.HANDLERS)
 _REVIEWS = (Purpose.VACUITY, *_PROBES, *_WARNINGS)
 _EXPLANATIONS = (Purpose.FAULTS, *_REVIEWS)
 _TOLERANCES = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE)
+_UNSAVED = (*_TOLERANCES, Purpose.SMALLER, Purpose.EARLIER_COUNTS, *_EXPLANATIONS)
 
 #: A row for each field of `Options`: the value for a purpose, or a function of the `Request` that
 #: returns it. A purpose that a row does not name inherits the parent's value.
@@ -187,10 +198,11 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
         **_set(lambda request: _limit(request, None), Purpose.ANTECEDENTS, Purpose.COVERED),
         Purpose.HANDLERS: lambda request: _limit(request, REVIEW_STATES),
         **_set(_limit_warning, *_WARNINGS),
+        Purpose.WAITS: _limit_waits,
     },
     "reductions": {
         Purpose.PLANNED: _reduce_planned,
-        **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER),
+        **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER, Purpose.WAITS),
         Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
         Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
         **_set(NO_REDUCTIONS, Purpose.COVERED, Purpose.PITFALLS),
@@ -214,8 +226,8 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     "workers": _set(0, *_REVIEWS),
     "threads": _set(1, *_WARNINGS),
     "to_the_end": _set(False, *_TOLERANCES, *_EXPLANATIONS),
-    "checkpoint": _set("", *_TOLERANCES, Purpose.SMALLER, *_EXPLANATIONS),
-    "resume": _set(False, *_TOLERANCES, Purpose.SMALLER, *_EXPLANATIONS),
+    "checkpoint": _set("", *_UNSAVED),
+    "resume": _set(False, *_UNSAVED),
     "store": _set("exact", *_REVIEWS),
     "order": _set("breadth", *_REVIEWS),
     "audit_length": {Purpose.VACUITY: 1, **_set(0, *_PROBES, *_WARNINGS)},

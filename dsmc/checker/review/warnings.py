@@ -17,9 +17,10 @@ from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.endless import examine_rest
+from dsmc.checker.review.punctuality import examine_waits, list_unexamined_waits
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits
-from dsmc.engine.stop import catch_stop
+from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
@@ -41,7 +42,8 @@ def find_warnings(
     results = tuple(results)
     with overtime(SHORT_OVERTIME):
         found = _generate(job, results, variants=variants)
-        return _sort((*found, *examine_rest(job, results).warnings))
+        waits = examine_waits(Check(job, Options(), Runner(Limits())), results)
+        return _sort((*waits, *found, *examine_rest(job, results).warnings))
 
 
 def _generate(
@@ -110,7 +112,7 @@ def _has_assumptions(report: Report) -> bool:
 @phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
-    configuration, found = None, list(report.warnings)
+    configuration, waits, found = None, None, list(report.warnings)
     runner = Runner(Limits())  # the time and memory limits are enforced below
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
     with catch_stop() as caught:
@@ -120,6 +122,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                 if configuration.constants or _has_assumptions(report):
                     configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
+                    waits = examine_waits(check, report.results)
                     found.extend(_generate(report.job, report.results, check))
                     rest = examine_rest(
                         report.job, report.results, report.system, fair=options.fair, cache=cache
@@ -132,8 +135,11 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     if configuration is None:
         with hurry():
             configuration = read_configuration(report.job)
+    if waits is None:
+        with hurry():
+            waits = list_unexamined_waits(report.job, report.results, caught.reason or INTERRUPTED)
     return replace(
         runner.add_log(report),
-        warnings=_sort((*found, *runner.warnings)),
+        warnings=_sort((*found, *waits, *runner.warnings)),
         configuration=replace(configuration, fair=options.fair),
     )

@@ -19,7 +19,8 @@ from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import find_subject
-from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual
+from dsmc.frontend.lower.faults.fail import fail
+from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_punctual_threads
 from dsmc.frontend.lower.flow.waits import is_timed
 from dsmc.frontend.lower.procs import inline_procs, procs
 from dsmc.frontend.project import Job
@@ -33,7 +34,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.expr import FALSE, Lit
-from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
+from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
 from dsmc.ir.ops import RangeError
 from dsmc.ir.signatures import is_within_limit
 from dsmc.ir.simplify import simplify_block
@@ -183,14 +184,29 @@ def _may_miss_constant_condition(job: Job, _: System) -> bool:
 
 def _has_unreachable_wait(job: Job, _: System) -> bool:
     """Earlier versions ignored only the waits in an `if` or an arm that is turned off."""
-    program = procs(unchosen(job))
-    for code in program.codes:
-        for process in code.processes:
+    punctual = {(thread.role, thread.position) for thread in list_punctual_threads(unchosen(job))}
+    for code in procs(unchosen(job)).codes:
+        for position, process in enumerate(code.processes):
             waits = (st for st in s.walk(simplify_block(process.body)) if isinstance(st, s.Receive))
             has_timer = any(is_timed(arm) and arm.when != FALSE for st in waits for arm in st.arms)
-            if has_timer and not is_punctual(process, code.role, program):
+            if has_timer and (code.role, position) not in punctual:
                 return True
     return False
+
+
+def _may_infer_from_faults(job: Job, _: System) -> bool:
+    """Earlier versions inferred punctuality from the code with its faults and budgets applied."""
+    punctual = {(thread.role, thread.position) for thread in list_punctual_threads(unchosen(job))}
+    faulty = procs(fail(unchosen(job)))
+    return any(
+        is_punctual(process, code.role, faulty) != ((code.role, position) in punctual)
+        for code in faulty.codes
+        for position, process in enumerate(code.processes)
+    )
+
+
+def _mutates_component(job: Job, _: System) -> bool:
+    return _has_fault(job, MUTATE) and bool(unchosen(job).instances)
 
 
 def _may_wait_for_fault(job: Job, system: System) -> bool:
@@ -425,6 +441,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         "the symbolic engine visited a collection of collections in another order",
         _may_order_symbolically,
         is_in_system=False,
+    ),
+    Correction(
+        "punctual-by-budget",
+        "a fault or its budget could change which threads are punctual",
+        _may_infer_from_faults,
+    ),
+    Correction(
+        "mutated-empty-action",
+        "`mutate` ran no code for a component's action that the constants turn off",
+        _mutates_component,
     ),
 )
 

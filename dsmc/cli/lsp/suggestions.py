@@ -119,9 +119,11 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
             return [Suggestion("commit")]
         case ["timeout"] if ast.Block in around:
             return map(Suggestion, ("after", "when"))
-        case ["on" | "send" | "broadcast" | "reply"]:
+        case ["punctual"] | ["not", "punctual"] if ast.Block not in around:
+            return map(Suggestion, ("process", "on", "timeout", "action", "fair", "strong"))
+        case ["on" | "send" | "broadcast" | "reply"] | [*_, "punctual", "on"]:
             visible = [*select("Event"), *visible]
-    words = ("bool", "enabled", "partial_map", "signed", "sleep", "suspects", *BUILT_IN)
+    words = ("bool", "enabled", "partial_map", "punctual", "signed", "sleep", "suspects", *BUILT_IN)
     return [*visible, *_list_operators(names), *map(Suggestion, (*words, *sorted(keywords())))]
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from dsmc.base.files import rewrite_file
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source, decode
-from dsmc.checker.expectations import surprises_in
+from dsmc.checker.expectations import describe_count, surprises_in
 from dsmc.checker.options import Report
 from dsmc.frontend.syntax.parser import tokenize
 from dsmc.frontend.typecheck.models import Expectation, ExpectCount, ExpectProperty
@@ -37,7 +37,8 @@ def find_updates(report: Report) -> tuple[Update, ...]:
     job = replace(report.job, expectations=tuple(revised))
     names = tuple(prop.name for prop in report.system.properties)
     remaining = surprises_in(job, report.results, report.statistics, names)
-    explains_all = not remaining and len(updates) == len(report.surprises)
+    counts = set(map(describe_count, report.job.expectations))
+    explains_all = not remaining and all(one.expected in counts for one in report.surprises)
     return tuple(updates) if explains_all and not report.interrupted else ()
 
 

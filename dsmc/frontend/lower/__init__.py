@@ -28,6 +28,7 @@ from dsmc.frontend.lower.faults.partition import partition
 from dsmc.frontend.lower.faults.pause import pause
 from dsmc.frontend.lower.faults.slow import slow, slow_receivers
 from dsmc.frontend.lower.faults.unforced import unforce_faults
+from dsmc.frontend.lower.flow.punctual import infer_punctuality
 from dsmc.frontend.lower.histories import histories
 from dsmc.frontend.lower.in_flight import in_flight
 from dsmc.frontend.lower.merged_sends import count_merges
@@ -65,6 +66,7 @@ def refinements(program: Program) -> Program:
 
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
+    infer_punctuality,
     fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,

@@ -1,8 +1,9 @@
 """Sequential code becomes steps between control points.
 
-Needs: no procedures, faults of statements as choices. Leaves: for each process a program counter
-and a variable for each local name that outlives its step; a step for each edge of the control flow
-graph. A local name that goes out of scope is reset, so equal futures are equal states.
+Needs: no procedures, faults of statements as choices, known punctuality.
+Leaves: for each process a program counter and a variable for each local name that outlives its step; a step
+for each edge of the control flow graph. A local name that goes out of scope is reset, so equal futures are
+equal states.
 """
 
 from __future__ import annotations
@@ -14,13 +15,12 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Graph, Point
-from dsmc.frontend.lower.flow.punctual import is_punctual
 from dsmc.frontend.lower.flow.spins import Spins
 from dsmc.frontend.lower.procs import map_all, redirect_returns
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
+from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
 from dsmc.ir.names import ON_START, PC, SELF, THREAD, own, was_own, written
 from dsmc.ir.ops import Op
@@ -43,6 +43,7 @@ from dsmc.ir.system import (
     Param,
     Property,
     Purpose,
+    Reachable,
     Storage,
     Variable,
     Variant,
@@ -160,7 +161,7 @@ class _Lowered:
         self._idle = self._graph.entry if process.is_task else DONE
         self._pace = Pace.ORDINARY
         self._spinning: dict[tuple[int, Edge], Pace] = {}
-        if is_punctual(process, role, program):
+        if process.is_punctual:
             self._pace, self._spinning = Pace.PUNCTUAL, self._check_spins(program)
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)
@@ -212,6 +213,9 @@ class _Lowered:
         program = self._with_opening(program) if self._graph.opening else program
         handled = (*program.handled_messages, *self._list_handled())
         program = replace(program, handled_messages=handled)
+        if name := self._process.wait_witness:
+            witness = Reachable(name, self._some_waits()).at(self._process.span)
+            program = replace(program, properties=(*program.properties, witness))
         return replace(
             program, variables=(*program.variables, *added), steps=(*program.steps, *steps)
         )
@@ -278,12 +282,26 @@ class _Lowered:
         content = x.equal(self.pc.value, x.Lit(self._idle, self._locations))
         for other in (*map(x.negation, self._running()), *self._asking()):
             content = apply(Op.OR, content, other)
+        return self._quantify(x.Quantifier.FORALL, content)
+
+    def _some_waits(self) -> x.Expr:
+        """Is a thread of some node in a `sleep`, or at a `timeout after` whose guard is true?"""
+        waiting = (
+            conj(*self._guards(number, point, replace(edge, guard=edge.timed_guard)))
+            for number, point in enumerate(self._graph.points)
+            for edge in self._graph.edges(number)
+            if edge.timed_guard is not None
+        )
+        return self._quantify(x.Quantifier.EXISTS, disj(x.FALSE, *waiting))
+
+    def _quantify(self, quantifier: x.Quantifier, condition: x.Expr) -> x.Expr:
+        """Does a condition hold for some, or for every, thread of the process on all nodes?"""
         binders = [x.Binder(SELF, self._role, x.whole(self._role), x.TRUE)]
         if self._process.count > 1:
             binders.append(
                 x.Binder(self._process.thread, self._threads, x.whole(self._threads), x.TRUE)
             )
-        return x.Fold(x.Quantifier.FORALL, tuple(binders), content, t.BOOL)
+        return x.Fold(quantifier, tuple(binders), condition, t.BOOL)
 
     def _asking(self) -> Iterator[x.Expr]:
         """Where a thread can go round and only tell histories: nothing changes, but it does not wait."""

@@ -17,9 +17,11 @@ from dsmc.frontend.lower.enabled import is_fault
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
+from dsmc.ir.faults import MUTATE
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
+from dsmc.ir.simplify import simplify
 
 #: Gives the scope that the throw of an error leaves.
 Catcher = Callable[[str], str]
@@ -27,9 +29,11 @@ _Guarded = TypeVar("_Guarded", Handler, RoleAction)
 
 
 class _Inliner:
-    def __init__(self, program: Program) -> None:
+    """The `or` block of a `try` is left out if one of its `require` conditions `is_off`."""
+
+    def __init__(self, program: Program, is_off: Callable[[x.Expr], bool]) -> None:
         self._procs = {proc.name: proc for proc in program.procs}
-        self._functions = {function.name: function for function in program.functions}
+        self._is_off = is_off
         self._fresh = Fresh(code_of(program))
 
     def inline(self, block: s.Block, interrupts: s.Block = ()) -> s.Block:
@@ -40,7 +44,7 @@ class _Inliner:
         match statement:
             case s.Interruptible(body, code):
                 required = (st.condition for st in code if isinstance(st, s.Require))
-                if not any(is_false(condition, self._functions) for condition in required):
+                if not any(map(self._is_off, required)):
                     interrupts += (s.Atomic(self.inline(code)).at(statement.span),)
                 return self.inline(body, interrupts)
             case s.CallProc(name) if self._procs[name].is_atomic or self._procs[name].is_hidden:
@@ -183,9 +187,11 @@ def atomic(block: s.Block, catch: Catcher) -> s.Block:
     return _Jumps().atomic(block, catch)
 
 
-def procs(program: Program) -> Program:
+def procs(program: Program, *, keeps_interrupts: bool = False) -> Program:
     """Inline all procedures, and evaluate the conditions that depend only on constants."""
-    program = inline_procs(program)
+    program = inline_procs(program, keeps_interrupts=keeps_interrupts)
+    if not program.folds_conditions:
+        return program
     functions = {function.name: function for function in program.functions}
 
     def fold_guards(steps: tuple[_Guarded, ...]) -> tuple[_Guarded, ...]:
@@ -200,15 +206,22 @@ def procs(program: Program) -> Program:
     return map_all(program, lambda block: fold_conditions(block, functions, {}))
 
 
-def inline_procs(program: Program) -> Program:
-    """Inline all procedures."""
-    inline = _Inliner(program).inline
+def inline_procs(program: Program, *, keeps_interrupts: bool = False) -> Program:
+    """Inline all procedures. An interrupt that constants turn off stays only with `keeps_interrupts`."""
     functions = {function.name: function for function in program.functions}
     hidden = {instance.span for instance in program.instances}
 
+    def is_off(condition: x.Expr) -> bool:
+        if program.folds_conditions:
+            return is_false(condition, functions)
+        return simplify(condition) == x.FALSE
+
+    inline = _Inliner(program, lambda condition: not keeps_interrupts and is_off(condition)).inline
+
     def prune(code: RoleCode) -> RoleCode:
-        """The steps of a component that its constants turn off need no code."""
-        dead = {a.name for a in code.actions if a.span in hidden and is_false(a.when, functions)}
+        """The steps of a component that its constants turn off need no code, unless `mutate` runs them."""
+        dead = {a.name for a in code.actions if a.span in hidden and is_off(a.when)}
+        dead -= {f.label for f in program.faults if (f.name, f.role) == (MUTATE, code.role)}
         return replace(
             code, actions=tuple(replace(a, body=()) if a.name in dead else a for a in code.actions)
         )

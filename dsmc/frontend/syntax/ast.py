@@ -686,6 +686,15 @@ class Function(Node):
     body: Expr
 
 
+class Punctuality(Node):
+    """`punctual` or `not punctual` before a member of a role.
+
+    A member is written with at most one. Expansion gives a thread those of its callbacks as well.
+    """
+
+    is_punctual: bool
+
+
 class Procedure(Node):
     name: Ident
     parameters: tuple[Param, ...]
@@ -703,6 +712,8 @@ class Procedure(Node):
     is_hook: bool = False
     #: The component instance that declares it; of joined instances, the first.
     instance: str = ""
+    #: Of a callback's handler or an `on start` block: it applies to the threads that run it.
+    punctuality: tuple[Punctuality, ...] = ()
 
     @property
     def needs_thread(self) -> bool:
@@ -773,6 +784,7 @@ class Action(Node):
     binders: tuple[Binder, ...]
     when: Expr | None
     body: Block
+    punctuality: tuple[Punctuality, ...] = ()
 
 
 class StartCode(Node):
@@ -785,6 +797,7 @@ class Timeout(Node):
     body: Block
     binders: tuple[Binder, ...] = ()
     threads: Expr | None = None
+    punctuality: tuple[Punctuality, ...] = ()
 
 
 class Deadline(Timeout):
@@ -797,6 +810,7 @@ class Handler(Node):
     when: Expr | None
     body: Block
     threads: Expr | None = None
+    punctuality: tuple[Punctuality, ...] = ()
 
 
 class QuorumHandler(Node):
@@ -806,6 +820,7 @@ class QuorumHandler(Node):
     bound: Ident | None
     when: Expr | None
     body: Block
+    punctuality: tuple[Punctuality, ...] = ()
 
 
 Receiver: TypeAlias = Handler | QuorumHandler | MessageArm | Collect
@@ -817,12 +832,14 @@ class Hook(Node):
     event: str
     when: Expr | None
     body: Block
+    punctuality: tuple[Punctuality, ...] = ()
 
 
 class Process(Node):
     name: Ident | None
     count: Expr | None
     body: Block
+    punctuality: tuple[Punctuality, ...]
 
 
 class Use(Node):

@@ -23,7 +23,7 @@ _CLOSE = ("PLUS", "MINUS", "STAR")
 _NEVER_BEFORE = ("RPAR", "RSQB", "_RSET", "COMMA", "DOT", "QMARK", "COLON", "_DOTS", "SEMICOLON")
 _NEVER_AFTER = ("LPAR", "LSQB", "_LSET", "DOT", "_DOTS")
 #: Statements and declarations that end in a block: what goes on with them is set off from it.
-_HEADS = ("ACTION", "FAIR", "STRONG", "ON", "TIMEOUT", "IF", "WHILE", "FOR", "RECEIVE")
+_HEADS = ("ACTION", "FAIR", "STRONG", "ON", "TIMEOUT", "IF", "WHILE", "FOR", "RECEIVE", "_PUNCTUAL")
 #: After these an opening parenthesis or bracket belongs to the word before it.
 _CALLABLE = ("NAME", "RPAR", "RSQB", "_RSET", "SOME", "OLD", "INT", "QMARK", "SELF",
              "SEQ", "BAG")  # fmt: skip
@@ -130,7 +130,7 @@ class _Writer:
         """How much further a line is indented that goes on with the one before."""
         kinds = [p.kind for p in pieces[:2]]
         if not self._continued:
-            self._first = kinds[0]
+            self._first = "_PUNCTUAL" if "_PUNCTUAL" in kinds else kinds[0]
             return 0
         if kinds[0] in ("ELSE", "CATCH") or kinds == ["OR", "_LBRACE"]:
             return 0

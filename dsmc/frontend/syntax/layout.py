@@ -56,6 +56,9 @@ CONTEXTUAL = frozenset(
 )
 #: For highlighting: matches `sleep` and `timeout after` before a duration.
 TIMED_WAIT = r"\b(?:sleep|timeout +after)(?= +(?!(?:and|in|of|or|then|else|when|where)\b)\w)"
+#: The words that can follow the modifier `punctual`, and its pattern for highlighting.
+_ROUTINES = ("action", "deadline", "fair", "on", "process", "strong", "timeout")
+PUNCTUAL = rf"\bpunctual(?= +(?:{'|'.join(_ROUTINES)})\b)"
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
 _DECLARING = frozenset(("DEADLINE", "DETECTOR", "TIMER"))
 #: Keywords only at the beginning of a declaration or a statement, with a name after them on the same line.
@@ -126,6 +129,8 @@ class Layout:
                     token.value == "after" and self._previous == "TIMEOUT" and self._is_in_receive()
                 ):
                     token = Token.new_borrow_pos("_AFTER", token.value, token)
+                elif token.value == "punctual" and self._is_modifier(_find_next(told, position)):
+                    token = Token.new_borrow_pos("_PUNCTUAL", token.value, token)
                 yield self._placed(token)
 
     def _is_name(self, kind: str, following: str) -> bool:
@@ -168,12 +173,17 @@ class Layout:
         is_labelled = (self._previous, self._length) == ("COLON", 2)
         return (is_first or is_labelled) and (is_word or following.type == "INT")
 
+    def _is_modifier(self, following: Token) -> bool:
+        """Does `punctual` or `not punctual` begin a declaration, with code after it?"""
+        begins = self._previous in ("_SEP", "_LBRACE") or (self._head, self._length) == ("NOT", 1)
+        return begins and self._open[-1:] in ([], ["members"]) and following.value in _ROUTINES
+
     def _is_in_receive(self) -> bool:
         """Do the innermost braces hold the arms of a `receive`?"""
         return len(self._open) in self._receives
 
     def _declares(self, following: str) -> bool:
-        begins = self._previous in ("_SEP", "_LBRACE", "VOLATILE", "STABLE", "GHOST")
+        begins = self._previous in ("_SEP", "_LBRACE", "_PUNCTUAL", "VOLATILE", "STABLE", "GHOST")
         is_outer = len(self._open) <= 1 or self._open[-1] == "members"
         return begins and is_outer and following not in ("DOT", "LPAR", "COLON")
 

@@ -22,7 +22,7 @@ _SHOWN = {
     "_SEP": "the end of the line", "_LBRACE": "`{`", "_RBRACE": "`}`", "_LSET": "`{`",
     "_RSET": "`}`", "NAME": "a name", "INT": "a number", "STRING": "a file name in quotes",
     END: "the end of the file", "BROKEN": "", "_ELSE_VALUE": "`else`", "_ON_COMMIT": "",
-    "_SLEEP": "", "_AFTER": "`after`",
+    "_SLEEP": "", "_PUNCTUAL": "`punctual`", "_AFTER": "`after`",
 }  # fmt: skip
 
 

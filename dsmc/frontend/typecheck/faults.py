@@ -29,12 +29,20 @@ from dsmc.ir.faults import (
     DRIFT,
     FAULTS,
     MISCONFIGURE,
+    MUTATE,
     REPLAYING,
     FaultForm,
     Takes,
 )
 from dsmc.ir.names import FROM, NETWORK, SELF, TO, own
 from dsmc.ir.protocol import Fault, MessageDecl, NetworkKind
+
+
+def list_mutated(block: ast.Faults | None) -> frozenset[str]:
+    """Return the words that follow `mutate`. Code is checked before the faults, and needs them."""
+    clauses = (c for c in (block.clauses if block else ()) if isinstance(c, ast.FaultClause))
+    lines = ([part.text for part in c.parts if isinstance(part, ast.Word)] for c in clauses)
+    return frozenset(word for words in lines if words[:1] == [MUTATE] for word in words[1:])
 
 
 def check_faults(scope: Scope, written: ast.Faults | None) -> tuple[Fault, ...]:

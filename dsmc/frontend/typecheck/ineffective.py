@@ -40,6 +40,7 @@ def find_ineffective(
                 yield report_ineffective(f"`{storage}`", name.span, reason, help)
             case ast.Role(members=members):
                 yield from _check_counts(members)
+                yield from _check_punctuality(members)
 
 
 def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterator[Diagnostic]:
@@ -118,6 +119,22 @@ def _check_instances(files: tuple[Parsed, ...]) -> Iterator[Diagnostic]:
         for item in () if uses else items:
             if isinstance(item, ast.Use):
                 yield report_ineffective("this instance", item.span, "there is no role to run it")
+
+
+def _check_punctuality(members: Sequence[Node]) -> Iterator[Diagnostic]:
+    """Only a thread can be punctual, and `not punctual` overrules `punctual`."""
+    threads = [member.punctuality for member in members if isinstance(member, ast.Process)]
+    for declared in (own for own in threads if not all(one.is_punctual for one in own)):
+        for one in (one for one in declared if one.is_punctual):
+            reason = "other code of the same thread is declared `not punctual`"
+            yield report_ineffective("`punctual`", one.span, reason, "remove one of the two")
+    applied = {one.span for declared in threads for one in declared}
+    for one in (one for member in members for one in getattr(member, "punctuality", ())):
+        if one.span not in applied:
+            what = "`punctual`" if one.is_punctual else "`not punctual`"
+            reason = "this code is one step, so no time passes inside it"
+            help = "to bound when it begins, use a `deadline` or a message with `delay at most`"
+            yield report_ineffective(what, one.span, reason, help if one.is_punctual else "")
 
 
 def _check_counts(members: Sequence[Node]) -> Iterator[Diagnostic]:

@@ -119,6 +119,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     network, delay = protocol.network(scope, items, instance)
     messages = protocol.messages(scope, items, network, delay, instance.network)
     misconfigured.declare(scope, _faults(items, instance))
+    scope.mutated = faults.list_mutated(_faults(items, instance))
     _everything_named(scope, items)
     codes = tuple(
         roles.check_role(scope, node, role, parsed)

@@ -117,7 +117,8 @@ def _is_turned_off(scope: Scope, step: ast.Action | ast.Timeout, parsed: Parsed,
 
     Lowering drops such code. It can contain no mistake of the user's, so it need not be checked either.
     """
-    if step.binders or not (isinstance(parsed, Expanded) and step.span in parsed.closed):
+    is_closed = isinstance(parsed, Expanded) and step.span in parsed.closed
+    if step.binders or not is_closed or step.name.text in scope.mutated:
         return False
     with scope.unit():
         return is_false(guard(scope, step.when, env), scope.functions)
@@ -228,10 +229,11 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
         env = env.bind(name, x.Local(thread, t.Int(0, count - 1)))
     which = _thread(x.Local(thread, t.Int(0, count - 1)), before, count)
     frame = Frame(env.bind(THREAD, which), Style.PROCESS, thread=which)
+    # If the declarations of a thread disagree, it is not punctual, which keeps more runs.
+    is_punctual = min((one.is_punctual for one in member.punctuality), default=None)
+    made = Process(name, count, thread, (), is_punctual=is_punctual).at(member.span)
     if not isinstance(member, Task):
-        return Process(name, count, thread, statements.block(scope, member.body, frame)).at(
-            member.span
-        )
+        return replace(made, body=statements.block(scope, member.body, frame))
     trigger, frame = member.trigger, replace(frame, procedure=True)
     if isinstance(trigger, ast.Handler):
         arm = ast.MessageArm(trigger.pattern, trigger.sender, trigger.when, member.body)
@@ -241,9 +243,7 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
         action = _action(scope, trigger, frame, doc)
         body = _run_action(scope, action, trigger, member.body, frame)
     due = guard(scope, member.is_due, env) if member.is_due else x.FALSE
-    return Process(name, count, thread, body, True, action, is_due=due, title=member.title).at(
-        member.span
-    )
+    return replace(made, body=body, is_task=True, action=action, is_due=due, title=member.title)
 
 
 def _run_action(

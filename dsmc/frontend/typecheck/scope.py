@@ -115,6 +115,8 @@ class Scope:
         self.cuts_one_way = {False}
         #: Whether some code has a `sleep` or a `timeout after`.
         self.has_durations = False
+        #: The words of the `mutate` lines, which name code that runs although its guard is false.
+        self.mutated: frozenset[str] = frozenset()
         #: The `shared on` of components, by fault and instance.
         self.fault_handlers: dict[tuple[str, str], ast.FaultHandler] = {}
         self.events: dict[str, EventDecl] = {}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tests.support.laws import (
     asking,
+    assumptions,
     availability,
     budgets,
     calls,
@@ -21,6 +22,7 @@ from tests.support.laws import (
 
 _MODULES = (
     asking,
+    assumptions,
     availability,
     budgets,
     calls,

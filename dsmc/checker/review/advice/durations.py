@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.lower.flow.punctual import list_punctual_threads
+from dsmc.frontend.lower.flow.punctual import has_timed_thread
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
@@ -17,7 +17,7 @@ from dsmc.frontend.typecheck.traffic import inside
 
 
 def advise_on_durations(job: Job) -> Iterator[str]:
-    """Yield the advice to shorten the durations, if the spec has a timer or a punctual thread."""
+    """Yield the advice to shorten the durations, if the spec has a timer or a timed wait."""
     nodes = (node for item in list_items(job.files, job.instance) for node in inside(item))
-    if any(isinstance(node, ast.Timer) for node in nodes) or list_punctual_threads(unchosen(job)):
+    if any(isinstance(node, ast.Timer) for node in nodes) or has_timed_thread(unchosen(job)):
         yield "use shorter durations (a different system, so its verdicts prove nothing about this one)"

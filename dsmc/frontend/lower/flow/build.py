@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.conditions import Decider, select_decider
 from dsmc.frontend.lower.flow import loops, mutexes, waits
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Exit, Graph, Point
 from dsmc.frontend.lower.flow.merging import Constants, continues_arm, continues_step
@@ -27,7 +28,6 @@ from dsmc.ir.names import is_own, numbered, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
-from dsmc.ir.total import Functions
 from dsmc.ir.types import BOOL, Type
 
 
@@ -83,7 +83,7 @@ class Builder:
     def __init__(self, holder: x.Expr, thread: str, program: Program, *, is_task: bool) -> None:
         self.graph = Graph()
         self._program = program
-        self._functions = {function.name: function for function in program.functions}
+        self._decide = select_decider(program)
         self._holder = holder
         self._constants = Constants(thread, program)
         self._count = 0
@@ -181,7 +181,7 @@ class Builder:
             case s.For():
                 return self._for(statement, after, context)
             case s.Choose(((s.Receive() as wait,), *rest)) if _is_interrupt(rest) and _lasts(
-                wait, self._functions
+                wait, self._decide
             ):
                 return self._interrupt_wait(statement, after, context)
             case s.Choose(branches):
@@ -413,9 +413,9 @@ class Builder:
         at = self._point(statement)
         collecting = set()
         point = self.graph.points[at]
-        timers = waits.list_timers(statement, self._functions)
+        timers = waits.list_timers(statement, self._decide)
         for position, arm in enumerate(statement.arms):
-            if waits.is_switched_off(arm, self._functions):
+            if waits.is_switched_off(arm, self._decide):
                 continue
             entry = self._block(arm.body, after, context)
             first = next((st for st in arm.body if not isinstance(st, s.Mark)), None)
@@ -444,7 +444,7 @@ class Builder:
         ]
         if not timers:
             return at
-        start = self._one(statement, waits.build_start(statement, at, self._functions))
+        start = self._one(statement, waits.build_start(statement, at, self._decide))
         point.labels, self._waiting[start] = self.graph.points[start].labels, at
         return start
 
@@ -511,10 +511,10 @@ def _is_interrupt(branches: Sequence[s.Block]) -> bool:
     return any(isinstance(st, s.Throw) and st.is_interrupt for st in ends)
 
 
-def _lasts(wait: s.Receive, functions: Functions) -> bool:
+def _lasts(wait: s.Receive, decide: Decider) -> bool:
     """Does it take several steps, to collect a quorum or to start a timer?"""
     collects = any(isinstance(arm, s.Collect) for arm in wait.arms)
-    return collects or bool(waits.list_timers(wait, functions))
+    return collects or bool(waits.list_timers(wait, decide))
 
 
 def _is_strike(branch: s.Block) -> bool:

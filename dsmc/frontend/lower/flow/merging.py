@@ -57,6 +57,7 @@ class Constants:
 
     def __init__(self, thread: str, program: Program) -> None:
         self._fixed_names = {SELF, thread}
+        self._evaluates = program.folds_conditions
         self._functions = {function.name: function for function in program.functions}
 
     def is_constant(self, e: x.Expr) -> bool:
@@ -73,7 +74,7 @@ class Constants:
         return self.is_constant(let.value) and (
             let.name in local_names(rest)
             or total(simplify(let.value), self._functions)
-            or fold_constant(let.value, self._functions, {}) is not None
+            or (self._evaluates and fold_constant(let.value, self._functions, {}) is not None)
         )
 
     def fold(self, block: s.Block) -> s.Block:

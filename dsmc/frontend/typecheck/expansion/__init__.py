@@ -32,7 +32,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
 )
 from dsmc.frontend.typecheck.expansion.precedence import list_overridden
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
-from dsmc.frontend.typecheck.expansion.threads import make_threads
+from dsmc.frontend.typecheck.expansion.threads import make_threads, restore_thread_counts
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.ir.protocol import ComponentInstance
 
@@ -91,6 +91,7 @@ def expand(
         network=root.rewrite(instance.network),
         explore=root.rewrite(instance.explore),
     )
+    items, instance = restore_thread_counts(items, instance)
     expanded = Expanded(
         ast.File(tuple(make_threads(drop_unset_delays(items, instance), instance))),
         files[-1].source,

@@ -13,7 +13,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Namespace, Project, kinds
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
-from dsmc.frontend.typecheck.expansion.threads import calls
+from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
 from dsmc.ir import names as ir_names
 from dsmc.ir.names import ON_START, numbered
 
@@ -188,6 +188,7 @@ class RoleExpander:
             joint = {e.name for of in inner.entries.values() for e in of if e.home is not inner}
             shared = [m for m in shared if not (isinstance(m, _JOINT) and m.name.text in joint)]
             shared = assign_network(shared, find_network(self._project, inner))
+            shared = mark_thread_counts(shared, component, inner.prefix[:-1])
             self._shared += set_constants(self._project, use.constants, user, inner, shared)
         return True
 
@@ -272,7 +273,7 @@ class RoleExpander:
         body, threads = user.rewrite((handler.body, handler.threads))
         body = replace(body, items=(*lets, *body.items))
         made = ast.Procedure(name, tuple(renamed), body, callback.result, threads=threads)
-        return replace(made, is_handler=True).at(handler.span)
+        return replace(made, is_handler=True, punctuality=handler.punctuality).at(handler.span)
 
     def _restrict_sync(self, node: Any, buffered: list[ast.Ident]) -> Any:
         """A bare `sync` in a component covers its own variables and those of its nested instances."""
@@ -338,7 +339,8 @@ def _merge_starts(members: list[Any]) -> tuple[Any, ...]:
     procedures, calls = [], []
     for number, hook in enumerate(hooks):
         name = ast.Ident(numbered(ON_START, number)).at(hook.span)
-        procedures.append(ast.Procedure(name, (), hook.body, is_hook=True).at(hook.span))
+        procedure = ast.Procedure(name, (), hook.body, is_hook=True, punctuality=hook.punctuality)
+        procedures.append(procedure.at(hook.span))
         call = ast.CallStatement(ast.Call(ast.Name(name), ()).at(hook.span)).at(hook.span)
         guarded = hook.when and ast.IfStatement(hook.when, ast.Block((call,)), None).at(hook.span)
         calls.append(guarded or call)

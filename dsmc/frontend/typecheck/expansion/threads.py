@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence
+from itertools import chain
 from typing import Any
 
 from dsmc.base.frozen import Node, replace
@@ -29,34 +30,84 @@ class Task(ast.Process):
     title: str = ""
 
 
+class ThreadCount(ast.Const):
+    """A constant that gives the threads of a standard component, such as `WORKERS`.
+
+    Unless the user sets it, it applies only to code that waits. The value `none` leaves it unset.
+    """
+
+    instance: str
+    default: ast.Expr
+    #: Whether some code is one step because it is not set. No number would have the same effect.
+    is_ignored: bool = False
+
+
+def mark_thread_counts(items: list[Any], component: ast.Component, instance: str) -> list[Any]:
+    """Return the global declarations of an instance, with a `ThreadCount` for each such constant."""
+    if not is_prelude(component.span.source):
+        return items
+    sides = (side.members for side in component.members if isinstance(side, ast.Side))
+    counts = (getattr(member, "threads", None) for member in chain(component.members, *sides))
+    names = {count.ident.text for count in counts if isinstance(count, ast.Name)}
+    return [
+        ThreadCount(item.name, item.type, item.value, instance, item.value).at(item.span)
+        if isinstance(item, ast.Const) and item.value and item.name.span.text in names
+        else item
+        for item in items
+    ]
+
+
+def restore_thread_counts(items: list[Any], instance: Instance) -> tuple[list[Any], Instance]:
+    """Return the declarations and the instance as if no thread count had been set to `none`."""
+    given = {name.text: value for name, value in instance.constants}
+    restored = {
+        item.name.text: replace(item, value=item.default)
+        for item in items
+        if isinstance(item, ThreadCount) and given.get(item.name.text, item.value) == ast.Nothing()
+    }
+    constants = tuple(pair for pair in instance.constants if pair[0].text not in restored)
+    return _exchange_counts(items, restored), replace(instance, constants=constants)
+
+
+def _exchange_counts(items: list[Any], counts: dict[str, ThreadCount]) -> list[Any]:
+    return [
+        counts.get(one.name.text, one) if isinstance(one, ThreadCount) else one for one in items
+    ]
+
+
 def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
     """Return the declarations, with a task for each role member that needs one.
 
-    A default thread count that takes no effect adds an assumption, because reports still list its value.
+    A default thread count that takes no effect is marked as ignored, and adds an assumption.
     """
     outer = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
-    values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
-    values |= {name.text: value for name, value in instance.constants}
-    defaults = {name for name, value in values.items() if value and is_prelude(value.span.source)}
+    given = {name.text for name, _ in instance.constants}
+    defaults = {
+        item.name.text: item
+        for item in items
+        if isinstance(item, ThreadCount)
+        and item.value is item.default
+        and item.name.text not in given
+    }
     owners = {item.name.text: item.instance for item in items if isinstance(item, ast.Message)}
     unused: list[str] = []
     converted = [
         _convert_role(item, outer, defaults, owners, unused) if isinstance(item, ast.Role) else item
         for item in items
     ]
-    return [*converted, *map(_assume_one_step, dict.fromkeys(unused))]
+    ignored = {name: replace(defaults[name], is_ignored=True) for name in unused}
+    return [*_exchange_counts(converted, ignored), *map(_assume_one_step, ignored.values())]
 
 
-def _assume_one_step(count: str) -> ast.Assumption:
-    instance, _, name = count.rpartition(".")
-    text = f"a handler that does not wait is one step, because `{name}` is not set"
-    return ast.Assumption(ast.Describe(text, (), instance), None)
+def _assume_one_step(count: ThreadCount) -> ast.Assumption:
+    text = f"a handler that does not wait is one step, because `{count.name.span.text}` is not set"
+    return ast.Assumption(ast.Describe(text, (), count.instance), None)
 
 
 def _convert_role(
     role: ast.Role,
     outer: dict[str, ast.Procedure],
-    defaults: set[str],
+    defaults: Container[str],
     owners: dict[str, str],
     unused: list[str],
 ) -> ast.Role:
@@ -68,7 +119,14 @@ def _convert_role(
     blocking = {name for name, p in procedures.items() if p.needs_thread or _blocks(p)}
     waiting = add_callers(blocking, procedures)
     counts = [(add_callers({n}, procedures), p.threads) for n, p in procedures.items() if p.threads]
+    declaring = [(add_callers({n}, procedures), p) for n, p in procedures.items() if p.punctuality]
     names: Counter[str] = Counter()
+
+    def add_punctuality(member: Node) -> Node:
+        added = [one for of, p in declaring if calls(member, of) for one in p.punctuality]
+        if added and isinstance(member, ast.Process):
+            return replace(member, punctuality=(*member.punctuality, *added))
+        return member
 
     def convert(member: Node) -> Iterator[Node]:
         count = getattr(member, "threads", None)
@@ -86,7 +144,8 @@ def _convert_role(
                 unused.append(constant)
             yield member
 
-    return replace(role, members=tuple(one for member in role.members for one in convert(member)))
+    members = (one for member in role.members for one in convert(member))
+    return replace(role, members=tuple(map(add_punctuality, members)))
 
 
 def _blocks(code: Node) -> bool:
@@ -131,9 +190,12 @@ def _convert(
         case ast.Handler():
             unique = make_unique(member.pattern.message)
             title, trigger = owners.get(unique) or f"on {unique}", replace(member, body=nothing)
-            yield Task(make_name(unique), count, member.body, trigger, title=title).at(span)
+            yield Task(
+                make_name(unique), count, member.body, member.punctuality, trigger, title=title
+            ).at(span)
         case ast.Action() | ast.Timeout() if not isinstance(member, ast.Deadline):
-            yield Task(member.name, count, member.body, replace(member, body=nothing)).at(span)
+            head = replace(member, body=nothing)
+            yield Task(member.name, count, member.body, member.punctuality, head).at(span)
         case ast.Hook("start" | "restart" as event):
             # The hook only sets a flag, which a crash clears.
             span = Span(span.source, span.start, max(span.start, member.body.span.start))
@@ -145,8 +207,9 @@ def _convert(
             yield replace(member, body=ast.Block((sets,)))
             begins = ast.Atomic(ast.Block((ast.AwaitStatement(is_due).at(span), clears))).at(span)
             body = ast.Block((begins, *member.body.items))
-            yield Task(
-                name, None, body, ast.Timeout(name, None, nothing), is_due, f"on {unique}"
-            ).at(span)
+            timeout = ast.Timeout(name, None, nothing)
+            yield Task(name, None, body, member.punctuality, timeout, is_due, f"on {unique}").at(
+                span
+            )
         case _:
             yield member

@@ -99,7 +99,7 @@ var holds: bool = false
 var open: bool = {rng.choice(("true", "false"))}
 stable tries: 0..2 = 1
 timeout unlock when not open {{ open := true }}
-process {{ {code} }}
+{rng.choice(("", "", "punctual", "not punctual"))} process {{ {code} }}
 }}
 role Store {{
 timer lease: 0..3 = {rng.choice("03")}

@@ -1,0 +1,84 @@
+"""Accepts the counts that release 0.4.0 gave, where they differ from today's.
+
+In that release, a process took a step to test a constant condition with a function, a set or a quantifier.
+An `expect` line may therefore state more states or steps than a check finds now. Such a line is compared
+with a second check, which lowers the spec in the earlier way. Verdicts never come from that check.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import replace
+from dsmc.checker.expectations import describe_count, surprises_in
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.options import Options
+from dsmc.checker.results import Surprise
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.engine.stop import catch_stop
+from dsmc.frontend.project import Job
+from dsmc.frontend.variants import derive
+
+
+class Comparison(NamedTuple):
+    """The expectations that are still unmet, and a note on each that an earlier count has met."""
+
+    surprises: tuple[Surprise, ...]
+    notes: tuple[str, ...] = ()
+    interrupted: bool = False
+
+
+def accept_earlier_counts(job: Job, surprises: Sequence[Surprise], options: Options) -> Comparison:
+    """Remove the surprises about counts that release 0.4.0 gave. A limit makes them unknown."""
+    counts = set(map(describe_count, job.expectations))
+    miscounts = [one for one in surprises if one.expected in counts and not one.unknown]
+    if not miscounts:
+        return Comparison(tuple(surprises))
+    earlier: Sequence[Surprise] = miscounts
+    with catch_stop() as caught, enforce_limits(options.limits), suppress(Mistakes):
+        earlier = _compare_earlier(job, miscounts, options)
+    if caught.reason:
+        earlier = [replace(one, unknown=True) for one in miscounts]
+    unmet, notes = [], []
+    for one in surprises:
+        against = [other for other in earlier if _is_same_subject(one, other)]
+        if one not in miscounts or not all(other.unknown for other in against):
+            unmet.append(one)
+        elif against:
+            found = f"{one.found}, and a limit stopped the comparison with the count of dsmc 0.4.0"
+            unmet.append(replace(one, found=found, unknown=True))
+        else:
+            notes.append(
+                f"`expect {one.expected}` is met as dsmc 0.4.0 counted, which took a step to test a"
+                f" constant condition; the result is now {one.found}"
+            )
+    return Comparison(tuple(unmet), tuple(notes), caught.is_interrupt)
+
+
+def _is_same_subject(miscount: Surprise, other: Surprise) -> bool:
+    """Is `other` about the same count? A property with another verdict has no length to compare."""
+    is_of_verdict = bool(other.property) and miscount.expected.startswith(f"{other.expected} in ")
+    return other.expected == miscount.expected or is_of_verdict
+
+
+def _compare_earlier(job: Job, miscounts: list[Surprise], options: Options) -> Sequence[Surprise]:
+    """Return the surprises of the earlier lowering. It needs no search if it gives the same system."""
+    names = tuple(one.property for one in miscounts)
+    selected = names if all(names) else options.properties or None
+    variant = derive(job, properties=selected, rewrite=lambda p: replace(p, folds_conditions=False))
+    if variant.system == derive(job, properties=selected).system:
+        return miscounts
+    # The expectations stay, because a search gives exact counts only if the job asks for them.
+    compiled = ProgramVariant.compile(variant)._replace(job=job)
+    runner = Runner(options.limits)
+    report = run_nested(Check(job, options, runner), compiled, Purpose.EARLIER_COUNTS)
+    if runner.interrupted:
+        raise KeyboardInterrupt
+    known = tuple(prop.name for prop in variant.system.properties)
+    return surprises_in(job, report.results, report.statistics, known)

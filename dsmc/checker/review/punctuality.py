@@ -1,0 +1,138 @@
+"""Warns of threads that are inferred to be punctual, although no run reaches any of their waits.
+
+Punctuality removes runs, so a `sleep` that never runs could hide a race. Each inferred thread gets a witness
+in a system without the spec's properties. Random walks usually find them all, and a search decides the rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import is_witness
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.results import Result
+from dsmc.checker.review.covering import list_undecided_by_walks
+from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.engine.outcome import Verdict
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.lower.flow.punctual import PunctualThread, list_punctual_threads, map_processes
+from dsmc.frontend.project import Job
+from dsmc.frontend.variants import JobVariant, derive
+from dsmc.ir import types as t
+from dsmc.ir.names import own
+from dsmc.ir.protocol import Process, Program
+
+#: The answer that is cached. Warnings are not, because they refer to places in the source.
+_ALL_REACHED = "all"
+_ADVICE = "write `punctual` or `not punctual` before it, or before the handler of its callback"
+
+
+def examine_waits(check: Check, results: Sequence[Result]) -> list[Diagnostic]:
+    """Return a warning for each inferred thread that reaches no wait.
+
+    If the search is inconclusive, there is a warning only if one of the `results` relies on the inference.
+    """
+    threads = _find_inferred(check.job)
+    if not threads:
+        return []
+    key = ""
+    if check.cache:
+        from dsmc.checker.cache.key import key_of
+
+        key = key_of("waits", unchosen(check.job).select_properties(()))
+        if check.cache.answers.get(key) == _ALL_REACHED:
+            return []
+    missed: list[Result] = []
+    with suppress(Mistakes):  # the command reports the errors of a model itself
+        missed = _search(check, _list_missed_by_walks(check.job, list(threads)))
+        if check.cache and not missed:
+            check.cache.answers.put(key, _ALL_REACHED)
+    return [
+        _warn_unreached(threads[one.name])
+        if one.verdict is Verdict.VIOLATED
+        else _warn_undecided(threads[one.name], one.note)
+        for one in missed
+        if one.verdict is Verdict.VIOLATED or _relies_on_all_runs(results)
+    ]
+
+
+def list_unexamined_waits(job: Job, results: Sequence[Result], reason: str) -> list[Diagnostic]:
+    """Return the warnings that are due if `examine_waits` could not finish."""
+    threads = _find_inferred(job) if _relies_on_all_runs(results) else {}
+    return [_warn_undecided(thread, reason) for thread in threads.values()]
+
+
+def _relies_on_all_runs(results: Sequence[Result]) -> bool:
+    """Could one of the verdicts change if there were more runs?"""
+    return any(
+        one.verdict is (Verdict.VIOLATED if is_witness(one.prop) else Verdict.HOLDS)
+        for one in results
+    )
+
+
+def _name_witness(role: t.Role, position: int) -> str:
+    return own(f"{role.name}.{position} waits")
+
+
+def _find_inferred(job: Job) -> Mapping[str, PunctualThread]:
+    """Return the threads that are punctual without a declaration, by the names of their witnesses."""
+    with suppress(Mistakes):
+        threads = list_punctual_threads(unchosen(job))
+        return {_name_witness(one.role, one.position): one for one in threads if one.is_inferred}
+    return {}
+
+
+def _add_witnesses(job: Job, names: Sequence[str]) -> JobVariant:
+    def add_witness(role: t.Role, position: int, process: Process) -> Process:
+        name = _name_witness(role, position)
+        return replace(process, wait_witness=name) if name in names else process
+
+    def rewrite(program: Program) -> Program:
+        return map_processes(program, add_witness)
+
+    return derive(job, properties=names, rewrite=rewrite)
+
+
+def _list_missed_by_walks(job: Job, names: Sequence[str]) -> list[str]:
+    """Return the names of the witnesses that random walks do not reach."""
+    system = _add_witnesses(job, names).system
+    numbers = {n for n, prop in enumerate(system.properties) if prop.name in names}
+    return [system.properties[n].name for n in sorted(list_undecided_by_walks(system, numbers))]
+
+
+def _search(check: Check, names: Sequence[str]) -> list[Result]:
+    """Return the results of the witnesses that a search does not reach either."""
+    if not names:
+        return []
+    variant = ProgramVariant.compile(_add_witnesses(check.job, names))
+    results = run_nested(check, variant, Purpose.WAITS).results
+    return [one for one in results if one.name in names and one.verdict is not Verdict.HOLDS]
+
+
+def _name(thread: PunctualThread) -> str:
+    return ".".join(filter(None, (thread.role.name, thread.name)))
+
+
+def _warn_unreached(thread: PunctualThread) -> Diagnostic:
+    return Diagnostic(
+        "D845",
+        f"`{_name(thread)}` is taken to be punctual, but no run reaches its `sleep` or `timeout after`",
+        thread.process.span,
+        "no time passes between the steps of this thread, which may hide a race",
+        _ADVICE,
+    )
+
+
+def _warn_undecided(thread: PunctualThread, reason: str) -> Diagnostic:
+    return Diagnostic(
+        "D846",
+        f"`{_name(thread)}` is taken to be punctual, but it is unknown whether a run reaches its"
+        f" `sleep` or `timeout after` ({reason})",
+        thread.process.span,
+        "the verdicts assume that no time passes between the steps of this thread",
+        _ADVICE,
+    )
