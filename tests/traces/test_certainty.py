@@ -118,3 +118,20 @@ def test_a_picture_claims_as_much_as_the_text(later, verb):
 def test_an_incomplete_search_claims_only_could(monkeypatch):
     monkeypatch.setattr(certainty, "TRANSITIONS", 2)
     assert find_conclusion(explain(findings.Failure, HARMLESS)[1]) == COULD
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", [findings.Race, findings.Reversal], ids=lambda kind: kind.__name__)
+def test_a_wide_choice_that_is_only_sampled_leaves_could(kind):
+    """The samples of the first choice lack the one value with which the second step goes wrong."""
+    text = (
+        SPECS[kind].replace("LATER", "armed := true")
+        + """
+        var armed: bool
+        var amount: 0..1000000000
+        action draw(n in 1..1000000000) when armed and amount == 0 { amount := n }
+        action spoil when amount == 777777 { bad := true }"""
+    )
+    trace = check(load_text(text), Options(("p",), threads=1)).result("p").trace
+    assert any(isinstance(one, kind) for one in trace.findings)
+    assert not [sentence for sentence in trace.causes if sentence.endswith(WOULD)]

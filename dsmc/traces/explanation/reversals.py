@@ -65,6 +65,10 @@ class _Machine(PythonMachine):
         self.met.add(number)
         return value != (number == self.reversed)
 
+    def has_all_steps(self, state: State | None) -> bool:
+        """See `PythonMachine`. The samples of a wide choice know nothing of a reversed decision."""
+        return not self.is_sampled
+
     def expand(self, state: State, successors: list[State], violated: list[int]) -> tuple[int, int]:
         """See `Machine`. Only the traced code calls `_decide`."""
         steps = self.steps_from(state)
