@@ -55,6 +55,20 @@ def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
         assert not re.search(r"in \d+ steps|unknown|warning", after)
 
 
+@pytest.mark.parametrize(
+    ("printed", "shown"),
+    [
+        ("depth 4; exhaustive, in 12.34 s", "depth 4; exhaustive"),
+        ("stopped after 0.02 s: all are decided", "stopped: all are decided"),
+        ("states  transitions  seconds", "states  transitions"),
+        ("39           76     0.21  faults: none", "39           76  faults: none"),
+        ("a fee of 0.25, in 3 steps", "a fee of 0.25, in 3 steps"),
+    ],
+)
+def test_times_are_left_out(printed: str, shown: str) -> None:
+    assert readme.remove_times(printed) == shown
+
+
 def test_picture() -> None:
     """The picture of the run."""
     assert PICTURE.read_text(encoding="utf-8") == readme.picture()

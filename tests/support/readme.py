@@ -26,12 +26,14 @@ GUIDES = [
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
 _BLOCK = re.compile(r"^```(dsm|diff|console)\n((?:.*\n)*?)```$", re.MULTILINE)
-_SECONDS = re.compile(r"\b\d+\.\d\d(?= s\b|$|  [a-z]+: )", re.MULTILINE)
+_TIME = re.compile(r"(, in| after) \d+\.\d\d s\b")
+#: The heading or a cell of the column `seconds` in the table of `dsmc test`.
+_SECONDS_CELL = re.compile(r"(?<=transitions)  seconds$|(?<=\d)  +\d+\.\d\d(?=  |$)", re.MULTILINE)
 
 
-def timeless(text: str) -> str:
-    """The text without what is different each time."""
-    return _SECONDS.sub("0.01", text)
+def remove_times(text: str) -> str:
+    """Return the output of a command without its times, which differ from run to run."""
+    return _SECONDS_CELL.sub("", _TIME.sub("", text))
 
 
 def output(arguments: str, *more: str, folder: Path = ROOT) -> str:
@@ -41,7 +43,7 @@ def output(arguments: str, *more: str, folder: Path = ROOT) -> str:
         command, cwd=folder, capture_output=True, text=True, check=False,
         env={**os.environ, "DSMC_CACHE": "", "DSMC_PROGRESS": "0", "COLUMNS": "120"},
     )  # fmt: skip
-    return timeless(done.stdout + done.stderr).rstrip() + "\n"
+    return remove_times(done.stdout + done.stderr).rstrip() + "\n"
 
 
 def page(text: str) -> str:
