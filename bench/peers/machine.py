@@ -22,7 +22,7 @@ def heading(jar: Path | None) -> Iterator[str]:
     yield f"`python {shlex.join(sys.orig_argv[1:])}`"
     yield f"{datetime.now(UTC):%Y-%m-%d}"
     yield f"{_processor()}, {os.cpu_count()} cores, {_memory():.0f} GiB of memory"
-    yield f"dsmc {dsmc.__version__}"
+    yield _describe_source()
     yield f"Python {platform.python_version()}"
     yield from filter(None, map(_version, ("gcc --version", "spin -V", "rumur --version")))
     if jar and shutil.which("java"):
@@ -38,6 +38,16 @@ class Others:
     def __str__(self) -> str:
         cores = (_others_seconds() - self._busy) / max(time.monotonic() - self._began, 1e-3)
         return f"background load: {max(cores, 0.0):.1f} cores"
+
+
+def _describe_source() -> str:
+    """Name the last commit that changed dsmc, because a version number also covers unreleased code."""
+    git = ["git", "-C", str(Path(dsmc.__file__).parent)]
+    commit = _said([*git, "log", "-1", "--format=%H", "--", "."])[0] if shutil.which("git") else ""
+    if not re.fullmatch(r"[0-9a-f]+", commit):
+        return f"dsmc {dsmc.__version__}"
+    is_edited = bool(_said([*git, "status", "--porcelain", "--", "."])[0])
+    return f"dsmc at commit {commit[:8]}" + ", with uncommitted changes" * is_edited
 
 
 def _others_seconds() -> float:

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import argparse
+import re
+import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 
+import dsmc
 from bench.peers.asked import is_wanted, parser
+from bench.peers.machine import heading
 from bench.peers.measuring import filled
 from bench.peers.page import SHARED, digits, put, table
 from bench.peers.tools import Measured, Verdict
-from bench.peers.workloads import Tier
+from bench.peers.workloads import ROOT, Tier
 
 
 def test_each_table_has_its_place(tmp_path: Path) -> None:
@@ -33,6 +38,27 @@ def test_a_section_names_only_the_hardware_that_differs(tmp_path: Path) -> None:
     page.write_text(f"{SHARED}\n\n* 2 cores\n* gcc 12\n")
     put(page, "# One\n\n* 8 cores\n* gcc 12\n")
     assert page.read_text() == f"{SHARED}\n\n* 2 cores\n* gcc 12\n\n# One\n\n* 8 cores\n"
+
+
+def test_the_index_lists_every_section() -> None:
+    page = (ROOT / "bench/RESULTS.md").read_text(encoding="utf-8")
+    _, *sections = re.findall(r"(?m)^# (.*)", page)
+    index = page.partition("\n# ")[0]
+    assert sorted(re.findall(r"\[([^]]*)\]\(#", index)) == sorted(sections)
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
+def test_a_section_names_the_commit_that_it_measured(tmp_path: Path, monkeypatch) -> None:
+    source = tmp_path / "__init__.py"
+    source.write_text("")
+    monkeypatch.setattr(dsmc, "__file__", str(source))
+    assert f"dsmc {dsmc.__version__}" in heading(None)
+    git = ["git", "-C", str(tmp_path), "-c", "user.name=A", "-c", "user.email=a@example.org"]
+    for command in ("init", "add .", "commit --no-gpg-sign -m first", "rev-parse HEAD"):
+        printed = subprocess.check_output([*git, *command.split()], text=True)
+    assert f"dsmc at commit {printed[:8]}" in heading(None)
+    source.write_text("edited = True\n")
+    assert f"dsmc at commit {printed[:8]}, with uncommitted changes" in heading(None)
 
 
 def test_table() -> None:
