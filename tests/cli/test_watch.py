@@ -282,6 +282,17 @@ def test_the_check_dies_with_a_killed_watcher(tmp_path, compiling):
 
 
 @slow
+def test_the_check_dies_with_a_killed_watcher_without_the_help_of_the_kernel(tmp_path, spec):
+    spec.write_text(ENDLESS)
+    arguments = ("--engine", "python", "--no-reductions", "--threads", 1)
+    with Watcher(tmp_path, spec, *arguments, setup="import fcntl; del fcntl.F_SETSIG") as watcher:
+        until(lambda: any(one.children() for one in watcher.process.children()))
+        processes = [one.pid for one in watcher.process.children(recursive=True)]
+        watcher.process.kill()
+        until(lambda: not any(map(lives, processes)))
+
+
+@slow
 def test_it_survives_a_check_that_the_system_kills(tmp_path, spec, compiling):
     with compiling() as watcher:
         list_check_processes(watcher, tmp_path)

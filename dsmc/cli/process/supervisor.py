@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from dsmc.base import limits
 from dsmc.base.aliases import forward
-from dsmc.base.lifeline import kill_on_close
+from dsmc.base.lifeline import die_on_close
 from dsmc.cli.process.facts import send_facts_to
 
 if TYPE_CHECKING:
@@ -58,19 +58,12 @@ def supervise() -> bool:
             send_facts_to(writer)
             is_worker = True
             limits.report_to(send_beat)
-            is_tied = kill_on_close(lifeline, os.getpid())
+            die_on_close(lifeline)
             os.close(reader)
             os.close(held)
-            if not is_tied:
-                threading.Thread(target=_die_with, args=(lifeline,), daemon=True).start()
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     return is_worker
-
-
-def _die_with(lifeline: int) -> None:
-    os.read(lifeline, 1)
-    os.kill(os.getpid(), signal.SIGKILL)
 
 
 class _Supervisor:

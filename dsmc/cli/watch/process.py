@@ -14,6 +14,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from multiprocessing.connection import Connection
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from typing import NamedTuple, assert_never
 
@@ -21,7 +22,7 @@ import psutil
 
 from dsmc.backends.c.toolchain.build import end_all
 from dsmc.base import accesses
-from dsmc.base.lifeline import kill_on_close
+from dsmc.base.lifeline import die_on_close
 from dsmc.cli.options import BUG
 from dsmc.cli.watch.inputs import Inputs, Version, read_version
 from dsmc.cli.watch.outputs import Outputs
@@ -118,8 +119,8 @@ def _suspend_tree(process: psutil.Process) -> Iterator[psutil.Process]:
 def _run_check(arguments: Sequence[str], sender: Connection) -> None:
     """Do what `python -m dsmc` does with these arguments. This runs in the new process."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the watcher answers Ctrl-C
-    if os.name == "posix" and (watcher := multiprocessing.parent_process()):
-        kill_on_close(watcher.sentinel, os.getpid())
+    if watcher := multiprocessing.parent_process():
+        _end_with(watcher)
     sending = threading.Lock()
 
     def send(access: accesses.Access) -> None:
@@ -132,6 +133,19 @@ def _run_check(arguments: Sequence[str], sender: Connection) -> None:
         runpy.run_module("dsmc", run_name="__main__")
     finally:
         end_all()  # `multiprocessing` skips the functions of `atexit`
+
+
+def _end_with(watcher: BaseProcess) -> None:
+    """End this process when the watcher ends, even if that one is killed."""
+
+    def wait() -> None:
+        watcher.join()
+        os._exit(BUG)
+
+    if os.name == "posix":
+        die_on_close(watcher.sentinel)
+    else:  # the sentinel is no pipe
+        threading.Thread(target=wait, daemon=True).start()
 
 
 def _summarise(access: accesses.Access) -> _Message:
