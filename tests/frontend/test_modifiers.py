@@ -200,6 +200,9 @@ def list_diagnosed():
     for code in ("process { either { @ } or { w := true } }", "timeout[1] t { @ }"):
         text = f"{STATE}role R {{ {code} }}\ninvariant i {{ not R.1.at(here) }}"
         yield text, "w := true; here: v := true", "here: v := true", "D842"
+    for declared in ("faults { lose }", "network fifo", "detector perfect"):
+        text = f"{SENDER}message M(b: bool)\nrole R {{ {STATE}on M(_) {{ v := suspects(S.2) }} }}\n"
+        yield text + f"{declared}\nmodel m {{ @ }}", "", declared, "D840"
     yield FAULTY + "faults { partition {1} | {2} @ }", "", "{2} | {3}", "D840"
     for misplaced in ("{1} | {2}", "over 1", "in 1..2", "heals", "at most 2"):
         yield FAULTY + "faults { crash R at most 1 @ }", "", misplaced, "D405"
@@ -246,6 +249,11 @@ def test_a_modifier_without_effect_gets_a_diagnostic(build, text, default, modif
     assert checked, codes
     assert code not in codes
     assert code in build(text, modifier)[0]
+
+
+def test_one_model_that_keeps_the_faults_is_enough(spec):
+    text = FAULTY + "faults { lose }\nmodel calm { faults {} }\nmodel as_declared {}"
+    assert not [w for job in load(spec(text)) for w in warnings(job) if w.code == "D840"]
 
 
 def test_a_check_reports_the_warnings(spec):

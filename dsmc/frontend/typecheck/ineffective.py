@@ -29,6 +29,7 @@ def find_ineffective(
     model = filter(None, (instance.faults, instance.network, instance.detector))
     nodes = [node for item in (*items, *model) for node in inside(item)]
     yield from _check_given_types(files, instance)
+    yield from _check_replaced(files[-1], instance)
     network = next((item for item in reversed(items) if isinstance(item, ast.Network)), None)
     yield from _check_messages(nodes, instance.network or network)
     yield from _check_declarations(nodes)
@@ -52,6 +53,25 @@ def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterato
         if isinstance(const, ast.Const) and const.type:
             reason = f"`{const.name.text}` keeps the type of its declaration"
             yield report_ineffective("this type", const.type.span, reason)
+
+
+def _check_replaced(spec: Parsed, instance: Instance) -> Iterator[Diagnostic]:
+    """A file with models is checked only through them, so at least one must keep each declaration."""
+    items = spec.file.items
+    models = [item for item in items if isinstance(item, ast.Model) and item.spec is None]
+    for kind, given, what in (
+        (ast.Faults, instance.faults, "`faults` block"),
+        (ast.Network, instance.network, "network"),
+        (ast.Detector, instance.detector, "detector"),
+    ):
+        replacing = [m for m in models if any(isinstance(line, kind) for line in m.items)]
+        if given is None or not models or len(replacing) < len(models):
+            continue
+        reason = "every model in this file replaces it with its own"
+        help = f"to check it, add a model that has no {what}: `model as_declared {{}}`"
+        for item in items:
+            if isinstance(item, kind) and item != ast.Faults(()):
+                yield report_ineffective(f"this {what}", item.span, reason, help)
 
 
 def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Iterator[Diagnostic]:
