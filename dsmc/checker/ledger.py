@@ -166,14 +166,22 @@ class Relation(enum.Enum):
 
 Entry: TypeAlias = Proved | RunFound | CaseFound | Bounded | Open | Skipped | Transferred
 #: The ranks of the entries that searches make.
-_STRENGTH = {Open: 0, Bounded: 1, Proved: 2, CaseFound: 3, RunFound: 3}
+_STRENGTH = {Open: 0, Bounded: 0, Proved: 1, CaseFound: 2, RunFound: 2}
 
 
 def _choose(earlier: Entry, later: Entry) -> Entry:
     """Return the stronger of two entries for one property. A run overrides a proof."""
     if isinstance(earlier, RunFound) and isinstance(later, RunFound):
         return min(earlier, later, key=lambda entry: (not entry.shortest, entry.run.length))
+    if isinstance(earlier, Open | Bounded) and isinstance(later, Open | Bounded):
+        return _join_undecided(earlier, later)
     return max(later, earlier, key=lambda entry: _STRENGTH[type(entry)])
+
+
+def _join_undecided(earlier: Open | Bounded, later: Open | Bounded) -> Open | Bounded:
+    """Keep both the latest reason why a property is undecided and the latest scopes."""
+    explained = (entry for entry in (later, earlier) if isinstance(entry, Open) and entry.note)
+    return replace(next(explained, later), scopes=later.scopes or earlier.scopes)
 
 
 def is_witness(prop: y.Property) -> bool:

@@ -50,6 +50,7 @@ PROBABILISTIC = "unless two fingerprints collided"
 _DOUBTS = {Artefact.MISSING_STEP, Artefact.MISSING_ARRIVAL}
 _INCONCLUSIVE = "some histories are inconclusive"
 _ENDED_EARLY = "the search ended when all other properties were decided"
+_UNDECIDED = "the search ended before it was decided"
 #: The stops that no longer matter once the first violation is known, if only that was requested.
 _SUPERSEDED = set(Cause) - {Cause.INTERRUPTED, Cause.LOST_TRACE}
 SPURIOUS = "the only counterexample found may be spurious: it merges identical messages"
@@ -108,7 +109,7 @@ def end_at_first(results: tuple[Result, ...]) -> tuple[Result, ...]:
         return results
     ended = []
     for result in results:
-        is_stopped = result.note == _ENDED_EARLY or cause_of(result.note) in _SUPERSEDED
+        is_stopped = result.note == _UNDECIDED or cause_of(result.note) in _SUPERSEDED
         is_open = result.verdict is Verdict.UNKNOWN and is_stopped
         ended.append(replace(result, note=FIRST_FOUND) if is_open else result)
     return tuple(ended)
@@ -307,20 +308,19 @@ class Evidence:
         """Say why a property is undecided, and within which bounds it certainly has no violation."""
         prop, entry = self.system.properties[number], self._searched.entries.get(number)
         is_cut_off = self._searched.is_cut_off(self.probed, number)
-        if isinstance(entry, Open):
+        if isinstance(entry, Open) and entry.note:
             note = entry.note
         elif isinstance(entry, Proved) and not is_cut_off:
             note = self._explain_inconclusive(prop)
         elif self.statistics.stopped:
             note = self.statistics.stopped
-        elif self.statistics.complete and is_cut_off:
-            note = CUT_OFF
         else:
-            note = _ENDED_EARLY
+            note = CUT_OFF if is_cut_off else _UNDECIDED
         voids_bounds = (
             is_cut_off or is_witness(prop) or self._searched.is_inconclusive(self.probed, number)
         )
-        return Open(note, entry.scopes if isinstance(entry, Bounded) and not voids_bounds else ())
+        scopes = entry.scopes if isinstance(entry, Bounded | Open) else ()
+        return Open(note, () if voids_bounds else scopes)
 
     def _explain_inconclusive(self, prop: Property) -> str:
         """Say why the observers of a guarantee or refinement gave up on some history."""

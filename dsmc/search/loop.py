@@ -220,8 +220,8 @@ class _Loop(Control):
             measured,
             seconds=seconds + space.seconds_ahead,  # whoever made the pauses subtracts them whole
             preparation=self._began - space.requested,
-            complete=isinstance(end, Exhausted),
-            stopped=_get_reason(end),
+            complete=isinstance(end, Exhausted) and not measured.stopped,
+            stopped=_get_reason(end) or measured.stopped,
         )
         pump = space.get_growth() if statistics.cause in RESUMABLE else self._pump
         return SearchResult(end, hit, runs, statistics, pump, notes, space.list_refused())

@@ -136,7 +136,10 @@ class StateSpace(ABC):
 
     @abstractmethod
     def measure(self, *, is_exhausted: bool) -> Statistics:
-        """Return the final counts and the engine. The loop adds the times and the end."""
+        """Return the final counts and the engine. The loop adds the times and the end.
+
+        An engine that has proved some properties and given up on others gives its reason as `stopped`.
+        """
 
     @property
     def store(self) -> Store:

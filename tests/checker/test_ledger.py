@@ -101,8 +101,7 @@ def test_a_range_error_voids_a_proof_by_quiescence():
 
 
 RANKED = [
-    Open("stopped"),
-    Bounded(("without faults",)),
+    Open("stopped", ("without faults",)),
     Proved(),
     RunFound(LONG, shortest=False),
     RunFound(SHORT, shortest=False),
@@ -115,6 +114,8 @@ def test_stronger_evidence_wins_in_either_order(rank):
     strong = Ledger({A: RANKED[rank]})
     for weak in (Ledger({A: entry}) for entry in RANKED[:rank]):
         assert weak + strong == strong + weak == strong
+    bounded = Ledger({A: Bounded(("without faults",))})
+    assert bounded + strong == strong + bounded == strong
 
 
 def test_retracting_leaves_runs():
@@ -223,3 +224,11 @@ def test_only_the_ledger_and_its_stored_form_make_proofs():
     sources = (ROOT / "dsmc/checker").rglob("*.py")
     makers = {path.name for path in sources if re.search(r"\bProved\(", path.read_text())}
     assert makers == {"ledger.py", "findings.py"}
+
+
+def test_bounds_do_not_replace_the_reason_of_an_undecided_property():
+    reason, bounds = Ledger({0: Open("too hard")}), Ledger({0: Bounded(("within 5 steps",))})
+    both = Ledger({0: Open("too hard", ("within 5 steps",))})
+    assert reason + bounds == bounds + reason == both + Ledger({0: Open("")}) == both
+    findings = Findings(skip_search().add(both))
+    assert from_data(json.loads(json.dumps(as_data(findings, None))), None).outcome.ledger == both

@@ -144,6 +144,8 @@ def test_widening_does_not_prove_what_fails_after_many_rounds(run):
     )
     assert report.result("fits").verdict is Verdict.HOLDS
     assert "does not close" in report.result("early").note
+    assert report.statistics.stopped == report.result("early").note
+    assert "exhaustive" not in report_text(report)
 
 
 @pytest.mark.slow

@@ -64,8 +64,8 @@ def _findings(data: Any, steps_from: Steps) -> Findings:
 
 
 def _dump_entry(entry: Entry) -> list[Any]:
-    if isinstance(entry, Open):  # a search gives it only a note
-        return ["Open", entry.note]
+    if isinstance(entry, Open):  # a search gives it no doubt
+        return ["Open", entry.note, *entry.scopes]
     return [type(entry).__name__, *(_dump_field(getattr(entry, name)) for name in entry._fields)]
 
 
@@ -88,8 +88,8 @@ def _load_entry(data: list[Any]) -> Entry:
             return CaseFound(note)
         case ["Bounded", scopes]:
             return Bounded(tuple(scopes))
-        case ["Open", note]:
-            return Open(note)
+        case ["Open", note, *scopes]:
+            return Open(note, tuple(scopes))
     raise ValueError(data)
 
 

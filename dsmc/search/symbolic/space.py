@@ -85,6 +85,8 @@ class SymbolicSpace(StateSpace):
         #: The search with widening, once it has been tried, and the properties that it has proved.
         self._widened: SymbolicSpace | None = None
         self._proved: frozenset[int] = frozenset()
+        #: Why the search has ended with those proofs, although it needs others too.
+        self._gave_up = ""
         self._initial = self._transitions = self._levels = self._expanded_levels = 0
 
     # ------------------------------------------------------------ levels
@@ -214,6 +216,8 @@ class SymbolicSpace(StateSpace):
     def _take_proofs(self) -> Event:
         """End the search with the states of the widened one, which include all that are reachable."""
         assert self._widened
+        if self._list_needed() - self._proved:
+            self._gave_up = Stop(Cause.UNSUPPORTED, detail=self._unsupported)
         for number in self._judge.list_open() - self._proved:
             self._judge.refused[number] = self._unsupported or "a loop that does not close"
         self.states, self._levels = self._widened.states, self._widened._levels
@@ -306,6 +310,7 @@ class SymbolicSpace(StateSpace):
             initial=self._initial,
             depth=self._levels,
             complete_depth=min(self._expanded_levels, self._levels),
+            stopped=self._gave_up,
             engine=Engine("symbolic"),
             pruned=explorer.pruned,
             queries=explorer.solver.queries,
