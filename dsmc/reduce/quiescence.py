@@ -83,12 +83,21 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     return Reduced(result, (record,))
 
 
-def _is_supported(prop: y.Temporal, clauses: Sequence[_Clause]) -> bool:
+def can_restate(system: y.System, prop: y.Temporal) -> bool:
+    """Return whether the last state of a run can show that the run satisfies a property."""
+    return _is_decided_at_end(prop, _list_clauses(system, prop.formula))
+
+
+def _is_decided_at_end(prop: y.Temporal, clauses: Sequence[_Clause]) -> bool:
     """Does the last state of a run say enough? A ghost variable may remember one obligation."""
-    is_supported = not f.has_next(prop.formula) and all(
+    return not f.has_next(prop.formula) and all(
         _match_obligation(clause.formula) or _find_sufficient(clause.formula) != x.FALSE
         for clause in clauses
     )
+
+
+def _is_supported(prop: y.Temporal, clauses: Sequence[_Clause]) -> bool:
+    is_supported = _is_decided_at_end(prop, clauses)
     if prop.form and not is_supported:
         decline("quiescence", f"`{prop.name}` depends on more than the end of a run", prop.span)
     return is_supported

@@ -9,6 +9,7 @@ from typing import Any, Protocol, TypeAlias, TypeVar
 
 from dsmc.base.frozen import Frozen
 from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import Ledger
 from dsmc.engine.doubts import Doubt
 from dsmc.engine.outcome import Limits, SearchConfig, Statistics
 from dsmc.reduce.interface import Reduced
@@ -140,6 +141,8 @@ class Prepared(Frozen):
     is_partial: bool = False
     #: The sets of properties to search for separately, if their slices are smaller in total.
     groups: tuple[frozenset[int], ...] = ()
+    #: Why the symbolic engine cannot decide some of the temporal properties, even if every run ends.
+    refusals: Ledger = Ledger()
 
 
 class Auditing(Frozen):

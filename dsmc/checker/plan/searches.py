@@ -61,7 +61,6 @@ _CUT_SHORT = (Cause.ABANDONED, Cause.TIME_LIMIT, Cause.INTERRUPTED)
 _OUT_OF_STATES = (Cause.STATE_BUDGET, Cause.STATE_LIMIT)
 #: These reductions need an explicit engine, or samples of its states.
 _NOT_SYMBOLIC = ("partial_order", "saturation")
-_NO_LIVENESS = Stop(Cause.UNSUPPORTED, detail="liveness, unless every run is proved to end")
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
@@ -110,7 +109,9 @@ def _check_symbolically(query: Query) -> Plan:
     else:
         plain = Attempt(Reason.INITIAL, safety.wanted, query.config, supervisors=query.supervisors)
         found = yield from _search(safety, plain)
-    if not needs_liveness or found.statistics.stopped:
+    # Widening may exclude range errors, and give up on another property.
+    may_go_on = found.statistics.cause is Cause.UNSUPPORTED and query.error in found.ledger.proved
+    if not needs_liveness or (found.statistics.stopped and not may_go_on):
         return found.add(record_stop(query.temporal, found.statistics.stopped))
     if query.error in found.ledger.runs:
         return found.add(record_stop(query.temporal, CUT_OFF))
@@ -118,8 +119,19 @@ def _check_symbolically(query: Query) -> Plan:
     last = yield from _reduce_liveness(replace(query, wanted=frozenset()))
     if last.statistics.depth:
         found = totals.join_liveness(found, last)
-    reason = last.statistics.stopped or _NO_LIVENESS
-    return found.add(record_stop(query.temporal - found.ledger.decided, reason))
+    reasons = record_stop(query.temporal, _explain_no_liveness(query)) + Ledger(last.ledger.open)
+    return found.add(reasons.select(query.temporal))
+
+
+def _explain_no_liveness(query: Query) -> Stop:
+    """Say why the symbolic engine leaves a temporal property open, if no attempt has given a reason."""
+    if not query.fair:
+        detail = "liveness without fairness"
+    elif not query.reductions.quiescence:
+        detail = "liveness without the reduction `quiescence`"
+    else:
+        detail = "liveness, unless every run is proved to end"
+    return Stop(Cause.UNSUPPORTED, detail=detail)
 
 
 def _hunt_once(query: Query, hunt: Hunt) -> Plan:
@@ -218,16 +230,17 @@ def _reduce_liveness(query: Query) -> Plan:
 
 def _search_for_lassos(query: Query) -> Steps[Round]:
     """If every run ends, a safety check is enough. Otherwise search a reduced graph for fair cycles."""
-    wanted = query.wanted | query.temporal
+    wanted, refusals = query.wanted | query.temporal, Ledger()
     if query.fair and query.reductions.quiescence:
         restated: Prepared = yield Preparation(Reason.QUIESCENCE, wanted, query.reductions)
         if restated.stopped or restated.doubts:
             return Round(_end_early(restated))
+        refusals = restated.refusals
         if parts := restated.parts:
             found = yield Attempt(Reason.QUIESCENCE, query.wanted, query.config, part=parts[0])
-            return Round((yield from audit_round(query, found, parts)), parts)
+            return Round((yield from audit_round(query, found.add(refusals), parts)), parts)
     if query.config.engine == "symbolic":  # it has no state graph
-        return Round(skip_search())
+        return Round(skip_search().add(refusals))
     prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, query.reductions)
     if not prepared.parts:
         return Round(_end_early(prepared))

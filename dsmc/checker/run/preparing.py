@@ -50,11 +50,13 @@ class Preparer:
             false_alarms=request.false_alarms,
         )
         if request.reason is Reason.QUIESCENCE:
+            from dsmc.checker.run.quiescent import record_refusals
             from dsmc.reduce.quiescence import restate_as_quiescence
 
             with blame("quiescence"):
                 restated = restate_as_quiescence(self._machine.system, goal)
-            return Prepared((restated,) if restated else ())
+                refusals = record_refusals(self._machine.system, self._query)
+            return Prepared((restated,) if restated else (), refusals=refusals)
         if request.reason is Reason.SLICES:
             with blame("slices"):
                 return Prepared((), groups=self._group_properties())

@@ -8,16 +8,37 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
-from dsmc.checker.ledger import record_quiescence, record_runs
+from dsmc.checker.ledger import Ledger, Open, record_quiescence, record_runs, record_stop
 from dsmc.checker.plan.requests import Attempt, Query
 from dsmc.checker.run.lassos import find_lasso_among
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.outcome import NOT_TOLD
+from dsmc.engine.stop import CUT_OFF, Cause, Stop
+from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.reduce.interface import describe
+from dsmc.reduce.quiescence import can_restate
 from dsmc.traces.lifting.lasso import follow_to_end
 
 _SWITCH = "quiescence"
+_CONSTRAINED = Stop(Cause.UNSUPPORTED, detail="liveness together with `explore while`")
+_NOT_AT_END = Stop(
+    Cause.UNSUPPORTED, detail="a formula that depends on more than the last state of a run"
+)
+
+
+def record_refusals(system: y.System, query: Query) -> Ledger:
+    """Record which temporal properties the symbolic engine cannot decide, even if every run ends.
+
+    The other engines go on to search for cycles.
+    """
+    if query.config.engine != "symbolic":
+        return Ledger()
+    if system.within != x.TRUE:
+        return record_stop(query.temporal, _CONSTRAINED)
+    temporal = ((n, p) for n, p in enumerate(system.properties) if isinstance(p, y.Temporal))
+    refused = (n for n, prop in temporal if n in query.temporal and not can_restate(system, prop))
+    return record_stop(refused, _NOT_AT_END)
 
 
 def check_quiescence(
@@ -65,6 +86,8 @@ def check_quiescence(
                 ledger += record_runs({numbers[n]: lasso})
     asked, has_error = query.temporal - query.temporal_probes, machine.error in runs
     unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
+    if attempt.config.engine == "symbolic":  # no other search follows, so these reasons are final
+        ledger += Ledger({numbers[n]: _explain(found, n, machine.error) for n in restated})
     names = ", ".join(query.names[n] for n in sorted(asked - unknown))
     statistics = replace(
         s,
@@ -81,3 +104,12 @@ def check_quiescence(
         graph_note=names and f"{names}: decided on the states in which a run can end",
         doubts=(doubt,) if unknown and not stopped else (),
     )
+
+
+def _explain(found: Outcome, number: int, error: int) -> Open:
+    """Say why the check of a restated property may have left the temporal one undecided."""
+    if error in found.ledger.runs:
+        return Open(CUT_OFF)
+    if number in found.ledger.runs:  # its last state fails, but the whole run is no counterexample
+        return Open(_NOT_AT_END)
+    return found.ledger.open.get(number, Open(found.statistics.stopped))
