@@ -349,20 +349,21 @@ def coverage_text(report: Report) -> str:
         title = "lines that some step runs; wide choices make the steps too many to count"
         title += "" if s.complete else f" (the search stopped: {s.stopped})"
     lines = [f"  {title}", ""]
+    never = "never" if s.complete else "not yet"
     for page in pages(found):
-        rows = (_row(row, is_counted=found.is_counted) for row in page.rows)
+        rows = (_row(row, never, is_counted=found.is_counted) for row in page.rows)
         lines += [*([f"  {page.file}"] if page.file else []), *rows, ""]
     ends = {
-        "never received": never_received(found),
-        "never true": [f"`{join_lines(span)}`{_at(span)}" for span in found.never_true],
-        "never false": [f"`{join_lines(span)}`{_at(span)}" for span in found.never_false],
+        f"{never} received": never_received(found),
+        f"{never} true": [f"`{join_lines(span)}`{_at(span)}" for span in found.never_true],
+        f"{never} false": [f"`{join_lines(span)}`{_at(span)}" for span in found.never_false],
     }
     lines += [f"  {what}: {', '.join(which)}" for what, which in ends.items() if which]
     return "\n".join(lines).rstrip() + "\n"
 
 
-def _row(row: Row, *, is_counted: bool) -> str:
-    count = (f"{row.count:,}" if is_counted else "runs") if row.count else "never"
+def _row(row: Row, never: str, *, is_counted: bool) -> str:
+    count = (f"{row.count:,}" if is_counted else "runs") if row.count else never
     text = f"{count:>9}  {row.line or '':>4}  {row.text}"
     return text if row.count else click.style(text, fg="yellow")
 
