@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from dsmc.base.plurals import many
+from dsmc.checker.ledger import is_witness
 from dsmc.checker.options import Report
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
@@ -56,12 +58,19 @@ def describe_symbolic(report: Report) -> list[str]:
     branches = "branch" if statistics.pruned == 1 else "branches"
     parts.append(f"Z3 pruned {statistics.pruned:,} {branches}")
     if choices := list_choices(report.system):
-        holds = all(result.verdict is Verdict.HOLDS for result in report.results)
         listed = ", ".join(f"`{name}` in {values}" for name, values in choices)
-        parts.insert(
-            0, f"{'holds for every' if holds and statistics.complete else 'wide choices:'} {listed}"
-        )
+        heading = "holds for every" if _holds_for_all_values(report) else "wide choices:"
+        parts.insert(0, f"{heading} {listed}")
     return ["; ".join(parts), *_advise(report)]
+
+
+def _holds_for_all_values(report: Report) -> bool:
+    """`explore while` may cut off values, and a witness shows only that some values exist."""
+    results = report.results
+    is_complete = report.statistics.complete and report.system.within == x.TRUE
+    has_only_witnesses = bool(results) and all(is_witness(result.prop) for result in results)
+    holds = all(result.verdict is Verdict.HOLDS for result in results)
+    return is_complete and holds and not has_only_witnesses
 
 
 def _advise(report: Report) -> list[str]:

@@ -191,6 +191,13 @@ def _asked(
     if of is None:  # it has a mistake
         return None
     method = next((one for one in list_recordable(of) if one.name == name), None)
+    if method is None and name == "read_where" and _is_of_transactions(of):
+        message = (
+            f"`read_where` needs a history whose values have a type of at most {t.MAX_DENSE} values"
+        )
+        help = f"narrow the value type of `{history.text}`: the predicate is a set with a bit for each value"
+        scope.problems.add("D306", span, message, help=help)
+        return None
     if method is None:
         said = (
             f"has no operation `{name}`"
@@ -200,6 +207,10 @@ def _asked(
         scope.problems.add("D201", span, f"`{history.text}` {said}", help=_how(of, name))
         return None
     return of, method
+
+
+def _is_of_transactions(of: History) -> bool:
+    return of.definition is None and of.object == "transactions"
 
 
 def _how(of: History, name: str) -> str:
