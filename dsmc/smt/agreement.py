@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from math import isfinite
 from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from dsmc.ir import expr as x
@@ -19,6 +18,7 @@ from dsmc.smt import terms
 from dsmc.smt import values as v
 from dsmc.smt.context import World
 from dsmc.smt.expressions import Encoder
+from dsmc.smt.linear.constraints import is_finite
 from dsmc.smt.replacing import Mentions, Replaced
 from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Scalar, Truth
@@ -152,7 +152,7 @@ class Agreement:
 
 
 def _is_bounded(term: terms.Term) -> bool:
-    return not isinstance(term, terms.Applied) and all(map(isfinite, term.ends or ()))
+    return not isinstance(term, terms.Applied) and all(map(is_finite, term.ends or ()))
 
 
 def _make_symbols(typed: Iterable[tuple[str, t.Type]], prefix: str) -> State:

@@ -8,7 +8,6 @@ Variables that no action assigns keep their initial values.
 from __future__ import annotations
 
 import functools
-import math
 from collections.abc import Iterator, Sequence
 
 from dsmc.base.frozen import replace
@@ -19,6 +18,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
+from dsmc.smt.linear.constraints import is_finite
 from dsmc.smt.queries import Queries
 from dsmc.smt.replacing import Mentions, Replaced
 from dsmc.smt.sampling import Samples
@@ -198,7 +198,7 @@ class Relations:
             is_lower = sc.both((old, sc.negated(new))) if sc.is_truth(cell) else sc.less(new, old)
             return self._is_possible(sc.both((taken, is_lower)))
 
-        is_bounded = sc.is_truth(cell) or math.isfinite(cell.ends[1])
+        is_bounded = sc.is_truth(cell) or is_finite(cell.ends[1])
         if is_bounded and not any(can_lower(taken, cell, new) for taken, new in steps):
             return True
         return not any(can_lower(taken, new, cell) for taken, new in steps)

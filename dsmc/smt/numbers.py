@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from math import isfinite
 from typing import Any
 
 from dsmc.smt import terms as t
+from dsmc.smt.linear.constraints import is_finite
 from dsmc.smt.terms import AtMost, Equal, Product, Quotient, Sum
 from dsmc.smt.truths import (
     Number,
@@ -96,7 +96,7 @@ def quotient(a: Number, b: Number) -> Number:
 
 def _quotient_ends(a: Number, b: Number) -> t.Ends:
     low, high = ends(a)
-    return (low // b, high // b) if known(b) and isfinite(high - low) else t.ANY
+    return (low // b, high // b) if known(b) and is_finite(low) and is_finite(high) else t.ANY
 
 
 def remainder(a: Number, b: Number) -> Number:

@@ -7,7 +7,6 @@ this way.
 from __future__ import annotations
 
 import functools
-import math
 import operator
 import random
 from collections.abc import Callable, Iterable, Sequence
@@ -15,6 +14,7 @@ from typing import Any, TypeAlias
 
 from dsmc.smt import scalar as sc
 from dsmc.smt import terms as t
+from dsmc.smt.linear.constraints import is_finite
 from dsmc.smt.scalar import Truth
 
 _COUNT = 1 << 14
@@ -95,7 +95,7 @@ class Samples:
         if term.ends is None:
             return self._draw(0, 1)[1]
         low, high = term.ends
-        return self._draw(int(low), int(high if math.isfinite(high) else low + _MAX_UNBOUNDED))
+        return self._draw(int(low), int(high if is_finite(high) else low + _MAX_UNBOUNDED))
 
     def _draw(self, low: int, high: int) -> _Spread:
         values = [*range(low, min(high, low + _MAX_VALUES - 1)), high]

@@ -5,9 +5,8 @@ All terms are made by the functions of this module, which is what the rest of `s
 
 from __future__ import annotations
 
-from math import isfinite
-
 from dsmc.smt import terms as t
+from dsmc.smt.linear.constraints import is_finite
 from dsmc.smt.numbers import (
     at_most,
     divided,
@@ -63,8 +62,8 @@ def number(label: str, between: t.Ends) -> Number:
 def inside(name: Number) -> Truth:
     """Is a number between its ends? Not made simple, as that would say yes."""
     low, high = name.ends
-    above = [negated(t.made(t.AtMost, (name, low - 1)))] * isfinite(low)
-    below = [t.made(t.AtMost, (name, high))] * isfinite(high)
+    above = [negated(t.made(t.AtMost, (name, low - 1)))] * is_finite(low)
+    below = [t.made(t.AtMost, (name, high))] * is_finite(high)
     return both((*above, *below))
 
 

@@ -3,6 +3,7 @@
 import pytest
 from click.testing import CliRunner
 
+from dsmc.analyses.prove import prove
 from dsmc.backends.c.codegen.support import find_obstacle
 from dsmc.checker.api import load
 from dsmc.cli import main
@@ -11,7 +12,13 @@ from tests.support import agreement, encoding
 from tests.support.common import system_of, words
 from tests.support.engines import FINDERS, PROVERS, get_engine, list_found, run_engine
 
-POWERS = range(31, 65)
+
+def mark_slow(powers):
+    """Only the powers at the limits of C's types are quick tests."""
+    return [n if n in (32, 62, 63) else pytest.param(n, marks=pytest.mark.slow) for n in powers]
+
+
+POWERS = mark_slow(range(31, 65))
 #: The bounds of a range, given a power of two.
 RANGES = {
     "unsigned": lambda top: (0, top - 1),
@@ -62,7 +69,6 @@ def write_bounds(low, high):
     return f"const LOW = {low}\nconst HIGH = {high}\n"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("shape", RANGES)
 @pytest.mark.parametrize("power", POWERS)
 def test_a_value_keeps_its_meaning_in_every_place(power, shape):
@@ -74,7 +80,7 @@ def test_a_value_keeps_its_meaning_in_every_place(power, shape):
         agreement.assert_c_agrees(system)
 
 
-@pytest.mark.parametrize("power", range(31, 63))
+@pytest.mark.parametrize("power", mark_slow(range(31, 63)))
 def test_arithmetic_reaches_each_power(power):
     """The conditions give operands that C would take as 32-bit integers."""
     half, a, b = 1 << power - 1, 1 << power // 2, 1 << power - power // 2
@@ -140,7 +146,6 @@ def test_every_way_to_check_finds_the_violation(spec, way, bounds):
         assert ("the C engine cannot run" in get_engine(report).note) == (bounds[1] > 1 << 62)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("shape", ["unsigned", "signed"])
 @pytest.mark.parametrize("power", POWERS)
 def test_the_symbolic_engine_finds_a_single_value(spec, power, shape):
@@ -172,6 +177,11 @@ def test_a_sum_beyond_the_limit_is_a_range_error(spec, way, signs, found):
     )
     report = run_engine(job, way)
     assert (list_found(report), report.statistics.engine.name) == (found, way)
+
+
+def test_a_bound_need_not_fit_a_float(spec):
+    (job,) = load(spec(WATERMARK), Overrides((f"HIGH={10**400}",)))
+    assert words(prove(job)) == {"open": "violated", "ends": "holds", "no_range_error": "holds"}
 
 
 def test_lower_says_why_there_is_no_c(spec):

@@ -37,6 +37,10 @@ MEMBERS = {
     "timeout duration": "process { receive { Note(0, 0) { skip } timeout after empty.first { n := 1 } } }",
     "sleep": "process { sleep empty.first; n := 1 }",
 }
+WAYS = [
+    way if way == "python" else pytest.param(way, marks=pytest.mark.slow)
+    for way in PROVERS + FINDERS
+]
 SETTINGS = ("network fifo", "network synchronous", "faults { restart Peer at most 1 }")
 
 
@@ -63,8 +67,7 @@ def render_error(report):
     return trace.render("text")
 
 
-@pytest.mark.sampled
-@pytest.mark.parametrize("way", PROVERS + FINDERS)
+@pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("place", MEMBERS)
 def test_every_engine_reports_it(spec, place, way):
     if place == "wide domain" and way not in ("symbolic", "z3", "reduced"):
@@ -73,7 +76,7 @@ def test_every_engine_reports_it(spec, place, way):
     assert "row[" in text or "empty.first" in text
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", SETTINGS)
 @pytest.mark.parametrize("place", MEMBERS)
 def test_with_other_networks_and_faults(spec, place, setting):

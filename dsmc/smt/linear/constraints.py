@@ -174,8 +174,8 @@ UNBOUNDED = Interval()
 
 
 def is_finite(end: float) -> bool:
-    """Return whether an end of an interval is an integer."""
-    return type(end) is int
+    """Return whether an end of an interval is finite. It may be an integer too large for a float."""
+    return type(end) is int or math.isfinite(end)
 
 
 def collect_intervals(constraints: Iterable[Constraint]) -> dict[Form, Interval]:
