@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.support.common import words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
 
 pytestmark = pytest.mark.verdicts
 
@@ -29,6 +31,41 @@ quiescent greeted {{ B.1.got }}"""
 def test_an_interrupted_start_is_not_repeated(checked, code, verdict, fault):
     report = checked(GREETING.format(code=code), f"{fault} A at most 1")
     assert words(report)["greeted"] == verdict
+
+
+#: The code of `on start`, and whether a crash can fall between a first statement and the send.
+OPENINGS = [
+    ("greet(B.1)", False),
+    ("greet_twice(B.1, ready)", False),
+    ("match some(B.1) { some(b) => { greet(b) } none => { skip } }", False),
+    ("match (B.1, ready) { (b, _) => { send Hello to b } }", False),
+    ("for b in B { greet(b) }", False),
+    ("for n in 0..1 { for b in B { send Hello to b } }", False),
+    ("while not ready { send Hello to B.1; ready := true }", False),
+    ("skip; assert not ready; emit waking; greet(B.1)", False),
+    ("for n in 0..1 { if n == 1 { greet(B.1) } }", True),
+    ("if ready { ready := false }; greet(B.1)", True),
+    ("if not ready { skip }; greet(B.1)", True),
+    ("while ready { ready := false }; greet(B.1)", True),
+    ("match some(ready) { some(_) => { skip } none => { skip } }; greet(B.1)", True),
+    ("let (b, _) = (B.1, ready); greet(b)", True),
+    ("greet(find())", True),
+]
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize(("code", "is_lost"), OPENINGS)
+def test_a_crash_before_the_first_statement_of_start_precedes_the_step(checked, code, is_lost):
+    procedures = """proc greet(peer: B) { send Hello to peer }
+    proc greet_twice(peer: B, unused: bool) { greet(peer); greet(peer) }
+    proc find(): B { return B.1 }
+    on start"""
+    text = GREETING.format(code=code).replace("on start", procedures)
+    text += "\nevent waking\nfaults { restart A at most 1 }"
+    assert words(checked(text))["greeted"] == ("violated" if is_lost else "holds")
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, outcome
 
 
 def test_a_restart_is_interrupted_before_its_first_effect(checked):

@@ -505,6 +505,10 @@ _INTERRUPTED = (ast.Send | ast.Broadcast | ast.Reply | ast.Sync | ast.Atomic) | 
 )
 
 
+#: The statements after which a crash is still one before the step.
+_UNCOUNTED = ast.Skip | ast.Emit | ast.Describe | ast.AssertStatement
+
+
 def is_indivisible(procedure):
     return procedure.is_atomic or procedure.takes_steps
 
@@ -563,23 +567,19 @@ def run_statement(run, frame):
         return STATEMENTS[ast.Sleep](run, code, context, results)
     if transactions.defer(run, code, context):
         return [run]
+    depth = len(run.stack)
     runs = STATEMENTS[type(code.node)](run, code.node, context)
     for one in runs:
-        one.has_begun |= len(one.stack) <= len(run.stack) and not has_block(code.node)
+        is_complete = len(one.stack) <= depth or one.stack[-1].kind == "jump"
+        one.has_begun |= is_complete and not isinstance(code.node, _UNCOUNTED)
     return runs
-
-
-def has_block(statement):
-    parts = list_children(statement)
-    is_compound = isinstance(statement, ast.Labelled | ast.MatchStatement)
-    return is_compound or any(isinstance(part, ast.Block) for part in parts)
 
 
 @FRAMES("block")
 def run_block(run, frame):
     (index, depth), items = frame.data, frame.code.node.items
     if index == len(items):
-        run.locals = run.locals[:depth]
+        run.locals, run.has_begun = run.locals[:depth], True
         return [run]
     run.push("block", frame.code, (index + 1, depth))
     return [run.push("statement", frame.code.scope.locate(items[index]), ())]
@@ -635,6 +635,8 @@ def start_hook(run, frame):
     hook, scope = frame.code.node, frame.code.scope
     if getattr(hook, "when", None) is None or evaluate(hook.when, run.make_context(scope)):
         run.push("routine", frame.code).enter(hook.body, scope)
+    else:
+        run.has_begun = True
     return [run]
 
 

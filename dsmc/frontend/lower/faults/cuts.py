@@ -9,12 +9,14 @@ place the crash is one before the step or after it. When logs are checked, an `e
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.flow.titles import is_match
 from dsmc.frontend.lower.network.wire import list_sends
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, lit
 from dsmc.ir.fresh import Fresh
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 
@@ -47,6 +49,15 @@ def find_nested(program: Program) -> set[str]:
     return nested
 
 
+def _is_written(statement: s.Statement, rest: s.Block) -> bool:
+    """Does it complete a statement of the spec? The `let`s that begin a call or a `match` do not."""
+    if not isinstance(statement, s.Let):
+        return not isinstance(statement, s.Mark)
+    following = next((one for one in rest if one.span.source.name), None)
+    is_argument = isinstance(following, s.Scoped) and following.span == statement.span
+    return bool(statement.span.source.name) and not (is_argument or is_match(statement))
+
+
 class Cutter:
     """Puts stops into code: before each effect but the first, and into broadcasts.
 
@@ -64,10 +75,10 @@ class Cutter:
     def cut(self, block: s.Block, after: bool) -> tuple[s.Block, bool]:
         """The block with stops; `after`: may something be seen of what happened before it?"""
         made: list[s.Statement] = []
-        for statement in block:
+        for position, statement in enumerate(block, 1):
             pieces, after = self._statement(statement, after)
             made += pieces
-            after = after or (self._is_once and not isinstance(statement, s.Mark))
+            after = after or (self._is_once and _is_written(statement, block[position:]))
         return tuple(made), after
 
     def _statement(self, statement: s.Statement, after: bool) -> tuple[s.Block, bool]:
@@ -84,11 +95,22 @@ class Cutter:
                 if not self._has_effect(body):
                     return (statement,), after
                 return (*self._before(after), statement), True
+            case s.For() | s.While() if self._is_once and not after:
+                return self._cut_first_loop(statement), True
             case s.For() | s.While():
                 body, inside = self.cut(statement.body, self._has_effect(statement.body) or after)
                 return (replace(statement, body=body),), inside
             case _:
                 return self._inside(statement, after)
+
+    def _cut_first_loop(self, loop: s.For | s.While) -> s.Block:
+        """Cut a loop with which the code begins. A crash before its first iteration precedes the step."""
+        if not self._has_effect(loop.body):
+            return (loop,)
+        begun = x.Local(own(f"begun{self._fresh.suffix()}"), t.BOOL)
+        between = (s.If(begun, self._before(True)), s.SetLocal(begun.name, t.BOOL, x.TRUE))
+        body = (*between, *self.cut(loop.body, False)[0])
+        return s.SetLocal(begun.name, t.BOOL, x.FALSE), replace(loop, body=body)
 
     def _inside(self, statement: s.Statement, after: bool) -> tuple[s.Block, bool]:
         seen = after

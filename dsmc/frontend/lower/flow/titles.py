@@ -35,12 +35,13 @@ def classify(statement: s.Statement | s.Arm | s.Collect) -> Construct:
             return Construct.CONTROL
         case s.If() | s.Await() if statement.span.text.startswith("require "):
             return Construct.CONTROL
-        case s.Let() if _is_match(statement):
+        case s.Let() if is_match(statement):
             return Construct.MATCH
     return Construct.OTHER
 
 
-def _is_match(statement: s.Let) -> bool:
+def is_match(statement: s.Let) -> bool:
+    """Return whether a `let` evaluates the subject of a `match`."""
     return re.match(r"match\b", statement.span.text) is not None
 
 
@@ -52,7 +53,7 @@ def unlabelled(statement: s.Labelled) -> str:
 def _cut_body(statement: s.Statement | s.Arm | s.Collect) -> str:
     """The source of a statement; of a branch or loop, up to the brace that opens its body."""
     whole = statement.span
-    if isinstance(statement, s.Let) and _is_match(statement):
+    if isinstance(statement, s.Let) and is_match(statement):
         return _cut_last_block(whole.text)
     if isinstance(statement, s.If | s.While | s.For):
         head = (statement.domain if isinstance(statement, s.For) else statement.condition).span
