@@ -72,6 +72,12 @@ def test_other_deadlocks_get_no_advice(checked, text):
     assert (words(report)["no_deadlock"], find_help(report, "D824")) == ("violated", None)
 
 
+@pytest.mark.parametrize("loop", ["loop { skip }", "loop { }", "while true { skip }"])
+def test_an_empty_loop_is_no_idle_server(checked, loop):
+    report = checked(f"role W {{ var done: bool; process {{ done := true; {loop} }} }}")
+    assert (words(report)["no_deadlock"], find_help(report, "D824")) == ("violated", None)
+
+
 @pytest.mark.parametrize(
     ("text", "bound"),
     [

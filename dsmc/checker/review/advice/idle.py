@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Iterator
 from itertools import count
+from typing import TypeGuard
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
@@ -74,7 +75,7 @@ def _find_waits(code: RoleCode) -> Iterator[_Wait]:
     places = Counter(st.span for st in statements if isinstance(st, s.Receive | s.Await))
     for number, body in enumerate(bodies):
         for loop in filter(_is_endless, body):
-            for statement, label in _find_head(s.blocks_of(loop)[0]):
+            for statement, label in _find_head(loop.body):
                 if (labels[label] if label else places[statement.span]) == 1:
                     name = label or _choose_name("idle", labels)
                     labels[name] = 1
@@ -85,7 +86,7 @@ def _choose_name(stem: str, taken: Container[str]) -> str:
     return next(name for n in count() if (name := f"{stem}{n or ''}") not in taken)
 
 
-def _is_endless(loop: s.Statement) -> bool:
+def _is_endless(loop: s.Statement) -> TypeGuard[s.Loop | s.While]:
     """Is it a loop that nothing leaves?"""
     if not (isinstance(loop, s.Loop) or (isinstance(loop, s.While) and loop.condition == x.TRUE)):
         return False
