@@ -382,7 +382,7 @@ def fits(names, values, arguments, context):
     pairs = patterns.pair_arguments(names, values, arguments)
     parts = patterns.take_apart(pairs, "_".__eq__, context)
     return parts is not None and all(
-        scopes.spell(part) == "_" or are_equal(value, evaluate(part, context))
+        scopes.spell(part) == "_" or patterns.is_equal(part, value, context)
         for part, value in parts
     )
 

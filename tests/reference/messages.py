@@ -22,7 +22,7 @@ from tests.reference.dispatch import STATEMENTS, Unsupported, walk
 from tests.reference.expressions import evaluate
 from tests.reference.processes import SENDER, Run
 from tests.reference.state import FAULT, Event, Fairness, Letter
-from tests.reference.values import are_equal, as_node, as_nodes, make_bag, sort
+from tests.reference.values import as_node, as_nodes, make_bag, sort
 
 MOST_NESTED_SENDS = 12
 
@@ -204,7 +204,7 @@ def match(arm, sender, message, context):
         return None
     bound = ({name: sender} if name else {}) | fields
     inner = context.bind(bound)
-    is_equal = all(are_equal(evaluate(argument, inner), value) for argument, value in compared)
+    is_equal = all(patterns.is_equal(argument, value, inner) for argument, value in compared)
     return bound | {SENDER: sender} if is_equal else None
 
 

@@ -1,6 +1,7 @@
 """Patterns (language.md, "Patterns"): what they bind, and which values they match."""
 
 from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, expressions, scopes
 from tests.reference.dispatch import list_children
 from tests.reference.values import Record, Variant, are_equal
@@ -113,6 +114,19 @@ def has_open_name(node, is_open, context):
     if isinstance(node, ast.Name):
         return is_open(node.ident.text)
     return any(has_open_name(one, is_open, context) for one in list_arguments(node, context))
+
+
+def is_equal(node, value, context):
+    """Does a value equal one in a pattern? No value equals a constructor whose field is out of range."""
+    try:
+        return are_equal(expressions.evaluate(node, context), value)
+    except RangeError:
+        arguments = list_arguments(node, context)
+        if not arguments:
+            raise
+        for one in arguments:  # any other error remains
+            is_equal(one.value if isinstance(one, ast.NamedArgument) else one, None, context)
+        return False
 
 
 def take_apart(pairs, is_open, context):

@@ -1123,7 +1123,8 @@ CODES: dict[str, Page] = {
     "D828": Page(
         "ambiguous name in a pattern",
         "The name binds every value, but the code never uses it, and it looks like a value: it is"
-        " capitalised, an enum member that the pattern cannot compare with, or a misspelling of one.",
+        " capitalised, an enum member that the pattern cannot compare with, or a misspelling of one."
+        " In the tuple of a `let` or of a callback's handler, a member of the part's enum binds too.",
         "enum Cmd { noop, put(v: bool) }\nfun f(o: option<Cmd>) = match o { some(put) => 1, none => 0 }",
         "enum Cmd { noop, put(v: bool) }\nfun f(o: option<Cmd>) = match o { some(_) => 1, none => 0 }",
     ),
@@ -1147,6 +1148,22 @@ CODES: dict[str, Page] = {
         "var tries: 0..1\nvar down: bool\nvar done: bool\naction stop_server when not done { down := "
         "true }\nfair action retry when not done { tries := 1 - tries; done := not down }\n"
         "eventually always served { done }",
+    ),
+    "D831": Page(
+        "a number in a pattern is out of range",
+        "No value of the type equals this number, so the arm or handler never runs, or the test is"
+        " never true.",
+        "fun f(o: option<0..3>) = match o { some(4) => 1, else => 0 }",
+        "fun f(o: option<0..3>) = match o { some(3) => 1, else => 0 }",
+    ),
+    "D832": Page(
+        "an arm shadows a field of a quorum",
+        "A name in the arm of a `match` binds a new value. It is not compared with the quorum's field of"
+        " that name, and the messages need not agree in that field.",
+        "message M(v: bool)\nrole R[2] { var o: option<bool>\n  on start { send M(true) to R.1 }\n"
+        "  on 2 of M(v) as acks { match o { some(v) => { o := some(not v) } none => { } } } }",
+        "message M(v: bool)\nrole R[2] { var o: option<bool>\n  on start { send M(true) to R.1 }\n"
+        "  on 2 of M(v) as acks { match o { some(w) => { o := some(not w) } none => { } } } }",
     ),
     "D835": Page(
         "a comment reads as code",

@@ -27,7 +27,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.frontend.typecheck.traffic import inside
+from dsmc.frontend.typecheck.traffic import children, inside
 from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -270,6 +270,32 @@ def _infers_refusals(job: Job, system: System) -> bool:
     return "abort" in _list_words(job) and _infers_availability(job, system)
 
 
+def _may_cut_before_hook(job: Job, system: System) -> bool:
+    """Can a crash interrupt a hook that begins with a loop, a `match` or a call?"""
+
+    def is_affected(node: Node) -> bool:
+        match node:
+            case ast.CallStatement(ast.Call(ast.Name())) | ast.MatchStatement():
+                return True
+            case ast.ForStatement() | ast.WhileStatement():
+                return True
+            case ast.Block(items):
+                return any(map(is_affected, items[:1]))
+        return any(map(is_affected, children(node)))
+
+    hooks = (node for node in _list_nodes(job) if isinstance(node, ast.Hook))
+    is_cut = any(action.origin.whole for action in system.actions)
+    return is_cut and any(hook.event != "crash" and is_affected(hook.body) for hook in hooks)
+
+
+def _compares_constructor(job: Job, _: System) -> bool:
+    """Has a message pattern, or a test of `network` or `enabled`, a call in an argument?"""
+    is_tested = not _list_words(job).isdisjoint({"network", "enabled"})
+    kinds = ast.Pattern | ast.Call if is_tested else ast.Pattern
+    arguments = (a for node in _list_nodes(job) if isinstance(node, kinds) for a in node.arguments)
+    return any(isinstance(part, ast.Call) for one in arguments for part in inside(one))
+
+
 def _shares_counted_name(job: Job, _: System) -> bool:
     """Do the patterns of a quorum handler and a plain handler have a name in common?"""
     nodes = _list_nodes(job) if "counted" in _list_words(job) else []
@@ -451,6 +477,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         "mutated-empty-action",
         "`mutate` ran no code for a component's action that the constants turn off",
         _mutates_component,
+    ),
+    Correction(
+        "crash-before-start",
+        "a crash before the first statement of `on start` or `on restart` could skip that code",
+        _may_cut_before_hook,
+    ),
+    Correction(
+        "variant-out-of-range",
+        "a value outside its range in a variant or record of a pattern was a range error",
+        _compares_constructor,
     ),
 )
 

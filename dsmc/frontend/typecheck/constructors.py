@@ -104,14 +104,19 @@ def _order(found: Constructor, fields: list[str]) -> list[Node] | None:
     """Return the arguments in the order of the fields; None unless each field has exactly one."""
     if not found.arguments:
         return []
+    given = _name_arguments(found, fields)
+    is_complete = len(found.arguments) == len(fields) and set(given) == set(fields)
+    return [given[field] for field in fields] if is_complete else None
+
+
+def _name_arguments(found: Constructor, fields: list[str]) -> dict[str, Node]:
     given: dict[str, Node] = {}
     for field, argument in zip(fields, found.arguments, strict=False):
         if isinstance(argument, ast.NamedArgument):
             given[argument.name.text] = argument.value
         else:
             given[field] = argument
-    is_complete = len(found.arguments) == len(fields) and set(given) == set(fields)
-    return [given[field] for field in fields] if is_complete else None
+    return given
 
 
 def _report_wrong_case(scope: Scope, found: Constructor, of: Type) -> None:
@@ -183,6 +188,18 @@ def list_leaves(
             yield from visit(inner, inner_type, (*path, Selection(case, index)))
 
     return visit(pattern, of, ())
+
+
+def list_arguments(
+    scope: Scope, value: ast.Expr, of: Type, env: Env
+) -> tuple[int, list[ast.Expr | None]] | None:
+    """Return the case that a valid expression constructs, and the argument for each field, if given."""
+    found = _read_expression(scope, value, of, env)
+    if found is None or (case := find_case(found.name, of)) is None:
+        return None
+    fields = [name for name, _ in list_cases(of)[case].fields]
+    given: dict[str, Any] = _name_arguments(found, fields)
+    return case, [given.get(field) for field in fields]
 
 
 def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor | None:

@@ -176,8 +176,8 @@ class _ArmChecker:
             return self._compare(ast.Name(name).at(name.span), value)
         else:
             self.bindings.append((name.text, unique, value))
+            names.check_unused(scope, name, env)
             if name.text != "_":
-                names.check_unused(scope, name, env)
                 self._bound[name.text] = value
         return None
 
@@ -187,6 +187,9 @@ class _ArmChecker:
         if case is not None:
             self._test_case(value, case)
             return Shape(case)
+        # A range of one value is the type of a constant, which another model may change.
+        if t.size(value.type) != 1:
+            patterns.check_numbers(self._scope, written, value.type)
         other = expressions.infer(self._scope, written, self._env, value.type)
         self._test_equal(value, other, written.span)
         self.compares_values |= not isinstance(written, ast.Truth)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen, replace
@@ -19,7 +20,7 @@ from dsmc.frontend.typecheck import (
     statements,
     types,
 )
-from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
+from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert, poisoned
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
@@ -27,12 +28,14 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import compare
 from dsmc.ir.ops import Op
-from dsmc.ir.selections import has_cases, select_part
+from dsmc.ir.selections import Selection, has_cases, select_part
 from dsmc.ir.signatures import UNBOUNDED, join
 from dsmc.ir.types import Type
 
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
+
+_Path: TypeAlias = tuple[Selection, ...]
 
 
 # ---------------------------------------------------------------- sending
@@ -232,24 +235,29 @@ def _fields(
         if argument is None:
             continue
         for leaf in constructors.list_leaves(scope, argument, kind.fields[index][1], env, is_open):
-            part = _Part()
+            parts: dict[_Path, _Part]
             match leaf.written:
                 case ast.Name(ast.Ident("_")):
-                    pass
+                    parts = {leaf.path: _Part()}
                 case ast.Name(ident) if patterns.is_compared(
                     scope, ident, leaf.type, env, patterns.Place.FIELD, code
                 ):
-                    part = _Part(equal=check_compared(scope, leaf.written, env, leaf.type))
+                    parts = {
+                        leaf.path: _Part(equal=check_compared(scope, leaf.written, env, leaf.type))
+                    }
                 case ast.Name(ident):
                     local = x.Local(scope.fresh(ident.text), leaf.type)
-                    part, env = _Part((local.name, local.type)), env.bind(ident.text, local)
+                    parts = {leaf.path: _Part((local.name, local.type))}
+                    env = env.bind(ident.text, local)
                     bound.append(local)
                 case _:
-                    part = _Part(equal=check_compared(scope, leaf.written, outer, leaf.type))
-            if leaf.path:
-                nested[s.NestedPart(index, leaf.path)] = part
-            else:
-                fields[index] = part
+                    compared = _list_compared(scope, leaf, outer)
+                    parts = {path: _Part(equal=value) for path, value in compared}
+            for path, part in parts.items():
+                if path:
+                    nested[s.NestedPart(index, path)] = part
+                else:
+                    fields[index] = part
     return env, [*fields, *nested.values()], list(nested)
 
 
@@ -260,20 +268,48 @@ def check_test(
     leaves = list(constructors.list_leaves(scope, pattern, value.type, env))
     if any(leaf.path and isinstance(leaf.type, t.Unknown) for leaf in leaves):
         return POISON
-    tests = (
-        compare(
-            select_part(value, leaf.path), check_compared(scope, leaf.written, env, leaf.type, what)
-        )
-        for leaf in leaves
-        if not leaf.is_wildcard
-    )
-    return x.conjunction([has_cases((value, leaf.path) for leaf in leaves), *tests])
+    given = (leaf for leaf in leaves if not leaf.is_wildcard)
+    compared = [one for leaf in given for one in _list_compared(scope, leaf, env, what)]
+    paths = (*(leaf.path for leaf in leaves), *(path for path, _ in compared))
+    tests = (compare(select_part(value, path), other) for path, other in compared)
+    return x.conjunction([has_cases((value, path) for path in paths), *tests])
+
+
+def _list_compared(
+    scope: Scope, leaf: constructors.Leaf, env: Env, what: str = "the field"
+) -> Iterator[tuple[_Path, x.Expr]]:
+    """Yield the values that the parts of a field must equal, each with the path to its part.
+
+    A variant or record cannot hold a value outside its field's type, so it is compared field by field
+    if it may have one.
+    """
+    value = check_compared(scope, leaf.written, env, leaf.type, what)
+    is_risky = not poisoned(value) and any(map(_is_narrowing, x.walk(value)))
+    found = constructors.list_arguments(scope, leaf.written, leaf.type, env) if is_risky else None
+    if found is None:
+        yield leaf.path, value
+        return
+    case, arguments = found
+    for index, (argument, of) in enumerate(
+        zip(arguments, t.field_types(leaf.type, case), strict=True)
+    ):
+        path = (*leaf.path, Selection(case, index))
+        if argument is None:  # the field has its default
+            assert isinstance(value, x.Make)
+            yield path, value.args[index]
+        else:
+            yield from _list_compared(scope, constructors.Leaf(argument, of, path), env, what)
+
+
+def _is_narrowing(e: x.Expr) -> bool:
+    return isinstance(e, x.Convert) and join(e.of.type, e.type) != e.type
 
 
 def check_compared(
     scope: Scope, written: ast.Expr, env: Env, of: Type, what: str = "the field"
 ) -> x.Expr:
     """What a field must be equal to. A value of a wider type that does not fit equals no field."""
+    patterns.check_numbers(scope, written, of)
     value = expressions.infer(scope, written, env, of)
     if not isinstance(written, ast.Number | ast.Negative):
         if isinstance(value.type, t.Int) and isinstance(of, t.Int):
@@ -418,7 +454,9 @@ def _agree(
     used = patterns.list_free_names((written.when, written.body))
     used -= {written.bound.text} if written.bound else set()
     fields = [field and x.Local(*field) for field in found.pattern.bound]
-    agreed = {name: e for name, e in found.env.names.items() if name in used and e in fields}
+    named = {name: e for name, e in found.env.names.items() if e in fields}
+    agreed = {name: e for name, e in named.items() if name in used}
+    patterns.check_quorum_names(scope, written, named.keys() - used)
     for name, field in agreed.items():
         types.dense(scope, field.type, written.pattern.span, f"`{name}`, on which a quorum agrees,")
         found.bound.remove(field)

@@ -209,8 +209,10 @@ def _is_alike(scope: Scope, declared: str, ident: ast.Ident) -> bool:
 
 
 def check_unused(scope: Scope, ident: ast.Ident, env: Env) -> None:
-    """Report a local name that hides something."""
+    """Report a local name that hides something. `_` may be repeated."""
     name = ident.text
+    if name == "_":
+        return
     if not is_taken(scope, name, env) or name in scope.forgiven or is_in_prelude(ident):
         return
     if name in env.names or name not in scope.declared or _is_alike(scope, name, ident):

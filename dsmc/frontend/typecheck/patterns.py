@@ -2,7 +2,8 @@
 
 The patterns are those of `match` arms, messages, senders, callbacks and `catch`. One rule holds at
 every depth. Each decision is recorded in `Scope.compares`, from which warnings and the language server
-read it. A name that could be meant either way gets a warning in `Scope.ambiguities`.
+read it. A name that could be meant either way gets a warning in `Scope.ambiguities`, and so does a number
+that no value can equal.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck import constructors, names, types, variables
 from dsmc.frontend.typecheck.scope import Env, Scope
-from dsmc.frontend.typecheck.traffic import children, is_capitalised
+from dsmc.frontend.typecheck.traffic import children, inside, is_capitalised
 from dsmc.ir import types as t
 from dsmc.ir.types import Type
 
@@ -50,11 +51,28 @@ def is_compared(
     compares = name.text != "_" and _names_value(scope, name, of, env, place)
     doubt = "" if compares else _find_doubt(scope, name, of, place)
     if doubt and name.text not in list_free_names(code):
-        message = f"`{name.span.text}` would match every value, but {doubt}"
-        help = "write `_` to match every value, or bind another name and test it"
-        scope.ambiguities.append(Diagnostic("D828", message, name.span, help=help))
+        _warn_of_doubt(scope, name, doubt)
     scope.compares[name.span] = compares
     return compares
+
+
+def check_tuple_names(scope: Scope, let: ast.Let, env: Env, code: Iterable[Node]) -> None:
+    """Warn of the names that look like values in the tuple of a `let` or of a callback's handler.
+
+    They always bind. `env` has these names, and `code` is their scope.
+    """
+    bound = list_pattern_names(let)
+    for name in bound if len(bound) > 1 else ():
+        of = env.names[name.text].type
+        doubt = _find_doubt(scope, name, of, Place.PARAMETER)
+        if doubt and (_list_members(of).get(name.text) or name.text not in list_free_names(code)):
+            _warn_of_doubt(scope, name, doubt)
+
+
+def _warn_of_doubt(scope: Scope, name: ast.Ident, doubt: str) -> None:
+    message = f"`{name.span.text}` would match every value, but {doubt}"
+    help = "write `_` to match every value, or bind another name and test it"
+    scope.ambiguities.append(Diagnostic("D828", message, name.span, help=help))
 
 
 def is_open(scope: Scope, name: ast.Ident, of: Type, env: Env) -> bool:
@@ -132,6 +150,52 @@ def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
     if len(name.text) > 1 and (near := did_you_mean(name.text, members)):  # not `n` for `no`
         return f"it resembles a case of `{t.show(of)}`; {near}"
     return ""
+
+
+def check_quorum_names(
+    scope: Scope, quorum: ast.QuorumHandler | ast.Collect, free: Container[str]
+) -> None:
+    """Report each `match` arm that binds anew a field in which the messages need not agree.
+
+    With `as`, the quorum may name the field only to collect it, so an arm that uses its name is valid.
+    """
+    parts = (part for code in filter(None, (quorum.when, quorum.body)) for part in inside(code))
+    for arm in (part for part in parts if isinstance(part, ast.Arm | ast.StatementArm)):
+        code = arm.value if isinstance(arm, ast.Arm) else arm.body
+        for name in (one for one in list_pattern_names(arm.pattern) if one.text in free):
+            message = f"`{name.span.text}` shadows a field of the quorum, and matches every value"
+            help = "choose another name, and compare the two with `if` where they must be equal"
+            if quorum.bound and name.text in list_free_names([code]):
+                scope.ambiguities.append(Diagnostic("D832", message, name.span, help=help))
+            else:
+                scope.problems.add("D203", name.span, message, help=help)
+
+
+# ---------------------------------------------------------------- numbers
+
+
+def check_numbers(scope: Scope, written: ast.Expr, of: Type) -> None:
+    """Warn of each number in a compared value that lies outside the range of its part."""
+    match written, of:
+        case ast.Number(value), t.Int():
+            _check_number(scope, written, value, of)
+        case ast.Negative(ast.Number(value)), t.Int():
+            _check_number(scope, written, -value, of)
+        case ast.Something(content), t.Option(inner):
+            check_numbers(scope, content, inner)
+        case ast.TupleValue(items), t.Tuple(parts):
+            for item, part in zip(items, parts, strict=False):
+                check_numbers(scope, item, part)
+        case (ast.SetValue(items) | ast.SeqValue(items), _) if element := t.element_of(of):
+            for item in items:
+                check_numbers(scope, item, element)
+
+
+def _check_number(scope: Scope, written: ast.Expr, value: int, of: t.Int) -> None:
+    if not of.low <= value <= of.high and not is_library(written.span.source):
+        message = f"this pattern never matches: {value} is outside the range `{t.show(of)}`"
+        help = "change the number, or widen the type"
+        scope.ambiguities.append(Diagnostic("D831", message, written.span, help=help))
 
 
 # ---------------------------------------------------------------- errors

@@ -12,6 +12,7 @@ from dsmc.frontend.typecheck import (
     constants,
     constructors,
     expressions,
+    patterns,
     roles,
     temporal,
     traffic,
@@ -294,6 +295,7 @@ def _labels(
             continue
         of = params.get(name)
         if isinstance(of, t.Int):  # a number out of range is valid, and matches no step
+            patterns.check_numbers(scope, value, of)
             given = expressions.infer(scope, value, CONSTANT).type
             of = given if isinstance(given, t.Int) else of
         if of is not None:

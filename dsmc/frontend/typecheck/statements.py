@@ -22,6 +22,7 @@ from dsmc.frontend.typecheck import (
     messages,
     names,
     on_commit,
+    patterns,
     places,
     procedures,
     results,
@@ -84,9 +85,11 @@ class Frame(Frozen):
 def block(scope: Scope, written: ast.Block, frame: Frame) -> s.Block:
     """The statements of a block; a name bound in it is known to its end."""
     found: list[s.Statement] = []
-    for item in written.items:
+    for position, item in enumerate(written.items, 1):
         made, frame = statement(scope, item, frame)
         found += made
+        if isinstance(item, ast.Let):
+            patterns.check_tuple_names(scope, item, frame.env, written.items[position:])
     return tuple(found)
 
 
@@ -230,8 +233,7 @@ def _let(scope: Scope, written: ast.Let, frame: Frame) -> tuple[tuple[s.Statemen
     e, env = expressions.infer(scope, written.value, frame.env), frame.env
     is_nested = any(isinstance(part, ast.TuplePattern) for part in written.names)
     for ident in list_pattern_names(written):
-        if ident.text != "_":
-            names.check_unused(scope, ident, env)
+        names.check_unused(scope, ident, env)
         if is_nested:  # released specs may repeat a name in a flat tuple
             env = env.bind(ident.text, e)
     if len(written.names) == 1:
