@@ -13,6 +13,7 @@ from dsmc.checker.known import KnownResults
 from dsmc.checker.options import Growth, SmallerInstance
 from dsmc.checker.plan.requests import Snapshot
 from dsmc.checker.results import LogEntry
+from dsmc.checker.review import explosion
 from dsmc.checker.review.explosion import explain_explosion
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.smaller import schedule, trial
@@ -137,7 +138,25 @@ def test_instances_after_the_time_limit_decide_and_keep_the_report(spec, monkeyp
     report = check(*load(spec(DIGITS + REPLAYS + DEEP)), options)
     assert (report.result("low").steps, report.result("deep").word) == (12, "unknown")
     assert report.smaller[0].flags == "-D DIGITS=3"
-    assert (report.statistics.states == 0) == is_abandoned
+    assert report.statistics.states >= 1_000
+    assert any(one.expected == "the check finishes" for one in report.surprises) == is_abandoned
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("hunt", [False, True])
+def test_a_check_that_is_abandoned_before_any_verdict_keeps_its_counts(spec, monkeypatch, hunt):
+    def search_and_stop(*arguments):
+        found = search(*arguments)
+        if found.statistics.stopped:
+            raise limits.LimitReached("time", 1)
+        return found
+
+    search = explicit._search
+    monkeypatch.setattr(explicit, "_search", search_and_stop)
+    monkeypatch.setattr(explosion, "LEAST_STATES", 1_000)
+    report = check(*load(spec(DIGITS + DEEP)), replace(LIMITED, hunt=hunt))
+    assert (report.result("deep").word, report.statistics.states >= 1_000) == ("unknown", True)
+    assert f"{report.statistics.states:,} states" in report_text(report)
 
 
 @pytest.mark.parametrize(("guard", "word"), [("d == 1", "violated"), ("true", "unknown")])

@@ -41,7 +41,8 @@ _LEAST_GAIN, _MOST_NAMES = 1.2, 8
 
 def explain_explosion(report: Report) -> Explosion | None:
     """Explain a large search that a limit or Ctrl-C left undecided, as far as time allows."""
-    if not report.is_limited or (report.most_states < LEAST_STATES and not report.smaller):
+    is_large = report.most_states >= LEAST_STATES or report.smaller
+    if not (report.is_limited and report.is_compiled and is_large):
         return None
     faults = {one.fault: round(one.factor, 1) for one in reversed(report.growth) if one.fault}
     found = Explosion(0, (), 0, tuple(reversed(faults.items())), tuple(_advise(report)))
