@@ -179,6 +179,21 @@ def test_a_sum_beyond_the_limit_is_a_range_error(spec, way, signs, found):
     assert (list_found(report), report.statistics.engine.name) == (found, way)
 
 
+@pytest.mark.parametrize("way", ["python", "c", "symbolic"])
+@pytest.mark.parametrize("power", [61, 64])
+def test_a_sum_of_few_large_terms_is_exact(spec, way, power):
+    top = (1 << power) - 1
+    (job,) = load(
+        spec(f"""role Account[3] {{
+          var balance: 0..{top} = {top}
+          action close {{ balance := 0 }}
+        }}
+        invariant capped {{ sum(a.balance for a in Account) <= {3 * top} }}
+        invariant never_two {{ sum(a.balance for a in Account) != {2 * top} }}""")
+    )
+    assert list_found(run_engine(job, way)) == {"never_two"}
+
+
 def test_a_bound_need_not_fit_a_float(spec):
     (job,) = load(spec(WATERMARK), Overrides((f"HIGH={10**400}",)))
     assert words(prove(job)) == {"open": "violated", "ends": "holds", "no_range_error": "holds"}

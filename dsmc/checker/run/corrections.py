@@ -332,10 +332,10 @@ def _may_overflow_in_c(_: Job, system: System) -> bool:
 
 
 def _has_large_sum(_: Job, system: System) -> bool:
-    sums = (e.of for e in list_expressions(system) if isinstance(e, x.Convert))
+    parts = (e.of if isinstance(e, x.Convert) else e for e in list_expressions(system))
     return any(
         isinstance(e, x.Fold) and isinstance(e.type, t.Int) and not is_within_limit(e.type)
-        for e in sums
+        for e in parts
     )
 
 
@@ -459,7 +459,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     ),
     Correction(
         "sum-overflow",
-        "a `sum` could exceed 2^62 without a range error",
+        "a `sum` beyond 2^62 could get a wrong value",
         _has_large_sum,
     ),
     Correction(

@@ -79,8 +79,11 @@ def fold(scope: Scope, e: ast.Fold, env: Env) -> x.Expr:
         return x.Fold(x.Quantifier(word), binders, body, body.type)
     of = t.Int(min(0, most * body.type.low), max(0, most * body.type.high))
     total = x.Fold(x.Quantifier.SUM, binders, body, of)
-    # A collection without a bound is seldom as long as it could be, so the limit is tested at run time.
-    return total if is_within_limit(of) else x.Convert(total.at(e.span), WIDEST)
+    if is_within_limit(of) or most < UNBOUNDED or not is_within_limit(body.type):
+        return total
+    # A collection without a bound is seldom as long as it could be. A test of the limit at run time
+    # lets the C engine run the spec.
+    return x.Convert(total.at(e.span), WIDEST)
 
 
 def _bound(most: int) -> int | None:
