@@ -94,14 +94,14 @@ def find_basis(job: Job, results: Iterable[Result] = (), reports: Iterable[Repor
     """
     reports = tuple(reports)
     added = tuple(warning for report in reports for warning in report.warnings)
-    results = (*results, *(result for report in reports for result in report.results))
     try:
+        results = (*results, *(result for report in reports for result in report.results))
         found = find_warnings(job, results, (report.system for report in reports[-1:]))
         return Basis(evaluate_configuration(job), tuple(dict.fromkeys((*found, *added))))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
         with hurry():
-            waits = list_unexamined_waits(job, results, stop_of(error))
+            waits = list_unexamined_waits(job, stop_of(error))
             return Basis(read_configuration(job), (*waits, *added))
 
 

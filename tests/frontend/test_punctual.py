@@ -179,13 +179,15 @@ def test_an_inconclusive_search_is_reported(spec, monkeypatch):
     (job,) = load(spec(write(DEEP)))
     report = check(job)
     assert words(report)["within_lease"] == "holds"
-    assert "D846" in [one.code for one in find_basis(job, report.results).warnings]
+    assert "D846" in [one.code for one in find_basis(job).warnings]
     undecided = check(job, Options(limits=Limits(states=10)))
     assert list_codes(undecided) == []
 
 
 def test_a_limit_does_not_hide_the_inference(explained, monkeypatch):
-    monkeypatch.setattr(warnings, "examine_waits", lambda *_: raise_stop(Stop(Cause.TIME_LIMIT)))
+    monkeypatch.setattr(
+        warnings, "examine_waits", lambda *_, **__: raise_stop(Stop(Cause.TIME_LIMIT))
+    )
     assert list_codes(explained(write("process { sleep 0; RACE }"))) == ["D846"]
 
 

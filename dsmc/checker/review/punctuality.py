@@ -31,10 +31,10 @@ _ALL_REACHED = "all"
 _ADVICE = "write `punctual` or `not punctual` before it, or before the handler of its callback"
 
 
-def examine_waits(check: Check, results: Sequence[Result]) -> list[Diagnostic]:
+def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
     """Return a warning for each inferred thread that reaches no wait.
 
-    If the search is inconclusive, there is a warning only if one of the `results` relies on the inference.
+    If the search is inconclusive, there is a warning only if the inference `is_relied_on`.
     """
     threads = _find_inferred(check.job)
     if not threads:
@@ -56,18 +56,17 @@ def examine_waits(check: Check, results: Sequence[Result]) -> list[Diagnostic]:
         if one.verdict is Verdict.VIOLATED
         else _warn_undecided(threads[one.name], one.note)
         for one in missed
-        if one.verdict is Verdict.VIOLATED or _relies_on_all_runs(results)
+        if one.verdict is Verdict.VIOLATED or is_relied_on
     ]
 
 
-def list_unexamined_waits(job: Job, results: Sequence[Result], reason: str) -> list[Diagnostic]:
+def list_unexamined_waits(job: Job, reason: str) -> list[Diagnostic]:
     """Return the warnings that are due if `examine_waits` could not finish."""
-    threads = _find_inferred(job) if _relies_on_all_runs(results) else {}
-    return [_warn_undecided(thread, reason) for thread in threads.values()]
+    return [_warn_undecided(thread, reason) for thread in _find_inferred(job).values()]
 
 
-def _relies_on_all_runs(results: Sequence[Result]) -> bool:
-    """Could one of the verdicts change if there were more runs?"""
+def relies_on_all_runs(results: Sequence[Result]) -> bool:
+    """Return whether one of the verdicts could change if there were more runs."""
     return any(
         one.verdict is (Verdict.VIOLATED if is_witness(one.prop) else Verdict.HOLDS)
         for one in results

@@ -17,7 +17,7 @@ from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.endless import examine_rest
-from dsmc.checker.review.punctuality import examine_waits, list_unexamined_waits
+from dsmc.checker.review.punctuality import examine_waits, list_unexamined_waits, relies_on_all_runs
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import INTERRUPTED, catch_stop
@@ -42,7 +42,7 @@ def find_warnings(
     results = tuple(results)
     with overtime(SHORT_OVERTIME):
         found = _generate(job, results, variants=variants)
-        waits = examine_waits(Check(job, Options(), Runner(Limits())), results)
+        waits = examine_waits(Check(job, Options(), Runner(Limits())), is_relied_on=True)
         return _sort((*waits, *found, *examine_rest(job, results).warnings))
 
 
@@ -113,6 +113,7 @@ def _has_assumptions(report: Report) -> bool:
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
     configuration, waits, found = None, None, list(report.warnings)
+    is_relied_on = relies_on_all_runs(report.results)
     runner = Runner(Limits())  # the time and memory limits are enforced below
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
     with catch_stop() as caught:
@@ -122,7 +123,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                 if configuration.constants or _has_assumptions(report):
                     configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
-                    waits = examine_waits(check, report.results)
+                    waits = examine_waits(check, is_relied_on=is_relied_on)
                     found.extend(_generate(report.job, report.results, check))
                     rest = examine_rest(
                         report.job, report.results, report.system, fair=options.fair, cache=cache
@@ -135,11 +136,11 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     if configuration is None:
         with hurry():
             configuration = read_configuration(report.job)
-    if waits is None:
+    if waits is None and is_relied_on:
         with hurry():
-            waits = list_unexamined_waits(report.job, report.results, caught.reason or INTERRUPTED)
+            waits = list_unexamined_waits(report.job, caught.reason or INTERRUPTED)
     return replace(
         runner.add_log(report),
-        warnings=_sort((*found, *waits, *runner.warnings)),
+        warnings=_sort((*found, *(waits or ()), *runner.warnings)),
         configuration=replace(configuration, fair=options.fair),
     )
