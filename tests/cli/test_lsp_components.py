@@ -128,3 +128,16 @@ role R {
         word = document.find_word(text.index(name))
         assert locate(symbol.place for symbol in Names(document, word).resolve()) == [("m", line)]
     assert [one.name for one in complete(document, text.index("commit"))] == ["commit"]
+
+
+def test_completion_offers_the_declaration_of_punctuality(tmp_path):
+    text = "message Ping\nrole R {\n  not punctual on Ping { sleep 1 }\n}\n"
+    document = Document(tmp_path / "main.dsm", {tmp_path / "main.dsm": text}, Index())
+
+    def offer(word):
+        return [one.name for one in complete(document, text.index(word))]
+
+    assert not document.problems
+    assert "punctual" in offer("punctual")
+    assert offer("on Ping")[:2] == ["process", "on"]
+    assert offer("Ping {")[0] == "Ping"

@@ -21,6 +21,11 @@ def test_contextual_keywords_can_be_names():
     assert [text for kind, text in tokens if kind is Name] == ["end", "p", "start", "roles"]
 
 
+def test_punctual_is_a_keyword_only_before_code():
+    tokens = DsmLexer().get_tokens("not punctual process punctual { punctual := true }")
+    assert [kind in Keyword for kind, text in tokens if text == "punctual"] == [True, False, False]
+
+
 def test_shipped_specs_have_no_error_tokens():
     for path in SPECS:
         assert Error not in dict(DsmLexer().get_tokens(path.read_text("utf-8"))), path

@@ -3,8 +3,10 @@
 import pytest
 
 from dsmc import Limits, Mistakes, Options, check, load
+from dsmc.checker.api import compile_job
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.review import warnings
+from dsmc.checker.run.corrections import list_corrections
 from dsmc.engine.stop import Cause, Stop, raise_stop
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reports.basis import find_basis
@@ -195,6 +197,14 @@ def test_a_cached_check_warns_again(spec, tmp_path):
     (job,) = load(spec(write("process { if never { sleep 1 }; RACE }")))
     cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
     assert [list_codes(check(job, cache=cache)) for _ in range(2)] == [["D845"]] * 2
+
+
+@pytest.mark.parametrize(("switch", "is_outdated"), [("is_on()", True), ("never", False)])
+def test_saved_work_is_outdated_only_if_the_inference_has_changed(spec, switch, is_outdated):
+    code = f"fun is_on(): bool = RETRIES > 0\nprocess {{ if {switch} {{ sleep 1 }}; never := is_on() }}"
+    (job,) = load(spec(write(code, "faults { misconfigure RETRIES in {1} at most 1 }")))
+    names = [one.name for one in list_corrections(job, compile_job(job))]
+    assert ("punctual-by-budget" in names) == is_outdated
 
 
 def test_a_misconfiguration_in_a_function_makes_no_thread_punctual(checked):
