@@ -24,7 +24,9 @@ from dsmc.traces.wording.switches import describe_switch, quote_code
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import name_change, who
 
-_THREAD_RULE = "time passes while a thread is enabled, unless it is `punctual`, as `sleep n` makes it by default"
+_THREAD_RULE = (
+    "time passes while a thread is enabled, unless it is `punctual` (the default with `sleep n`)"
+)
 _TIMEOUT_RULE = "time does not wait for `timeout when`, unlike `timeout after n` and `deadline`"
 #: A sentence counts the steps that move along in a race, if there are more.
 _MOST_LISTED = 3
