@@ -1,0 +1,82 @@
+"""The benchmark of side work turns each mechanism off, and reports what a check decided."""
+
+from unittest.mock import patch
+
+import pytest
+
+from bench.side_work import MECHANISMS, Run, describe_verdicts, disable
+from bench.side_work.__main__ import render_row
+from dsmc import Limits, Options, Reductions, check, load
+from dsmc.checker.plan import supervisors
+from dsmc.search.native import lookahead, space
+
+BY_NAME = {mechanism.name: mechanism for mechanism in MECHANISMS}
+#: `full` needs all 10 ** DIGITS states of the digits, and `easy` none of them.
+DIGITS = """spec digits
+const DIGITS: 1..9 = 6
+var digits: map<1..DIGITS, 0..9>
+var n: 0..3
+action raise(d in 1..DIGITS) when digits[d] < 9 { digits[d] := min(digits[d] + 1, 9) }
+action count { n := min(n + 1, 3) }
+invariant easy { n < 4 }
+quiescent full { forall d in 1..DIGITS: digits[d] == 9 }
+"""
+
+
+@pytest.fixture
+def check_digits(spec):
+    (job,) = load(spec(DIGITS))
+
+    def run(states, threads=1, **listeners):
+        early = Reductions(after=100)
+        options = Options(limits=Limits(states), engine="c", threads=threads, reductions=early)
+        return check(job, options, **listeners)
+
+    return run
+
+
+@pytest.mark.slow
+def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
+    both = "easy holds, full holds with `-D DIGITS=2`"
+    assert describe_verdicts(check_digits(2_000)) == both
+    with disable(BY_NAME["smaller instances"]):
+        assert describe_verdicts(check_digits(2_000)) == "easy holds"
+        with disable(BY_NAME["fewer properties"]):
+            assert describe_verdicts(check_digits(2_000)) == "nothing"
+
+
+@pytest.mark.slow
+def test_hunts_can_be_disabled(check_digits, monkeypatch):
+    monkeypatch.setattr(supervisors, "may_hunt", lambda _now, _work, had, **_: not had)
+    monkeypatch.setattr(supervisors, "HUNT_WORK", 0.001)
+
+    def list_reasons():
+        return {attempt.reason for attempt in check_digits(50_000, on_smaller=None).attempts}
+
+    assert "random" in list_reasons()
+    with disable(BY_NAME["hunts"]):
+        assert "random" not in list_reasons()
+
+
+@pytest.mark.slow
+def test_the_lookahead_can_be_disabled(check_digits, monkeypatch):
+    monkeypatch.setattr(space, "_YOUNG", -1)
+
+    def count_starts():
+        with patch.object(lookahead.Lookahead, "_record") as record:
+            check_digits(300_000, threads=2, on_smaller=None)
+        return record.call_count
+
+    assert count_starts() > 0
+    with disable(BY_NAME["lookahead"]):
+        assert count_starts() == 0
+
+
+@pytest.mark.parametrize("name", BY_NAME)
+def test_a_row_compares_the_two_runs(name):
+    mechanism = BY_NAME[name]
+    runs = Run("safe holds", 1_000, 2.0, False), Run("nothing", 9_000, 30.0, False)
+    _, model, limit, *cells = render_row(mechanism, 30, *runs)
+    assert model.startswith(mechanism.case.name)
+    assert limit == "30 s" if name == "lookahead" else limit.endswith(",000 states")
+    assert cells == ["safe holds", "nothing", "1,000", "9,000", "2.0", "30.0"]
