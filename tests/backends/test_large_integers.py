@@ -194,6 +194,21 @@ def test_a_sum_of_few_large_terms_is_exact(spec, way, power):
     assert list_found(run_engine(job, way)) == {"never_two"}
 
 
+@pytest.mark.parametrize("way", ["python", "c", "symbolic"])
+def test_arithmetic_on_a_large_sum_is_exact(spec, way):
+    top, total = 1 << 62, "sum(a.balance for a in Account)"
+    (job,) = load(
+        spec(f"""role Account[3] {{
+          var balance: 0..{top} = {top}
+          action close {{ balance := 0 }}
+        }}
+        invariant mean {{ {total} div 3 + 1 <= {top + 1} }}
+        invariant debt {{ -{total} <= 0 }}
+        invariant never_two {{ {total} div 2 != {top} }}""")
+    )
+    assert list_found(run_engine(job, way)) == {"never_two"}
+
+
 def test_a_bound_need_not_fit_a_float(spec):
     (job,) = load(spec(WATERMARK), Overrides((f"HIGH={10**400}",)))
     assert words(prove(job)) == {"open": "violated", "ends": "holds", "no_range_error": "holds"}

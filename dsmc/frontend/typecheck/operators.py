@@ -103,9 +103,15 @@ def _compare_tuples(scope: Scope, symbol: str, args: Sequence[x.Expr], span: Spa
 _ARITHMETIC = (Op.ADD, Op.SUB, Op.MUL, Op.DIV, Op.MOD, Op.NEG)
 
 
+def _is_large_sum(e: x.Expr) -> bool:
+    is_sum = isinstance(e, x.Fold) and e.quantifier is x.Quantifier.SUM
+    return is_sum and isinstance(e.type, t.Int) and not is_within_limit(e.type)
+
+
 def _bounded(scope: Scope, e: x.Expr) -> x.Expr:
+    """Report a possible overflow. Released specs may compute with a large sum, which Python does exactly."""
     of = e.type
-    if isinstance(of, t.Int) and not is_within_limit(of):
+    if isinstance(of, t.Int) and not is_within_limit(of) and not any(map(_is_large_sum, x.walk(e))):
         scope.problems.add(
             "D308",
             e.span,
