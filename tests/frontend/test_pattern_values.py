@@ -110,7 +110,7 @@ USED = "match own { some(v) => { got := v } none => { } }"
     ("member", "codes"),
     [
         (f"on 2 of Vote(v) {{ {UNUSED} }}", ["D203"]),
-        (f"on 2 of Vote(v) {{ if got == 0 {{ {USED} }} }}", ["D203"]),
+        (f"on 2 of Vote(v) {{ if got == 0 {{ {USED} }} }}", ["D832"]),
         (f"on 2 of Vote(v) as votes {{ {UNUSED} }}", ["D203"]),
         (f"on 2 of Vote(v) as votes {{ {USED} }}", ["D832"]),
         (f"on 2 of Vote(v) {{ got := v; {UNUSED} }}", ["D203"]),

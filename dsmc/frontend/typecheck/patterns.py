@@ -157,7 +157,7 @@ def check_quorum_names(
 ) -> None:
     """Report each `match` arm that binds anew a field in which the messages need not agree.
 
-    With `as`, the quorum may name the field only to collect it, so an arm that uses its name is valid.
+    An arm that uses the new value may mean to bind it, and released specs do, so it gets only a warning.
     """
     parts = (part for code in filter(None, (quorum.when, quorum.body)) for part in inside(code))
     for arm in (part for part in parts if isinstance(part, ast.Arm | ast.StatementArm)):
@@ -165,7 +165,7 @@ def check_quorum_names(
         for name in (one for one in list_pattern_names(arm.pattern) if one.text in free):
             message = f"`{name.span.text}` shadows a field of the quorum, and matches every value"
             help = "choose another name, and compare the two with `if` where they must be equal"
-            if quorum.bound and name.text in list_free_names([code]):
+            if name.text in list_free_names([code]):
                 scope.ambiguities.append(Diagnostic("D832", message, name.span, help=help))
             else:
                 scope.problems.add("D203", name.span, message, help=help)
