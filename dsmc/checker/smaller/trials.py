@@ -169,9 +169,8 @@ class Trials:
         found = _hide_time_limit(found) if self.has_own_time else found
         if error := self._find_own_error(found):
             found = _retract(found, error)
-            size = size._replace(
-                attempts=()
-            )  # the error cut its runs short, so it measures nothing
+            # The error cut its runs short, so the instance measures nothing.
+            size = size._replace(attempts=())
         s = found.statistics
         self._log.append(LogEntry("smaller", found.flags, "smaller instance", s.seconds, s))
         shown = _omit(found, self._known.decided)

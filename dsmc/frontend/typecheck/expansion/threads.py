@@ -208,8 +208,7 @@ def _convert(
             begins = ast.Atomic(ast.Block((ast.AwaitStatement(is_due).at(span), clears))).at(span)
             body = ast.Block((begins, *member.body.items))
             timeout = ast.Timeout(name, None, nothing)
-            yield Task(name, None, body, member.punctuality, timeout, is_due, f"on {unique}").at(
-                span
-            )
+            task = Task(name, None, body, member.punctuality, timeout, is_due, f"on {unique}")
+            yield task.at(span)
         case _:
             yield member
