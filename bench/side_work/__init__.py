@@ -65,7 +65,7 @@ MECHANISMS = (
         "fewer properties",
         {"dsmc.checker.strategies.side_checks.list_groups": lambda *_: []},
         Case("skeen_multicast", _FOLDER / "skeen_multicast.dsm", "target"),
-        states=1_000_000,
+        states=3_000_000,
     ),
 )
 
