@@ -356,7 +356,7 @@ MOVED = {
     "traces.scenario": "traces.scenarios.enact",
     "traces.scenario_export": "traces.scenarios.export",
     "traces.steps": "traces.record",
-    "traces.steps.branches": "traces.wording.branches",
+    "traces.steps.branches": "traces.wording.evaluations",
     "traces.steps.labels": "traces.wording.states",
     "traces.steps.titles": "traces.wording.titles",
     "traces.stepwise": "traces.lifting.stepwise",
@@ -367,6 +367,8 @@ MOVED = {
     "traces.values": "traces.record.values",
     "traces.waiting": "traces.wording.waiting",
     "traces.why": "traces.explanation.why",
+    "traces.wording.branches": "traces.wording.evaluations",
+    "traces.wording.switches": "traces.wording.evaluations",
     "typecheck": "frontend.typecheck",
 }
 #: For a current module, the names that its old paths offered, and where each is now.

@@ -12,7 +12,7 @@ from dsmc.frontend.syntax.spans import join_lines
 from dsmc.traces.record.phrases import Phrase, StepRef
 from dsmc.traces.record.terms import Shown, expand
 from dsmc.traces.story.build import build_story
-from dsmc.traces.wording.branches import describe_test
+from dsmc.traces.wording.evaluations import describe_test
 from tests.support.common import ROOT
 from tests.traces.conftest import BUILDERS
 

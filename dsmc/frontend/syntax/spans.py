@@ -40,6 +40,17 @@ def find_statement(span: Span) -> Node | None:
     return None
 
 
+def find_enclosing(span: Span) -> Span:
+    """Return the innermost statement that contains a span, or the span itself if there is none."""
+    found = span
+    for node in _list_starting(span._replace(start=0, end=span.start + 1)):
+        items = node.items if isinstance(node, ast.Block) else ()
+        for one in (node,) if isinstance(node, ast.IfStatement) else items:
+            if one.span.start <= span.start and span.end <= one.span.end:
+                found = one.span
+    return found
+
+
 def find_head(span: Span) -> Span:
     """Return the code of a statement before its first block, or all of it if it has none."""
     starts = (node.span.start for node in list_syntax(span) if isinstance(node, ast.Block))

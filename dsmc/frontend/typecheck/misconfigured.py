@@ -33,6 +33,7 @@ def declare(scope: Scope, faults: ast.Faults | None) -> None:
 def read(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
     """The value of a constant here. Properties, assertions and ghosts see the declared value."""
     value, of = constants.constant(scope, ident.text), scope.misconfigured.get(ident.text)
+    scope.constant_uses[ident.span, ident.text] = None
     is_code = env.mode in (Mode.CODE, Mode.FUNCTION) and not env.ghost
     if of is None or env.role is None or env.me is None or not is_code or value == POISON:
         return value

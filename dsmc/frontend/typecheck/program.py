@@ -57,6 +57,8 @@ class Checked(Frozen):
     compares: tuple[tuple[Span, bool], ...] = ()
     #: The warnings about names in patterns that could be meant either way.
     ambiguities: tuple[Diagnostic, ...] = ()
+    #: The place of each use of a constant, with the constant's qualified name.
+    constant_uses: tuple[tuple[Span, str], ...] = ()
 
 
 @cache_per_instance
@@ -87,7 +89,9 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     compares = tuple(scope.compares.items())
     if found:
         return Checked(None, found, compares=compares)
-    return Checked(program, (), values, assumed, compares, tuple(scope.ambiguities))
+    return Checked(
+        program, (), values, assumed, compares, tuple(scope.ambiguities), tuple(scope.constant_uses)
+    )
 
 
 def scope_of(

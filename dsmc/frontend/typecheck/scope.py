@@ -104,6 +104,8 @@ class Scope:
         self.members: dict[str, list[tuple[str, int]]] = {}  # enum member -> enums that have it
         self.role_members: dict[str, dict[str, Declared]] = {}
         self.constants: dict[str, x.Lit] = {}
+        #: The place and the qualified name of each use of a constant, in order.
+        self.constant_uses: dict[tuple[Span, str], None] = {}
         self.overrides: dict[str, ast.Expr | x.Lit] = {}
         self.types: dict[str, Type] = {}
         self.functions: dict[str, Function] = {}

@@ -1,28 +1,41 @@
 """Instruments a program, so that a replay can reverse one decision of the user's code at a time.
 
 A decision is a condition on constants, or whether to execute an assignment. Each becomes a
-call of the function `DECIDE`, which returns its second argument unless a replay redefines it.
+call of the function `DECIDE`, which returns its last argument unless a replay redefines it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from itertools import permutations
 from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.program import Checked
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
+from dsmc.ir.build import apply
 from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
+from dsmc.ir.show import show
 from dsmc.ir.simplify import simplify
-from dsmc.traces.record.findings import Switch
+from dsmc.ir.system import System
+from dsmc.traces.explanation.computations import Computation
+from dsmc.traces.record.code import is_inside, is_written
+from dsmc.traces.record.findings import Overruled, Reversal, Switch
+from dsmc.traces.record.phrases import Argument
 
 _NUMBER = t.Int(0, 1 << 30)
+_PARAMETERS = (("number", _NUMBER), ("copy", _NUMBER), ("value", t.BOOL))
+_VALUE = x.Local("value", t.BOOL)
+_CONNECTIVES = (Op.NOT, Op.AND, Op.OR)
+_EXPRESSIONS = (x.Lit, x.Apply, x.Let, x.Cond, x.Fold, x.Call, x.Local, x.Global, x.Field, x.IsCase)
 
 Decision: TypeAlias = Switch | s.Assign
 
@@ -35,38 +48,52 @@ class _Operand(NamedTuple):
     result: bool
 
 
-def instrument(program: Program, constants: Mapping[str, str]) -> tuple[Program, list[Decision]]:
-    """Return the instrumented program and its decisions, by number."""
-    marker = _Marker(constants)
-    parts = {
-        name: marker.visit(getattr(program, name), None)
-        for name in ("codes", "procs", "actions", "functions")
-    }
-    parameters = (("number", _NUMBER), ("value", t.BOOL))
-    parts["functions"] += (x.Function(DECIDE, parameters, t.BOOL, x.Local("value", t.BOOL)),)
-    return replace(program, **parts), marker.decisions
+class _Site(NamedTuple):
+    """An evaluation of a `copy` of a switch, with the `others` that it is joined to."""
+
+    copy: int
+    others: tuple[Computation, ...]
+    elements: tuple[Argument, ...]
 
 
-class _Marker:
-    def __init__(self, constants: Mapping[str, str]) -> None:
-        self._constants = constants
-        self.decisions: list[Decision] = []
+class Decisions:
+    """An instrumented `program`, and its decisions by number.
+
+    The copies of one piece of code, such as an inlined function, make the same decision. They may belong
+    to different statements, so each also has a number of its own.
+    """
+
+    def __init__(self, program: Program, checked: Checked) -> None:
+        values = dict(checked.constants)
+        self._constants = defaultdict[Span, dict[str, x.Lit]](dict)
+        for span, name in checked.constant_uses:
+            self._constants[span][name] = values[name]
+        self.all: list[Decision] = []
+        self._copies: list[Decision] = []
         self._numbers: dict[tuple[Node, Span], int] = {}
+        parts = {
+            name: self._visit(getattr(program, name))
+            for name in ("codes", "procs", "actions", "functions")
+        }
+        parts["functions"] += (x.Function(DECIDE, _PARAMETERS, t.BOOL, _VALUE),)
+        self.program = replace(program, **parts)
 
-    def visit(self, node: Any, loop: Node | None) -> Any:
-        """Instrument any part of a program. `loop` is the one in whose domain it is."""
+    def _visit(self, node: Any, loop: s.For | None = None) -> Any:
+        """Instrument any part of a program. `loop` is the one whose elements it selects."""
         if isinstance(node, tuple):
-            return tuple(self.visit(one, loop) for one in node)
+            return tuple(self._visit(one, loop) for one in node)
         if not isinstance(node, Node) or isinstance(node, x.Lit | s.Assert):
             return node
         parts = {}
         for name in node._fields:
             part = getattr(node, name)
             if isinstance(part, _EXPRESSIONS) and part.type == t.BOOL:
-                parts[name] = self._visit_condition(part, part, loop or node, (), is_positive=True)
+                owner = loop if loop and name == "where" else node
+                parts[name] = self._visit_condition(part, part, owner, (), is_positive=True)
+            elif isinstance(node, s.For) and isinstance(part, x.Fold):
+                parts[name] = self._visit(part, node)
             else:
-                is_domain = isinstance(node, s.For) and name == "domain"
-                parts[name] = self.visit(part, node if is_domain else loop)
+                parts[name] = self._visit(part, loop if name == "binders" else None)
         if isinstance(node, s.Assign) and is_written(node.span):
             place = node.place
             if node.value.type == place.type or isinstance(place.type, t.Int):
@@ -84,8 +111,8 @@ class _Marker:
         is_positive: bool,
     ) -> x.Expr:
         """Instrument the constant operands in a part of a `whole` condition."""
-        names = (one.span.text for one in x.walk(e) if isinstance(one, x.Lit))
-        used = {name: self._constants[name] for name in names if name in self._constants}
+        literals = (one for one in x.walk(e) if isinstance(one, x.Lit))
+        used = dict(filter(None, map(self._find_constant, literals)))
         is_closed = bool(used) and not (x.free_names(e) or reads_state(e))
         if is_closed and is_written(e.span) and isinstance(known := simplify(e), x.Lit):
             holds = known.value == is_positive
@@ -93,8 +120,8 @@ class _Marker:
             constants = tuple(used.items())
             switch = Switch(e, bool(known.value), constants, whole, owner, holds, overruled)
             return self._mark(e, switch)
-        if not (used and isinstance(e, x.Apply) and e.op in (Op.NOT, Op.AND, Op.OR)):
-            return self.visit(e, None)  # type: ignore[no-any-return]
+        if not (used and isinstance(e, x.Apply) and e.op in _CONNECTIVES):
+            return self._visit(e)  # type: ignore[no-any-return]
         is_positive ^= e.op is Op.NOT
         value, args = e.op is Op.AND, []
         for arg in e.args:
@@ -104,18 +131,97 @@ class _Marker:
             )
         return replace(e, args=tuple(args))
 
+    def _find_constant(self, literal: x.Lit) -> tuple[str, str] | None:
+        """Return the name and the value of the constant that a literal stands for, if any.
+
+        The instances of an imported file share its code. Only its value then shows whose constant it is.
+        """
+        found = self._constants.get(literal.span, {})
+        if len(found) > 1:
+            found = {name: one for name, one in found.items() if one.value == literal.value}
+        for name, one in found.items():
+            return name if len(found) == 1 else literal.span.text, show(one.type, one.value)
+        return None
+
     def _mark(self, condition: x.Expr, decision: Decision) -> x.Expr:
-        """The copies of one piece of code, such as an inlined function, make the same decision."""
         code = decision.operand if isinstance(decision, Switch) else decision
-        number = self._numbers.setdefault((code, code.span), len(self.decisions))
-        if number == len(self.decisions):
-            self.decisions.append(decision)
-        return x.Call(DECIDE, (x.Lit(number, _NUMBER), condition), t.BOOL).at(condition.span)
+        number = self._numbers.setdefault((code, code.span), len(self.all))
+        if number == len(self.all):
+            self.all.append(decision)
+        self._copies.append(decision)
+        numbers = x.Lit(number, _NUMBER), x.Lit(len(self._copies) - 1, _NUMBER)
+        return x.Call(DECIDE, (*numbers, condition), t.BOOL).at(condition.span)
+
+    def add_evaluation(
+        self, reversal: Reversal, number: int, computations: Iterable[Computation]
+    ) -> Reversal:
+        """Return a reversal with the operands that its switch overrules where it first decides.
+
+        If it decides in none of the computations, no operand is stated. Nor is a statement, if the copies
+        of the switch belong to several.
+        """
+        sites = (site for one in computations for site in _list_sites(one, number))
+        if (site := next(sites, None)) is None:
+            first, own = reversal.switch, reversal.switch.operand
+            copies = (one for one in self._copies if isinstance(one, Switch))
+            if all(
+                one.owner.span == first.owner.span for one in copies if one.operand.span == own.span
+            ):
+                return reversal
+            return replace(
+                reversal, switch=replace(first, condition=own, owner=own, holds=first.value)
+            )
+        switch = self._copies[site.copy]
+        assert isinstance(switch, Switch)
+        parts = [part for other in site.others for part in _split_connectives(other)]
+        parts = [part for part in parts if not _states_value(part)]
+        overruled = []
+        for e, value in switch.overruled:
+            inside = (part for part in parts if is_inside(part.span, e.span))
+            inputs = tuple(pair for part in inside for pair in part.list_inputs())
+            overruled.append(Overruled(e.span, value, inputs))
+        return replace(reversal, switch=switch, overruled=tuple(overruled), elements=site.elements)
 
 
-_EXPRESSIONS = (x.Lit, x.Apply, x.Let, x.Cond, x.Fold, x.Call, x.Local, x.Global, x.Field, x.IsCase)
+def reverse_in(system: System, number: int) -> System:
+    """Return an instrumented system in which one decision has the opposite value."""
+    body = apply(Op.NE, _VALUE, x.equal(x.Local("number", _NUMBER), x.Lit(number, _NUMBER)))
+    functions = (replace(f, body=body) if f.name == DECIDE else f for f in system.functions)
+    return replace(system, functions=tuple(functions))
 
 
-def is_written(span: Span) -> bool:
-    """Is some code the user's own?"""
-    return bool(span.source.name) and not is_prelude(span.source)
+def _list_sites(
+    one: Computation, number: int, others: tuple[Computation, ...] = ()
+) -> Iterator[_Site]:
+    """Yield the evaluations of a decision that none of the `others` around it makes irrelevant."""
+    match one.expr:
+        case x.Call(name, (x.Lit(decision), x.Lit(copy), _)) if (name, decision) == (
+            DECIDE,
+            number,
+        ):
+            yield _Site(copy, others, one.elements)
+        case x.Apply(Op.AND | Op.OR as op):
+            for part, other in permutations(one.operands):
+                if other.value and other.is_true == (op is Op.AND):
+                    yield from _list_sites(part, number, (*others, other))
+        case e if any(isinstance(part, x.Call) for part in x.walk(e)):
+            kept = others if isinstance(e, x.Apply) and e.op is Op.NOT else ()
+            for part in one.list_evaluated():
+                yield from _list_sites(part, number, kept)
+
+
+def _states_value(one: Computation) -> bool:
+    """Is it a true comparison with a literal, whose code gives the value of its operand?"""
+    match one.expr:
+        case x.Apply(Op.EQ | Op.NE as op, (_, x.Lit())):
+            return one.is_true == (op is Op.EQ)
+    return False
+
+
+def _split_connectives(one: Computation) -> list[Computation]:
+    """Return the conditions that the spec joins with `and`, `or` and `not`."""
+    is_joined = isinstance(one.syntax, ast.Binary) and one.syntax.op in ("and", "or")
+    is_operator = isinstance(one.expr, x.Apply) and one.expr.op in _CONNECTIVES
+    if is_operator and (is_joined or isinstance(one.syntax, ast.Negated | None)):
+        return [part for operand in one.operands for part in _split_connectives(operand)]
+    return [one]

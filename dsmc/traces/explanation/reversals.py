@@ -20,11 +20,11 @@ from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import RangeError
-from dsmc.ir.show import show
 from dsmc.ir.stmt import Assign
 from dsmc.traces.explanation.certainty import AnyCause, Runs, mark_if_certain
+from dsmc.traces.explanation.computations import Computation, Recorder
 from dsmc.traces.explanation.continuation import identify_code, list_failed
-from dsmc.traces.explanation.decisions import Decision, instrument
+from dsmc.traces.explanation.decisions import Decision, Decisions, reverse_in
 from dsmc.traces.explanation.replays import (
     AT_ONCE,
     Confirmation,
@@ -35,10 +35,10 @@ from dsmc.traces.explanation.replays import (
 )
 from dsmc.traces.explanation.slicing import list_conditions
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.accesses import Location, Tracer
 from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.findings import Reversal, StaleWrite, Switch, TurningPoint
+from dsmc.traces.record.findings import Alternative, Reversal, StaleWrite, Switch, TurningPoint
 from dsmc.traces.record.following import Path, count_differences
 from dsmc.traces.record.timers import is_tick
 
@@ -58,7 +58,7 @@ class _Machine(PythonMachine):
         self.decisions, self.reversed, self.met = decisions, -1, set[int]()
         self.redefine(DECIDE, self._decide)
 
-    def _decide(self, number: int, value: bool) -> bool:
+    def _decide(self, number: int, _copy: int, value: bool) -> bool:
         decision = self.decisions[number]
         if isinstance(decision, Switch) and value != decision.value:
             return value
@@ -94,6 +94,8 @@ class _Reversals(Replays):
         self._shared = [v.name for v in same if v.purpose is not y.Purpose.COUNTER]
         #: The decisions that each step may make. One more step stands for the end of the run.
         self._met: list[set[int]] = [set()]
+        #: The steps of this system that repeat each step of the run, apart from long waits.
+        self._repeated: dict[int, tuple[TracedStep, ...]] = {}
         super().__init__(trace, machine, number)
 
     def _repeat_original(self) -> tuple[list[State], set[int]]:
@@ -107,7 +109,9 @@ class _Reversals(Replays):
             if taken:
                 states += paths[0].list_states()[1:]
             else:
-                states.append(self._advance(start, n, AT_ONCE, violated)[0][0].state)
+                path = self._advance(start, n, AT_ONCE, violated)[0][0]
+                states.append(path.state)
+                self._repeated[n] = path.list_steps()
             self._met += [set(machine.met), *[set[int]()] * (taken - 1)]
         if self._trace.loop is not None:
             self._set_goal([machine.decode(state) for state in states])
@@ -150,6 +154,23 @@ class _Reversals(Replays):
         self._use(number if isinstance(self._mutable.decisions[number], Switch) else -1)
         return mark_if_certain(cause, self._mutable, self._number, Runs(confirmed.changed))
 
+    def list_computations(self, number: int, alternative: Alternative) -> Iterator[Computation]:
+        """Yield what the step computes in which a decision is first reversed.
+
+        A decision may also keep code from running. So the code that the alternative runs in the same
+        state follows.
+        """
+        system, start, decode = self._mutable.system, alternative.start, self._mutable.decode
+        shared, changed = self._select_shared(start - 1).items(), reverse_in(system, number)
+        for one, steps in ((system, self._repeated.get(start, ())), (changed, alternative.steps)):
+            tracer, recorder, before = Tracer(one), Recorder(one), decode(alternative.first)
+            for step in steps:
+                if one is changed and any(before[name] != value for name, value in shared):
+                    break
+                accesses = tracer.list_accesses(step, before, after := decode(step.target))
+                yield from (found for _, found in recorder.record(start, before, accesses))
+                before = after
+
     def _use(self, number: int) -> None:
         self._mutable.reversed = number
         self._mutable.met.clear()
@@ -181,13 +202,12 @@ class _Instrumented:
     """The decisions in a job with some properties, and the system that can reverse them."""
 
     def __init__(self, job: Job, names: tuple[str, ...]) -> None:
-        constants = check_spec(job.files, job.instance).constants
-        values = {name: show(e.type, e.value) for name, e in constants}
-        self._program, self.decisions = instrument(derive(job, properties=names).program, values)
+        checked = check_spec(job.files, job.instance)
+        self.decisions = Decisions(derive(job, properties=names).program, checked)
 
     @cached_property
     def system(self) -> y.System:
-        return lower(self._program)
+        return lower(self.decisions.program)
 
 
 @cache_on_node
@@ -204,7 +224,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | St
     known = _get_instrumented(trace.execution.system)
     if names not in known:
         known[names] = _Instrumented(job, names)
-    decisions = known[names].decisions
+    decisions = known[names].decisions.all
     switches = {k: one for k, one in enumerate(decisions) if isinstance(one, Switch)}
     chosen = {name.text for name, _ in job.instance.constants}
     likely = {k: one for k, one in switches.items() if chosen & dict(one.constants).keys()}
@@ -223,15 +243,17 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | St
             return None
         found = _find_switch(trace, replays, likely)
         if found := found or _find_switch(trace, replays, others, is_local=bool(likely)):
-            return found
+            number, reversal = found
+            computations = replays.list_computations(number, reversal.alternative)
+            return known[names].decisions.add_evaluation(reversal, number, computations)
         return _find_stale_write(trace, prop, replays, decisions) if seeks_write else None
     return None
 
 
 def _find_switch(
     trace: TraceData, replays: _Reversals, switches: dict[int, Switch], *, is_local: bool = False
-) -> Reversal | None:
-    """Return a switch, and the last step from which its reversal averts the violation.
+) -> tuple[int, Reversal] | None:
+    """Return the number of a switch, and the last step from which its reversal averts the violation.
 
     It must overrule another operand, or be the only one. Among several, the one that disables the
     fewest steps is preferred. If it `is_local`, it disables no receipt: such a constant sets the workload.
@@ -250,7 +272,7 @@ def _find_switch(
     best = min(candidates, key=lambda k: len(found[k].skipped))
     alternative = found[best].alternative
     reversal = Reversal(min(alternative.start, trace.length), switches[best], alternative)
-    return replays.mark_if_certain(reversal, best, found[best])
+    return best, replays.mark_if_certain(reversal, best, found[best])
 
 
 def _ends_with_tick(trace: TraceData) -> bool:

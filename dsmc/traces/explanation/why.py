@@ -85,9 +85,16 @@ def decide(e: x.Expr, world: World, names: Names) -> bool | None:
         return None
 
 
-def is_bound(e: x.Expr, names: Names) -> bool:
+def is_bound(e: x.Expr, names: Values) -> bool:
     """Return whether every local that an expression reads, and does not bind itself, has a value."""
     return x.find_usage(e).free <= names.keys()
+
+
+def is_inverted(e: x.Expr) -> bool:
+    """Return whether an expression is the `in` inside a `not in`, whose span it has."""
+    syntax, is_negation = find_expression(e.span), isinstance(e, x.Apply) and e.op is Op.NOT
+    is_test = not (is_negation or isinstance(e, x.Lit))
+    return is_test and isinstance(syntax, ast.Binary) and syntax.op == "not in"
 
 
 class Why:
@@ -224,9 +231,12 @@ class Why:
         operands: dict[object, Operand] = {}
         for one in [] if value is None else self._list_operands(e, names):
             operands.setdefault((one.code, str(one.value), one.summands), one)
+        value = value if value is None else value != is_inverted(e)
         condition = Condition(e, names, code, value, list(operands.values()))
         self.conditions.append(condition)
-        return [condition._replace(details=tuple(details or ()))]
+        fact = condition._replace(details=tuple(details or ()))
+        namesakes = _list_namesakes(e, names)
+        return [Binding(namesakes, (fact,)) if namesakes else fact]
 
     def _list_operands(self, e: x.Expr, names: Names) -> list[Operand]:
         """Return what is compared, and what functions are called with."""
@@ -274,6 +284,18 @@ class Why:
             return Shown(e.type, evaluate(e, self._world, names))
         except RangeError:
             return None
+
+
+def _list_namesakes(e: x.Expr, names: Names) -> tuple[Argument, ...]:
+    """Return the parameters of an inlined function that are spelled like another bound name."""
+    spelled = set(map(written, names))
+    uses = (one for one in x.walk(e) if isinstance(one, x.Local) and one.name in names)
+    found = {
+        one.span.text: Shown(one.type, names[one.name])
+        for one in uses
+        if one.span.text in spelled - {written(one.name)}
+    }
+    return tuple(Argument(*pair) for pair in found.items())
 
 
 def _find_map(e: x.Fold) -> x.Expr | None:

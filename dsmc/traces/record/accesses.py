@@ -7,13 +7,13 @@ from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
 
-from dsmc.backends.python.machine import TracedStep
+from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.limits import poll
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
-from dsmc.ir.evaluate import World, evaluate, members
+from dsmc.ir.evaluate import FunctionLike, World, evaluate, members
 from dsmc.ir.execute import Ends, Interpreter, update_variable
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op, RangeError
@@ -22,6 +22,7 @@ from dsmc.ir.types import Type, Value
 from dsmc.traces.record.domains import list_domain
 
 Values = Mapping[str, Value]
+Testing = s.If | s.While | s.For | s.Assert
 #: A step with more paths or loop iterations is taken to access every variable in its code.
 _MAX_PATHS, _MAX_ROUNDS = 200, 100
 
@@ -42,17 +43,18 @@ class Location(NamedTuple):
 
 
 class Evaluation(NamedTuple):
-    """A condition, domain or assigned value, and the state and local names in which it is evaluated.
+    """An expression of a step, and the state and local names in which it is evaluated.
 
-    The `statement` is the branch or loop that it controls, if any. Slicing finds out whether a condition
-    `decides` anything that matters.
+    A guard, condition or loop domain `controls` the step. The `statement` is its branch or loop, or an
+    assertion. Slicing finds out whether a condition `decides` anything that matters.
     """
 
     expr: x.Expr
     state: Values
     names: Values
-    statement: s.If | s.While | s.For | None = None
+    statement: Testing | None = None
     decides: bool = False
+    controls: bool = False
 
 
 class Access(NamedTuple):
@@ -71,6 +73,12 @@ class _Path(NamedTuple):
     state: Values
     names: Values
     accesses: tuple[Access, ...] = ()
+    events: tuple[Event, ...] = ()
+
+
+def make_step_world(functions: Mapping[str, FunctionLike], state: Values) -> World:
+    """Return the world in which to evaluate the code of a step. Observers keep their state."""
+    return World(functions, state, observe=lambda _name, _event, args: args[0])
 
 
 def list_reads(e: x.Expr, world: World, names: Values) -> set[Location]:
@@ -78,7 +86,7 @@ def list_reads(e: x.Expr, world: World, names: Values) -> set[Location]:
     if it has one.
     """
     found: set[Location] = set()
-    with suppress(RangeError):
+    with suppress(RangeError, RecursionError):
         found.update(_read(e, world, names))
     return found
 
@@ -169,34 +177,41 @@ class Tracer(Interpreter[_Path]):
         super().__init__(_MAX_ROUNDS)
         self._functions = system.functions_by_name
         self._ignored = {*system.channels, *(o.variable for o in system.observers)}
-        self._variables = system.variables
+        self._variables, self._init = system.variables, system.init
         #: What the current step has reported or written.
         self._results: list[tuple[Type, Value]] = []
 
     def list_accesses(self, step: TracedStep, before: Values, after: Values | None) -> list[Access]:
         """Return the accesses of a step in program order. `after` is None if the step fails."""
         action = step.action
-        self._results = [pair for e in step.events for pair in zip(e.types, e.values, strict=False)]
-        self._results += (
-            (v.type, after[v.name])
-            for v in self._variables
-            if after and after[v.name] != before[v.name]
-        )
         start = _Path(before, {name: value for name, value, _ in step.labels})
-        if after is not None:  # a step that fails in its heading lacks some labels
-            with suppress(RangeError, RecursionError):
-                guards = (*(param.where for param in action.params), action.guard)
-                head = [
-                    self._read(e, start) if e in guards else Access(self._find_sources(e, start))
-                    for e in head_of(action)
-                ]
-                for end in islice(self.run(action.body, start), _MAX_PATHS):
-                    if all(end.state[v] == after[v] for v in before.keys() - self._ignored):
-                        return [*head, *end.accesses]
+        if after and (body := self._follow(action.body, start, step.events, after)) is not None:
+            guards = (*(param.where for param in action.params), action.guard)
+            return [*(self._read(e, start, controls=e in guards) for e in head_of(action)), *body]
         read = looked_at([*head_of(action), *s.all_exprs(action.body)], self._functions)
         sources = frozenset(Location(name) for name in read if name not in self._ignored)
         targets = sorted(s.assigned(action.body) - self._ignored)
         return [Access(sources), *(Access(sources, Location(name)) for name in targets)]
+
+    def list_initial(self, events: Sequence[Event], first: Values) -> Sequence[Access]:
+        """Return the accesses of the initialisation that has some events and leads to a first state."""
+        blank = _Path({v.name: t.default(v.type) for v in self._variables}, {})
+        return self._follow(self._init, blank, events, first) or ()
+
+    def _follow(
+        self, block: s.Block, start: _Path, events: Sequence[Event], after: Values
+    ) -> Sequence[Access] | None:
+        """Return the accesses of the path through some code that has these events and results."""
+        self._results = [pair for e in events for pair in zip(e.types, e.values, strict=False)]
+        self._results += (
+            (v.type, after[v.name]) for v in self._variables if after[v.name] != start.state[v.name]
+        )
+        compared = after.keys() - self._ignored
+        with suppress(RangeError, RecursionError):
+            for end in islice(self.run(block, start), _MAX_PATHS):
+                if end.events == tuple(events) and all(end.state[v] == after[v] for v in compared):
+                    return end.accesses
+        return None
 
     def can_change(self, block: s.Block, state: Values, names: Values) -> bool:
         """Is a path through some code known to complete and change the state?"""
@@ -209,12 +224,19 @@ class Tracer(Interpreter[_Path]):
         """Also record what marks, assertions and the domains of loops and choices read."""
         poll()
         match statement:
-            case s.Mark(kind, args) if kind != "set":  # that kind only repeats an assignment
-                for arg in args:
+            case s.Mark(kind, args, text):
+                for arg in args if kind != "set" else ():  # that kind only repeats an assignment
                     at = self._record(arg, at)
+                values = tuple(self._evaluate(arg, at) for arg in args)
+                event = Event(kind, values, tuple(arg.type for arg in args), text)
+                at = at._replace(events=(*at.events, event))
+            case s.Assert(e, number):
+                at = self._record(e, at, statement)
+                if not self._evaluate(e, at):
+                    at = at._replace(events=(*at.events, Event("assert", (), (), str(number))))
             case s.For(domain=e):
-                at = self._test(e, at, statement)
-            case s.Assert(e) | s.Pick(domain=e):
+                at = self._record(e, at, statement, controls=True)
+            case s.Pick(domain=e):
                 at = self._record(e, at)
         return super().execute(statement, at)
 
@@ -238,7 +260,7 @@ class Tracer(Interpreter[_Path]):
         """Record and execute the binding of a local name."""
         access = self._read(value, at)._replace(target=Location("", (name,)), replaces=True)
         names = {**at.names, name: self._evaluate(value, at)}
-        return _Path(at.state, names, (*at.accesses, access))
+        return at._replace(names=names, accesses=(*at.accesses, access))
 
     def list_elements(self, statement: s.Pick | s.For, at: _Path) -> Sequence[Value]:
         """Return the elements of the domain. For a wide `pick`, those among the step's results."""
@@ -256,23 +278,22 @@ class Tracer(Interpreter[_Path]):
 
     def require(self, condition: x.Expr, at: _Path) -> _Path | None:
         """Record a condition that holds."""
-        return self._test(condition, at) if self._evaluate(condition, at) else None
+        return self._record(condition, at, controls=True) if self._evaluate(condition, at) else None
 
     def branch(self, statement: s.If | s.While, at: _Path) -> Iterable[tuple[bool, _Path]]:
         """Record a condition and take its branch."""
         holds = bool(self._evaluate(statement.condition, at))
-        return [(holds, self._test(statement.condition, at, statement))]
+        return [(holds, self._record(statement.condition, at, statement, controls=True))]
 
-    def _test(self, e: x.Expr, at: _Path, statement: s.If | s.While | s.For | None = None) -> _Path:
-        return at._replace(accesses=(*at.accesses, self._read(e, at, statement)))
-
-    def _record(self, e: x.Expr, at: _Path) -> _Path:
-        return at._replace(accesses=(*at.accesses, Access(self._find_sources(e, at))))
+    def _record(
+        self, e: x.Expr, at: _Path, statement: Testing | None = None, *, controls: bool = False
+    ) -> _Path:
+        return at._replace(accesses=(*at.accesses, self._read(e, at, statement, controls=controls)))
 
     def _read(
-        self, e: x.Expr, at: _Path, statement: s.If | s.While | s.For | None = None
+        self, e: x.Expr, at: _Path, statement: Testing | None = None, *, controls: bool = False
     ) -> Access:
-        evaluation = Evaluation(e, at.state, at.names, statement)
+        evaluation = Evaluation(e, at.state, at.names, statement, controls=controls)
         return Access(self._find_sources(e, at), evaluation=evaluation)
 
     def _find_sources(self, e: x.Expr, at: _Path) -> frozenset[Location]:
@@ -284,4 +305,4 @@ class Tracer(Interpreter[_Path]):
         return evaluate(e, self._make_world(at), at.names)
 
     def _make_world(self, at: _Path) -> World:
-        return World(self._functions, at.state, observe=lambda _name, _event, args: args[0])
+        return make_step_world(self._functions, at.state)

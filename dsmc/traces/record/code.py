@@ -6,14 +6,32 @@ from collections.abc import Mapping
 
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.lower.flow.titles import LONG_BLOCK
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.spans import find_expression, find_head, list_syntax
+from dsmc.frontend.syntax.spans import find_enclosing, find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
+from dsmc.ir.stmt import Block
 from dsmc.ir.system import Construct, Kind, Origin
-from dsmc.traces.record.phrases import Code, Part, Phrase, fill, join, list_parts, select
+from dsmc.traces.record.phrases import Code, Part, Phrase, fill, join, list_parts, quote, select
 
 #: The steps whose titles say what a statement does, instead of quoting it.
 _OUTCOMES = (Construct.LOOP_END, Construct.WAIT, Construct.WAKE)
+#: A sentence abbreviates longer code.
+_LONGEST = 70
+
+
+def is_written(span: Span) -> bool:
+    """Is some code the user's own?"""
+    return bool(span.source.name) and not is_prelude(span.source)
+
+
+def is_quotable(span: Span) -> bool:
+    """Is it an expression of the spec, and not one that lowering or a library has made?
+
+    The code of a component has the span of its instance's name, or of the handler that it calls.
+    """
+    syntax = find_expression(span) if is_written(span) else None
+    return syntax is not None and not isinstance(syntax, ast.Assign | ast.Ident | ast.Pattern)
 
 
 def write_span(span: Span) -> str:
@@ -28,6 +46,25 @@ def abbreviate_span(span: Span, length: int) -> str:
     starts = (span._replace(end=node.span.end) for node in list_syntax(span))
     fitting = (code for code in map(write_span, starts) if len(code) < length)
     return Phrase(max(fitting, key=len, default=""), " …")
+
+
+def quote_code(span: Span) -> str:
+    """Return abbreviated code in backticks, or nothing if the user has not written it."""
+    code = abbreviate_span(span, _LONGEST) if is_written(span) else ""
+    return code and quote(code)
+
+
+def quote_statements(block: Block, condition: Span = NOWHERE) -> str:
+    """Quote the statements of the spec that a block comes from. A call has only its own span.
+
+    A statement that also contains the `condition` of the block is not quoted as a whole.
+    """
+    spans = [one.span for one in block if is_written(one.span)]
+    ends = []
+    for span in (*spans[:1], *spans[-1:]):
+        whole = find_enclosing(span)
+        ends.append(span if is_inside(condition, whole) else whole)
+    return quote_code(ends[0].to(ends[1])) if ends else ""
 
 
 def write_expression(e: x.Expr, code: str = "") -> str:

@@ -5,10 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.base.frozen import Frozen, Node
+from dsmc.base.source import Span
 from dsmc.ir.expr import Expr
 from dsmc.ir.stmt import Assign
 from dsmc.ir.system import Origin, System
 from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.phrases import Argument
+from dsmc.traces.record.terms import Shown
 
 if TYPE_CHECKING:
     from dsmc.backends.python.machine import TracedStep
@@ -98,12 +101,25 @@ class Switch(Frozen):
     overruled: tuple[tuple[Expr, bool], ...]
 
 
+class Overruled(Frozen):
+    """An operand that a switch has overruled in a step: its code, its value, and the values inside it."""
+
+    code: Span
+    value: bool
+    inputs: tuple[tuple[Span, Shown], ...]
+
+
 class Reversal(Frozen):
-    """A step in which a switch decides. With the opposite value from there on, there is no violation."""
+    """A step in which a switch decides. With the opposite value from there on, there is no violation.
+
+    Inside a quantifier or the `where` of a loop, it decides for some `elements`.
+    """
 
     step: int
     switch: Switch
     alternative: Alternative
+    overruled: tuple[Overruled, ...] = ()
+    elements: tuple[Argument, ...] = ()
 
     @property
     def is_after_end(self) -> bool:

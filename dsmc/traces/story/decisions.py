@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from dsmc.traces.explanation.branches import is_idle
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.phrases import Equation, list_parts
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.branches import is_idle
 
 #: A step states at most so many, the last ones.
 _MOST = 3

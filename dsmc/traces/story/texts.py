@@ -10,8 +10,8 @@ from dsmc.traces.record.timers import Countdown
 from dsmc.traces.story.decisions import choose_decisions
 from dsmc.traces.story.excerpts import choose_excerpts
 from dsmc.traces.story.time_axis import TimeAxis
-from dsmc.traces.wording.branches import describe_test
 from dsmc.traces.wording.components import simplify_messages
+from dsmc.traces.wording.evaluations import describe_test
 
 
 class Texts:

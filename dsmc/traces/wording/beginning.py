@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.system import Assertion, NoError, Property
-from dsmc.traces.explanation.why import make_world
-from dsmc.traces.wording.reasons import failed
+from dsmc.traces.explanation.branches import find_failure
+from dsmc.traces.explanation.computations import Recorder
+from dsmc.traces.record.accesses import Tracer
+from dsmc.traces.wording.evaluations import describe_failure
 
 
 def beginning(machine: PythonMachine, prop: Property) -> str:
@@ -21,7 +23,7 @@ def _why(machine: PythonMachine, prop: Property) -> list[str]:
         return []
     for state, events in machine.starts.items():
         if any(e.kind == "assert" and e.text == str(prop.number) for e in events):
-            return failed(machine.system, prop, make_world(machine.system, machine.decode(state)))[
-                :1
-            ]
+            accesses = Tracer(machine.system).list_initial(events, machine.decode(state))
+            failure = find_failure(Recorder(machine.system).record(0, {}, accesses), prop.number)
+            return list(filter(None, [describe_failure(failure) if failure else ""]))
     return []

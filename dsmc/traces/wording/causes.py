@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
-from dsmc.traces.record.code import write_statement
+from dsmc.traces.record.code import quote_statements, write_statement
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
 from dsmc.traces.record.findings import (
     Cause,
@@ -20,7 +20,7 @@ from dsmc.traces.record.findings import (
 )
 from dsmc.traces.record.locations import describe_value
 from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, join, join_with_and, quote
-from dsmc.traces.wording.switches import describe_switch, quote_code
+from dsmc.traces.wording.evaluations import describe_reversal
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import name_change, who
 
@@ -49,7 +49,7 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
             case Unfinished():
                 culprits.append(Culprit(one.step, sentence, pending=_name_work(trace, one)))
             case Reversal() | StaleWrite():
-                culprits.append(Culprit(one.step, sentence, decision=_describe_effect(trace, one)))
+                culprits.append(Culprit(one.step, sentence, decision=_describe_effect(one)))
             case Stall():
                 sentences.insert(-1, _describe_stall(one))
                 sentences.append(_TIMEOUT_RULE if one.code.pace is y.Pace.FREE else _THREAD_RULE)
@@ -91,7 +91,7 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             is_write = isinstance(one, StaleWrite)
             without = "without it" if is_write else "with that decision reversed from there on"
             opening = "after {}, {}; {}" if _is_after_end(one) else "{} {}; {}"
-            change = fill(opening, StepRef(one.step), _describe_effect(trace, one), without)
+            change = fill(opening, StepRef(one.step), _describe_effect(one), without)
         case Stall():
             change = Phrase("if time had waited for ", join(" and ", one.nodes))
     if waiting := one.alternative.waiting:
@@ -120,7 +120,7 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
             return Phrase("race: comes before ", _name_work(trace, one))
         case Reversal(step) | StaleWrite(step) if step == number:
             opening = "cause: after this step, " if _is_after_end(one) else "cause: "
-            return Phrase(opening, _describe_effect(trace, one))
+            return Phrase(opening, _describe_effect(one))
     return ""
 
 
@@ -161,10 +161,8 @@ def _is_after_end(one: Reversal | StaleWrite) -> bool:
     return isinstance(one, Reversal) and one.is_after_end
 
 
-def _describe_effect(trace: TraceData, one: Reversal | StaleWrite) -> str:
+def _describe_effect(one: Reversal | StaleWrite) -> str:
     if isinstance(one, Reversal):
-        step = None if one.is_after_end else trace.steps[one.step]
-        effect = describe_switch(trace, step, one.switch)
-        return effect if step else Phrase("the code ", effect)
-    code = quote_code(one.assignment)
+        return Phrase("the code " * one.is_after_end, describe_reversal(one))
+    code = quote_statements((one.assignment,))
     return fill("runs {}, whose value affects nothing else until {}", code, StepRef(one.reader))

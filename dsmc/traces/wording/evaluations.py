@@ -1,23 +1,38 @@
-"""Words an expression of a step with the values that it read, through local names and functions."""
+"""Words the conditions that a run evaluates: branches, guards, assertions and decisions by constants.
+
+Every value comes from the record of the evaluation. This module never reads a state.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.base.frozen import replace
+from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.spans import find_expression
+from dsmc.frontend.syntax.spans import find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
-from dsmc.ir.access import variables_in
-from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.ops import OPS, Op, RangeError
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.ops import OPS, Op
 from dsmc.ir.types import BOOL
-from dsmc.traces.explanation.why import Binding, Condition, Fact, Why, is_bound
-from dsmc.traces.record.accesses import Location, Values, list_reads
-from dsmc.traces.record.code import is_inside, list_names, write_span
-from dsmc.traces.record.phrases import Phrase, equate, fill, join, quote
-from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import describe_binding, describe_sum, state_truth
+from dsmc.traces.explanation import branches
+from dsmc.traces.explanation.computations import DEPTH, AnyReason, Computation, Reason
+from dsmc.traces.explanation.slicing import find_test, list_conditions
+from dsmc.traces.record.code import (
+    is_inside,
+    is_quotable,
+    list_names,
+    quote_code,
+    quote_statements,
+    write_span,
+)
+from dsmc.traces.record.components import is_internal
+from dsmc.traces.record.data import AnyTrace, Step, TraceData, Witness
+from dsmc.traces.record.findings import Reversal, Switch
+from dsmc.traces.record.phrases import Name, Phrase, StepRef, equate, fill, join, quote
+from dsmc.traces.wording.conditions import describe_binding, describe_sum, name_truth, state_truth
 from dsmc.traces.wording.values import abbreviate
 
 #: The sign between two values if a comparison is true, and if it is false.
@@ -32,266 +47,367 @@ _SIGNS = {
 }
 _ADDITIVE = (Op.ADD, Op.SUB)
 _ARITHMETIC = (*_ADDITIVE, Op.MUL, Op.DIV, Op.MOD, Op.UNION, Op.INTERSECT, Op.MINUS)
-#: Values that take more characters than this are left out.
-_LONGEST = 72
-#: Definitions are followed through so many local names and functions.
-DEPTH = 3
+_LONGEST_VALUES = 72  # longer values are left out
+_LONGEST_BLOCK = 44  # of a longer block only one statement is quoted
+_LONGEST_SENTENCE = 120  # a longer one gets an ellipsis in place of further clauses
 
 
-class Scope:
-    """The values at one point of a step, and the `definitions` of the local names that are read there."""
-
-    def __init__(
-        self, step: int, world: World, names: Values, definitions: Mapping[Location, Definition]
-    ) -> None:
-        self.step, self.world, self.names, self._definitions = step, world, dict(names), definitions
-
-    def show(self, e: x.Expr) -> Shown | None:
-        """Return the value of an expression, or None if it has none here."""
-        try:
-            is_closed = is_bound(e, self.names)
-            return Shown(e.type, evaluate(e, self.world, self.names)) if is_closed else None
-        except RangeError:
-            return None
-
-    def bind(self, names: Values) -> Scope:
-        """Return the scope with further names, such as those of a quantifier."""
-        return Scope(self.step, self.world, names, self._definitions)
-
-    def find_definition(self, e: x.Expr, *, must_hold_now: bool = False) -> Definition | None:
-        """Return the code of the spec that computes a local name or a call, if that is what `e` is.
-
-        Copies are followed to their source. With `must_hold_now`, code whose variables have changed
-        since is not.
-        """
-        found, scope = None, self
-        while definition := scope._look_up(e):
-            e, scope = definition
-            then, now = scope.world.state, self.world.state
-            if must_hold_now and any(then[name] != now[name] for name in variables_in([e])):
-                break
-            if is_quotable(e) and not isinstance(e, x.Lit):
-                found = definition
-            if not (isinstance(e, x.Local) or _is_variable(e)):
-                break
-        return found
-
-    def _look_up(self, e: x.Expr) -> Definition | None:
-        """Return the body of a call or the last value of a local name; of a conditional, its branch."""
-        e, found = _unwrap(e), None
-        if isinstance(e, x.Call) and self.show(e):
-            function = self.world.functions[e.function]
-            pairs = zip(function.parameters, e.args, strict=True)
-            names = {name: evaluate(arg, self.world, self.names) for (name, _), arg in pairs}
-            found = function.body, Scope(self.step, self.world, names, {})
-        elif isinstance(e, x.Local):
-            found = self._definitions.get(Location("", (e.name,)))
-        elif _is_variable(e) and self.show(e):
-            reads = list_reads(e, self.world, self.names)
-            found = self._definitions.get(reads.pop()) if len(reads) == 1 else None
-        if found is None:
-            return None
-        e, scope = _unwrap(found[0]), found[1]
-        while isinstance(e, x.Cond) and e.type != BOOL and (test := scope.show(e.condition)):
-            e = _unwrap(e.yes if test.value else e.no)
-        return e, scope
+def add_outcomes(trace: AnyTrace, prop: y.Property) -> AnyTrace:
+    """Return the trace with the decisions of its steps, and the reasons why its assertion fails."""
+    if trace.execution is None:
+        return trace
+    outcomes, writer = branches.Outcomes(trace), _Writer()
+    lines = defaultdict[int, list[str]](list)
+    for number, found in outcomes.by_step.items():
+        lines[number] += map(writer.describe_outcome, found)
+    if isinstance(prop, y.Assertion):
+        trace = _add_failure(trace, prop, outcomes, writer)
+    for _ in range(DEPTH):
+        earlier, writer.earlier = writer.earlier, []
+        for name, one in earlier:
+            lines[one.step].append(writer.describe_earlier(name, one, _is_title(trace, one)))
+    return trace.with_steps(
+        replace(trace.steps[n], branches=tuple(dict.fromkeys(filter(None, found))))
+        for n, found in lines.items()
+    )
 
 
-Definition = tuple[x.Expr, Scope]
+def describe_test(trace: TraceData, step: Step) -> str:
+    """Return a sentence on what the test of a thread decides; nothing for another step."""
+    return step.branches[0] if step.branches and find_test(trace, step) else ""
 
 
-class Describer:
-    """Describes expressions in clauses.
+def _is_title(trace: TraceData, definition: Computation) -> bool:
+    """Does the title of a step quote the code of a definition?"""
+    assert trace.execution is not None
+    origin = trace.execution.steps[definition.step - 1].action.origin
+    is_quoted = trace.steps[definition.step].plain_title == origin.text
+    return is_quoted and is_inside(definition.span, origin.span)
+
+
+def _add_failure(
+    trace: AnyTrace, prop: y.Assertion, outcomes: branches.Outcomes, writer: _Writer
+) -> AnyTrace:
+    """Add the values that make an assertion false. A component's own test has no code to quote."""
+    assert trace.execution is not None
+    system, failure = trace.execution.system, branches.find_failure(outcomes.last, prop.number)
+    conditions = [failure.expr] if failure else list_conditions(system, prop)
+    if trace.diagnosis or not conditions or is_internal(system, conditions, prop.span):
+        return trace
+    if failure and (clauses := writer.list_clauses(failure)):
+        if failure.differs_from(outcomes.recorder.drop_locals(trace.states[-1])):
+            clauses[0] = Phrase("at the assertion, ", clauses[0])
+        return replace(
+            trace, reasons=tuple(clauses), witness=Witness(_join(clauses), "", len(clauses))
+        )
+    if code := write_span(conditions[0].span):
+        witness = Witness(fill("{} is false in {}", quote(code), StepRef(trace.length)))
+        return replace(trace, witness=witness)
+    return trace
+
+
+def describe_failure(condition: Computation) -> str:
+    """Return the values that make an assertion false, if they all come from one step."""
+    return _join(_Writer().list_clauses(condition))
+
+
+class _Writer:
+    """Writes the sentences of one trace.
 
     `earlier` collects the local names that other steps have computed, with their definitions. Those
     steps read another state, so their values belong beside them.
     """
 
     def __init__(self) -> None:
-        self.earlier: list[tuple[x.Expr, Definition]] = []
+        self.earlier: list[tuple[Span, Computation]] = []
         #: The definitions that the current sentence has already.
-        self.stated: set[str] = set()
+        self._stated: set[str] = set()
+        #: Whether the current sentence has cited a variable that its step had changed.
+        self._follows_write = False
 
-    def describe_condition(self, e: x.Expr, scope: Scope, depth: int = 0) -> list[str]:
+    def describe_outcome(self, outcome: branches.Outcome) -> str:
+        """Return what a branch, loop or guard decides, and on which values."""
+        match outcome:
+            case branches.Guard(conditions, is_test):
+                return self._explain(conditions, "" if is_test else "when ")
+            case branches.Branch(syntax, holds, conditions, has_effect):
+                facts = self._explain(conditions) or _state_condition(syntax, holds, conditions)
+                return join(", so ", [facts, _describe_if(syntax, holds) if has_effect else ""])
+            case branches.ThreadTest(syntax, holds, conditions):
+                facts = self._explain(conditions) or _state_condition(syntax, holds, conditions)
+                return fill("{}, so {}", facts, _describe_thread_test(outcome))
+            case branches.EmptyLoop(loop, domain):
+                head = quote(write_span(branches.find_binder(loop)))
+                values = self._describe_values(domain) if domain else ""
+                text = fill("there is no {}, so {}", join(": ", [head, values]), _skip(loop.body))
+                return Phrase(
+                    "then " * bool(domain and (domain.follows_write or self._follows_write)), text
+                )
+            case branches.Subject(subject):
+                code = quote(write_span(subject.span))
+                return fill(
+                    "{}{} is {}", "then " * subject.follows_write, code, subject.value or ""
+                )
+            case branches.TimedWait(arm, ticks):
+                head = quote(Phrase("timeout after ", write_span(ticks.span)))
+                due = fill("after {} ticks of this wait, {} can run", ticks.value or "", head)
+                return join(" ", [due, _quote_block(arm.body) if arm.body.items else ""])
+
+    def describe_earlier(self, name: Span, definition: Computation, is_title: bool) -> str:
+        """Return how a step has computed a local name that a later one reads."""
+        if definition.expr.type == BOOL:
+            return self._explain([definition])
+        text = _describe_definition(name, definition, quotes=not is_title)
+        return text and Phrase("then " * definition.follows_write, text)
+
+    def list_clauses(self, condition: Computation) -> list[str]:
         """Return a clause for each part of a condition that its value rests on."""
-        if (value := scope.show(e := _strip_negation(e))) is None:
-            return []
-        facts = Why(scope.world).explain(e, scope.names, bool(value.value))
-        return list(self._describe_facts(facts, scope, depth))
+        self._stated.clear()
+        return list(dict.fromkeys(self._describe_reasons(condition.list_reasons(), 0)))
 
-    def describe_values(self, e: x.Expr, scope: Scope) -> str:
+    def _explain(self, conditions: Sequence[Computation], opening: str = "") -> str:
+        """Return the facts behind some conditions. `then` marks the first that follows a write."""
+        self._stated.clear()
+        self._follows_write, is_marked = False, False
+        clauses: dict[str, str] = {}
+        for reason in (reason for one in conditions for reason in one.list_reasons()):
+            for clause in list(self._describe_reasons([reason], 0)):
+                if clause not in clauses:
+                    word = "then " if self._follows_write and not is_marked else opening
+                    clauses[clause], opening = Phrase(word, clause), ""
+                    is_marked = self._follows_write
+        return _join(list(clauses.values()))
+
+    def _describe_values(self, one: Computation) -> str:
         """Return the values in an expression that is no condition."""
-        values = _write_formula(e, scope) or _list_inputs(e, scope)
-        return join(", where ", [values, self._define_operands(e, scope)])
+        self._stated.clear()
+        self._follows_write = False
+        values = _write_formula(one) or _write_inputs(one)
+        return join(", where ", [values, self._define_operands(one)])
 
-    def _describe_facts(self, facts: Iterable[Fact], scope: Scope, depth: int) -> Iterator[str]:
-        for fact in facts:
-            if isinstance(fact, Binding):
-                if clauses := list(self._describe_facts(fact.details, scope, depth)):
-                    names = describe_binding(fact)
-                    yield from (*clauses[:-1], fill("{} ({})", clauses[-1], abbreviate(names)))
-            elif isinstance(fact, Condition) and fact.value is not None:
-                yield from self._describe_fact(fact, scope.bind(fact.names), depth)
+    def _describe_reasons(self, reasons: Iterable[AnyReason], depth: int) -> Iterator[str]:
+        for reason in reasons:
+            if isinstance(reason, Reason):
+                yield from self._describe_reason(reason, depth)
+            elif clauses := list(self._describe_reasons(reason.reasons, depth)):
+                names = abbreviate(describe_binding(reason.binding))
+                yield from (*clauses[:-1], fill("{} ({})", clauses[-1], names))
 
-    def _describe_fact(self, fact: Condition, scope: Scope, depth: int) -> list[str]:
-        """A local name is replaced by its definition, and a call is followed by it."""
-        e, reasons = _strip_negation(fact.expr), []
-        if depth < DEPTH and (definition := scope.find_definition(e)):
-            if definition[1].step == scope.step:
-                reasons = self.describe_condition(*definition, depth + 1)
+    def _describe_reason(self, reason: Reason, depth: int) -> list[str]:
+        """A local name is replaced by its definition. A call is followed by it, and so is a name whose
+        definition is outdated.
+        """
+        one, inner = reason.condition, list[str]()
+        is_named = isinstance(one.expr, x.Call)
+        if depth < DEPTH and (definition := one.find_definition()):
+            if definition.step == one.step:
+                inner = list(self._describe_reasons(definition.list_reasons(), depth + 1))
+                is_named |= definition.is_outdated
             else:
-                self.earlier.append((e, definition))
-        if not is_quotable(e) or isinstance(e, x.Lit) or (reasons and not isinstance(e, x.Call)):
-            return reasons
-        code, is_true = write_span(e.span), find_truth(e, scope)
-        truth = state_truth(code, is_true)
-        if reasons:
-            return [fill("{}, as {}", truth, reasons[0]), *reasons[1:]]
-        values = _compare(e, scope)
+                self.earlier.append((one.span, definition.as_statement()))
+        if not is_quotable(one.span) or isinstance(one.expr, x.Lit) or (inner and not is_named):
+            return inner
+        self._follows_write |= one.follows_write
+        code, verb = quote(write_span(one.span)), "was" if one.is_outdated else "is"
+        truth = fill("{} {} {}", code, verb, name_truth(one.is_code_true))
+        if inner:
+            return [fill("{}, as {}", truth, inner[0]), *inner[1:]]
+        values = _compare(one)
         if values is None:
-            text = join(" with ", [truth, _list_inputs(e, scope)])
+            text = join(" with ", [truth, _write_inputs(one)])
         else:
-            text = join(": ", [quote(code) if values and is_true else truth, values])
-        for one in (one for one in fact.operands if one.summands):
-            text = fill("{} ({})", text, describe_sum(one))
-        return [join(", where ", [text, self._define_operands(e, scope)])]
+            is_plain = values and one.is_code_true and not one.is_outdated
+            text = join(": ", [code if is_plain else truth, values])
+        for total in reason.sums:
+            text = fill("{} ({})", text, describe_sum(total))
+        return [join(", where ", [text, self._define_operands(one)])]
 
-    def _define_operands(self, e: x.Expr, scope: Scope) -> str:
+    def _define_operands(self, whole: Computation) -> str:
         """Return how this step has computed the local names and calls inside an expression."""
         found: list[str] = []
-        for part in x.walk(e):
-            if part is not e and _is_operand(part, e) and (one := scope.find_definition(part)):
-                if one[1].step != scope.step:
-                    self.earlier.append((part, one))
-                elif (text := _define(part, *one)) not in self.stated:
-                    self.stated.add(text)
+        for part in map(whole.select, x.walk(whole.expr)):
+            if whole.has_operand(part) and (definition := part.find_definition()):
+                if definition.step != whole.step:
+                    self.earlier.append((part.span, definition.as_statement()))
+                elif (text := _define(part, definition)) and text not in self._stated:
+                    self._follows_write |= definition.follows_write
+                    self._stated.add(text)
                     found.append(text)
         return join(" and ", found)
 
 
-def describe_definition(name: x.Expr, e: x.Expr, scope: Scope, *, quotes: bool) -> str:
+def _join(clauses: Sequence[str]) -> str:
+    """Return the clauses that fit into one sentence."""
+    for count in range(len(clauses)):
+        if sum(map(len, clauses[:count])) > _LONGEST_SENTENCE:
+            return join("; ", [*clauses[:count], "…"])
+    return join("; ", clauses)
+
+
+# ---------------------------------------------------------------- values
+
+
+def _describe_definition(name: Span, definition: Computation, *, quotes: bool) -> str:
     """Return how the value of a local name or call is computed. With `quotes`, include the code."""
-    formula, value = _write_formula(e, scope), Phrase(scope.show(e) or "")
-    inputs = formula or _list_inputs(e, scope)
+    formula, value = _write_formula(definition), Phrase(definition.value or "")
+    inputs = formula or _write_inputs(definition)
     if not inputs or _is_long(inputs):
         return ""
     values = fill("{} = {}", formula, value) if formula else fill("{} with {}", value, inputs)
-    code = quote(write_span(e.span)) if quotes else ""
-    return fill("{} is {}", quote(write_span(name.span)), join(": ", [code, values]))
+    code = _quote_definition(definition) if quotes else ""
+    return fill("{} is {}", quote(write_span(name)), join(": ", [code, values]))
 
 
-def _define(name: x.Expr, e: x.Expr, scope: Scope) -> str:
+def _quote_definition(definition: Computation) -> str:
+    return Phrase("the earlier " * definition.is_outdated, quote(write_span(definition.span)))
+
+
+def _define(name: Computation, definition: Computation) -> str:
     """Return the arithmetic behind an operand, or else the code that defines a local name.
 
     Code that mentions the name itself, such as `x := f(x)`, is left out.
     """
-    if _write_formula(e, scope):
-        return describe_definition(name, e, scope, quotes=True)
-    code = write_span(e.span)
+    if _write_formula(definition):
+        return _describe_definition(name.span, definition, quotes=True)
     is_plain = (
-        isinstance(name, x.Call)
-        or isinstance(e, x.Local)
-        or name.span.text in list_names(code).values()
+        isinstance(name.expr, x.Call)
+        or isinstance(definition.expr, x.Local)
+        or name.span.text in list_names(write_span(definition.span)).values()
     )
-    return "" if is_plain else fill("{} is {}", quote(write_span(name.span)), quote(code))
+    text = fill("{} is {}", quote(write_span(name.span)), _quote_definition(definition))
+    return "" if is_plain else text
 
 
-def find_truth(e: x.Expr, scope: Scope) -> bool:
-    """Return the value of a condition's code. Lowering adds and cancels negations, but keeps the span."""
-    syntax = find_expression(e.span)
-    is_negated = isinstance(syntax, ast.Negated) or (
-        isinstance(syntax, ast.Binary) and syntax.op == "not in"
-    )
-    e = _strip_negation(e)
-    is_cancelled = is_negated and not (isinstance(e, x.Apply) and e.op is Op.NOT)
-    return bool(evaluate(e, scope.world, scope.names)) != is_cancelled
-
-
-def is_quotable(e: x.Expr) -> bool:
-    """Is it an expression of the spec, and not one that lowering or a library has made?
-
-    The code of a component has the span of its instance's name, or of the handler that it calls.
-    """
-    syntax = None if is_prelude(e.span.source) else find_expression(e.span)
-    return syntax is not None and not isinstance(syntax, ast.Assign | ast.Ident | ast.Pattern)
-
-
-def _is_operand(part: x.Expr, whole: x.Expr) -> bool:
-    return part.span != whole.span and is_inside(part.span, whole.span) and is_quotable(part)
-
-
-def _is_variable(e: x.Expr) -> bool:
-    return isinstance(e, x.Global) or (
-        isinstance(e, x.Apply) and e.op is Op.GET and _is_variable(e.args[0])
-    )
-
-
-def _unwrap(e: x.Expr) -> x.Expr:
-    return _unwrap(e.of) if isinstance(e, x.Convert) else e
-
-
-def _strip_negation(e: x.Expr) -> x.Expr:
-    """`not in` and the false branch of a thread negate an operand that has their own span."""
-    while isinstance(e, x.Apply) and e.op is Op.NOT and e.args[0].span == e.span:
-        e = e.args[0]
-    return e
-
-
-def _compare(e: x.Expr, scope: Scope) -> str | None:
+def _compare(one: Computation) -> str | None:
     """Return the relation between the operands of a comparison, unless its code and value say as much.
 
     Returns None for another expression.
     """
-    syntax = find_expression(e.span)
+    e, syntax = one.expr, one.syntax
     if not (
         isinstance(e, x.Apply)
         and isinstance(syntax, ast.Binary)
         and syntax.op in _SIGNS.get(e.op, ())
     ):
         return None
-    holds = evaluate(e, scope.world, scope.names)
-    sign, formulas = _SIGNS[e.op][not holds], [_write_formula(one, scope) for one in e.args]
-    sides = [text or scope.show(one) or "" for text, one in zip(formulas, e.args, strict=True)]
+    operands = one.operands
+    sign, formulas = _SIGNS[e.op][not one.is_true], list(map(_write_formula, operands))
+    sides = [text or side.value or "" for text, side in zip(formulas, operands, strict=True)]
     values: str = join(f" {sign} ", sides)
     if sign == "==" and not any(formulas):
-        is_stated = any(isinstance(one, x.Lit) for one in e.args)
+        is_stated = any(isinstance(side, x.Lit) for side in e.args)
         values = "" if is_stated else Phrase("both are ", sides[0])
     return "" if _is_long(values) else values
 
 
-def _write_formula(e: x.Expr, scope: Scope) -> str:
+def _write_formula(one: Computation) -> str:
     """Return an arithmetic expression or a range with values in place of its operands; else nothing."""
-    e = _unwrap(e)
-    if not isinstance(e, x.Apply) or e.op not in (*_ARITHMETIC, Op.RANGE):
+    one = one.strip_conversion()
+    if not isinstance(e := one.expr, x.Apply) or e.op not in (*_ARITHMETIC, Op.RANGE):
         return ""
-    if not isinstance(find_expression(e.span), ast.Binary | ast.Interval):
+    if not isinstance(one.syntax, ast.Binary | ast.Interval):
         return ""
-    operands = []
-    for n, operand in enumerate(map(_unwrap, e.args)):
-        text = _write_formula(operand, scope)
-        is_chained = not n and isinstance(operand, x.Apply) and {e.op, operand.op} <= {*_ADDITIVE}
-        operands.append(
-            fill("({})", text) if text and not is_chained else text or scope.show(operand) or ""
-        )
-    return join(".." if e.op is Op.RANGE else f" {OPS[e.op].spellings[0][1]} ", operands)
+    texts = []
+    for n, operand in enumerate(map(Computation.strip_conversion, one.operands)):
+        text, inner = _write_formula(operand), operand.expr
+        is_chained = not n and isinstance(inner, x.Apply) and {e.op, inner.op} <= {*_ADDITIVE}
+        texts.append(fill("({})", text) if text and not is_chained else text or operand.value or "")
+    return join(".." if e.op is Op.RANGE else f" {OPS[e.op].spellings[0][1]} ", texts)
 
 
-def _list_inputs(e: x.Expr, scope: Scope) -> str:
-    """Return the values of the largest parts of an expression that have one."""
-    inputs: dict[str, str] = {}
-    waiting = list(x.children(e))[::-1]
-    while waiting:
-        part = waiting.pop()
-        varies = any(isinstance(one, x.Local | x.Global) for one in x.walk(part))
-        is_input = varies and _is_operand(part, e) and not isinstance(part, x.Make)
-        if is_input and (value := scope.show(part)):
-            if not isinstance(find_expression(part.span), ast.OwnNode):
-                inputs.setdefault(write_span(part.span), equate(write_span(part.span), value))
-        else:
-            waiting += list(x.children(part))[::-1]
-    values = join(", ", inputs.values())
+def _write_inputs(one: Computation) -> str:
+    inputs = one.list_inputs()
+    values = join(", ", dict.fromkeys(equate(write_span(span), value) for span, value in inputs))
     return "" if _is_long(values) else values
 
 
 def _is_long(values: str) -> bool:
-    return len(abbreviate(values)) > _LONGEST
+    return len(abbreviate(values)) > _LONGEST_VALUES
+
+
+# ---------------------------------------------------------------- what a condition makes the code do
+
+
+def _state_condition(
+    syntax: ast.IfStatement | ast.WhileStatement, holds: bool, conditions: Sequence[Computation]
+) -> str:
+    truth = state_truth(write_span(syntax.condition.span), holds)
+    return Phrase("then " * any(one.follows_write for one in conditions), truth)
+
+
+def _describe_thread_test(test: branches.ThreadTest) -> str:
+    syntax, holds = test.syntax, test.holds
+    if isinstance(syntax, ast.IfStatement):
+        return _describe_if(syntax, holds) or f"enters the `{'if' if holds else 'else'}`"
+    return (
+        "enters the `while`" if holds else "the loop ends" if test.has_run else _skip(syntax.body)
+    )
+
+
+def _describe_if(syntax: ast.IfStatement, holds: bool) -> str:
+    """Return the jump that an `if` leads to, since that is no step, or else the block that it skips."""
+    if holds and branches.jumps(syntax.then):
+        return Phrase("goes on to ", _quote_block(syntax.then))
+    skipped = branches.find_skipped(syntax, holds)
+    return _skip(skipped) if skipped else ""
+
+
+def _skip(block: ast.Block) -> str:
+    return Phrase("skips ", _quote_block(block))
+
+
+def _quote_block(block: ast.Block) -> str:
+    """Return a short block, or its first statement that sends, or else the first that has an effect."""
+    text = write_span(block.items[0].span.to(block.items[-1].span)) if block.items else ""
+    if len(text) <= _LONGEST_BLOCK:
+        return quote(text)
+    blocks = (one for one in list_syntax(block.span) if isinstance(one, ast.Block))
+    statements = sorted((st for one in blocks for st in one.items), key=lambda st: st.span.start)
+    sends = [one for one in statements if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
+    effects = [one for one in statements if not isinstance(one, ast.Let | ast.LocalVariable)]
+    chosen = (sends or effects or statements)[0]
+    return Phrase("the block with ", quote(write_span(find_head(chosen.span))))
+
+
+def describe_reversal(reversal: Reversal) -> str:
+    """Say what a switch makes the code do, despite which operands, and because of which constants."""
+    switch, overruled = reversal.switch, reversal.overruled
+    elements = [equate(Name(name), value) for name, value in reversal.elements]
+    truths = [fill("{} is {}", quote_code(one.code), name_truth(one.value)) for one in overruled]
+    inputs = (equate(write_span(span), value) for one in overruled for span, value in one.inputs)
+    values: list[str] = []
+    for text in inputs:
+        if text not in (*elements, *values) and not _is_long(join(", ", [*values, text])):
+            values.append(text)
+    facts = join(" ", [join(" and ", truths), fill("({})", join(", ", values)) if values else ""])
+    constants = join(
+        " and ", [fill("{} is {}", Name(name), value) for name, value in switch.constants]
+    )
+    effect = join(" for ", [_describe_switch(switch), join(", ", elements)])
+    return fill("{}, because {}", join(" although ", [effect, facts]), constants)
+
+
+def _describe_switch(switch: Switch) -> str:
+    """Say what a statement, handler or expression does where a switch decides its condition."""
+    owner, condition, holds = switch.owner, switch.condition.span, switch.holds
+    if isinstance(owner, s.If):
+        blocks = (owner.then, owner.orelse)[:: 1 if holds else -1]
+        taken, other = (quote_statements(block, condition) for block in blocks)
+        if taken:
+            return Phrase("runs ", join(" instead of ", [taken, other]))
+        if other:
+            return Phrase("skips ", other)
+    elif isinstance(owner, x.Cond) and isinstance(find_expression(owner.span), ast.Conditional):
+        branch = "then" if holds else "else"
+        return fill("takes the `{}` branch of {}", branch, quote_code(owner.span))
+    elif (
+        isinstance(owner, s.For) and holds
+    ):  # a thread evaluates the domain before it runs the body
+        return Phrase("lets the loop run ", quote_statements(owner.body, condition) or "its body")
+    elif isinstance(body := getattr(owner, "body", None), tuple):
+        return Phrase(
+            "runs " if holds else "skips ", quote_statements(body, condition) or "its body"
+        )
+    elif isinstance(owner, s.Await | s.Require) and holds:
+        return Phrase("passes ", quote_code(owner.span) or quote_code(condition))
+    return fill("takes {} to be {}", quote_code(condition), name_truth(holds))

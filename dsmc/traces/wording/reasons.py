@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from dsmc.ir import expr as x
-from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.evaluate import World
 from dsmc.ir.system import Property, System
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import decide, make_world
-from dsmc.traces.record.components import is_internal
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import Step
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.conditions import explain
@@ -65,21 +61,5 @@ def reasons(
             return explain(world, prop.shown or prop.expr, {}, wanted=True)
         case y.NoDeadlock():
             return stuck(system, world)
-        case y.Assertion():
-            return failed(system, prop, world)
-        case _:
+        case _:  # for an assertion, see `add_outcomes`
             return []
-
-
-def failed(system: System, prop: y.Assertion, world: World) -> list[str]:
-    """Why an assertion is false; nothing if it is not, any more, in the state that the step ends in."""
-    blocks = (system.init, *(action.body for action in system.actions))
-    for statement in (st for block in blocks for st in s.walk(block)):
-        if isinstance(statement, s.Assert) and statement.number == prop.number:
-            if is_internal(system, [statement.condition], prop.span):
-                return []
-            if any(isinstance(e, x.Local) for e in x.walk(statement.condition)):
-                return []  # what local names stood for is not known any more
-            is_false = decide(statement.condition, world, {}) is False
-            return explain(world, statement.condition, {}) if is_false else []
-    return []

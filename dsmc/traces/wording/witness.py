@@ -21,7 +21,6 @@ from dsmc.traces.explanation.slicing import list_conditions
 from dsmc.traces.explanation.why import Condition, Operand, Why, make_world
 from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.code import list_names, reads_old_state, replace_spans, write_span
-from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import TraceData, Witness
 from dsmc.traces.record.phrases import (
     Argument,
@@ -97,14 +96,6 @@ def _find_facts(
             found = _describe_conditions(system, why.conditions, at_rest)
             is_covered = sum(isinstance(one, Condition) for one in facts) <= len(why.conditions)
             return replace(found, covers=len(facts)) if found and prop.doc and is_covered else found
-        case y.Assertion() if conditions := list_conditions(system, prop):
-            if is_internal(system, conditions, prop.span):
-                return None
-            if not trace.reasons:  # the step has gone on to another state, or bound local names
-                code = quote(write_span(conditions[0].span))
-                return Witness(fill("{} is false in {}", code, StepRef(trace.length)))
-            why.explain(conditions[0], {})
-            return _describe_conditions(system, why.conditions, [])
         case y.NoError() if trace.reasons:
             return Witness(trace.reasons[0])
         case _:
@@ -224,6 +215,10 @@ def _describe_comparison(condition: Condition, e: x.Apply) -> str:
     if len(stated) == 2 and bool(condition.value) == (e.op is Op.NE):
         if e.op in (Op.EQ, Op.NE) and isinstance(left.type, Map):
             stated = _list_values(condition, _narrow_to_entry(sides))
+        if e.op in (Op.LT, Op.GT) and sides[0].value.value == sides[1].value.value:
+            relation = _RELATIONS["<" if e.op is Op.LT else ">"]
+            limit = _quote_if_long(_substitute(condition, sides[1].code))
+            return fill("{}, {} {}, which is also {}", stated[0], relation, limit, sides[1].value)
         return join(Contrast(), stated)
     if condition.value or e.op is Op.NE:
         constants = {write_span(side.span) for side in e.args if not _may_read_state(side)}

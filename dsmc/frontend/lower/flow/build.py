@@ -22,9 +22,10 @@ from dsmc.frontend.lower.quorums import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.build import conj, default
+from dsmc.ir.build import apply, conj, default
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.names import is_own, numbered, own
+from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
@@ -272,7 +273,8 @@ class Builder:
 
     def _forked(self, at: int, statement: s.Statement, condition: x.Expr, yes: int, no: int) -> int:
         self._edge(at, statement, Edge(yes, condition))
-        otherwise = Edge(no, x.negation(condition))
+        # `x.negation` would take the condition's span, and traces could not tell the two edges apart.
+        otherwise = Edge(no, apply(Op.NOT, condition))
         if test := title(statement):
             otherwise = replace(otherwise, title=f"{test}: no", is_false_edge=True)
         self._edge(at, statement, otherwise)

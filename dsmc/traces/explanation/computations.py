@@ -1,0 +1,342 @@
+"""The record of what the steps of a run compute: each value, with its operands and their origins.
+
+A `Computation` keeps an expression together with the state and the local names that it had where the step
+evaluated it. Explanations take all their values from it, so they cannot confuse two states or two names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple, TypeAlias
+
+from dsmc.base.caching import cached_property
+from dsmc.base.frozen import Node, replace
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
+from dsmc.ir.evaluate import World, evaluate, members
+from dsmc.ir.names import written
+from dsmc.ir.ops import OPS, Form, Op, RangeError
+from dsmc.ir.system import Purpose, Storage, System
+from dsmc.traces.explanation import why
+from dsmc.traces.record.accesses import Access, Location, Values, list_reads, make_step_world
+from dsmc.traces.record.code import is_inside, is_quotable
+from dsmc.traces.record.phrases import Argument
+from dsmc.traces.record.terms import Shown
+
+#: Definitions are followed through so many local names and functions.
+DEPTH = 3
+_SET_OPERATORS = ("union", "intersect", "minus")
+
+
+class _Point(NamedTuple):
+    """The place in a step at which an expression is evaluated."""
+
+    step: int
+    world: World
+    names: Values
+    #: The computations that gave the local names their values.
+    definitions: Mapping[Location, Computation]
+    #: The value of each variable at the start of the step, apart from the local ones.
+    start: Values
+    #: The elements for which the enclosing quantifiers evaluate the expression.
+    elements: tuple[Argument, ...] = ()
+
+
+class Reason(NamedTuple):
+    """A part of a condition that decides its value, with the counts and sums that it compares."""
+
+    condition: Computation
+    sums: tuple[why.Operand, ...]
+
+
+class Witnessed(NamedTuple):
+    """The reasons that hold for some values of bound names."""
+
+    binding: why.Binding
+    reasons: tuple[AnyReason, ...]
+
+
+AnyReason: TypeAlias = Reason | Witnessed
+
+
+class Computation:
+    """An expression at one point of a step. Its parts are computed when they are first needed.
+
+    `used_in` is the state in which the value is used. It is a later one for the definition of a name.
+    """
+
+    def __init__(self, expr: x.Expr, point: _Point, used_in: Values) -> None:
+        self.expr, self._point, self._used_in = expr, point, used_in
+        self.span, self.step, self.elements = expr.span, point.step, point.elements
+
+    @cached_property
+    def value(self) -> Shown | None:
+        """The value of the expression, or None if it is undefined or reads a name that is not bound."""
+        e, point = self.expr, self._point
+        if not why.is_bound(e, point.names):
+            return None
+        try:
+            value = evaluate(e, point.world, point.names)
+        except RangeError:
+            return None
+        if isinstance(e.type, t.Bag) and self._is_written_as_set():
+            return Shown(t.Set(e.type.of), frozenset(value))
+        return Shown(e.type, value)
+
+    @property
+    def is_true(self) -> bool:
+        """Whether the value is `true`."""
+        return bool(self.value and self.value.value)
+
+    @property
+    def is_code_true(self) -> bool:
+        """Whether the code at the span is true. Lowering may have negated it without changing the span."""
+        return self.strip_negation().is_true != why.is_inverted(self.strip_negation().expr)
+
+    @property
+    def syntax(self) -> Node | None:
+        """The code at the span."""
+        return find_expression(self.span)
+
+    @property
+    def operands(self) -> list[Computation]:
+        """The expressions directly inside this one."""
+        return list(map(self.select, x.children(self.expr)))
+
+    def select(self, part: x.Expr) -> Computation:
+        """Return the computation of a part of the expression. A name that this binds has no value yet."""
+        usage, point = x.find_usage(self.expr), self._point
+        if hidden := (usage.bound - usage.free) & point.names.keys():
+            point = point._replace(names={k: v for k, v in point.names.items() if k not in hidden})
+        return Computation(part, point, self._used_in)
+
+    def strip_negation(self) -> Computation:
+        """Drop the negations that have the span of their operand, such as that of `not in`."""
+        e = self.expr
+        while isinstance(e, x.Apply) and e.op is Op.NOT and e.args[0].span == e.span:
+            e = e.args[0]
+        return self if e is self.expr else self.select(e)
+
+    def strip_conversion(self) -> Computation:
+        """Return the value before it is converted to another type."""
+        is_converted = isinstance(self.expr, x.Convert)
+        return self.operands[0].strip_conversion() if is_converted else self
+
+    def _is_written_as_set(self) -> bool:
+        """A set of a large type is stored as a bag."""
+        if isinstance(self.expr, x.Field) and t.is_sparse(self.expr.of.type):
+            return True
+        syntax = self.syntax
+        is_operation = isinstance(syntax, ast.Binary) and syntax.op in _SET_OPERATORS
+        return is_operation or isinstance(syntax, ast.SetValue | ast.SetComprehension)
+
+    # ------------------------------------------------------------ the state that it reads
+
+    def list_reads(self) -> set[Location]:
+        """Return the state that the value depends on."""
+        return list_reads(self.expr, self._point.world, self._point.names)
+
+    def has_same_value_in(self, state: Values) -> bool:
+        """Return whether the expression would have its value in another state too."""
+        point = self._point._replace(world=make_step_world(self._point.world.functions, state))
+        return Computation(self.expr, point, state).value == self.value
+
+    def differs_from(self, state: Values) -> bool:
+        """Return whether it reads a variable that has another value in a state, which may lack some."""
+        own = self._point.world.state
+        return any(state.get(name, own[name]) != own[name] for name in variables_in([self.expr]))
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether a variable that it reads has changed by the time that its value is used."""
+        return self.differs_from(self._used_in)
+
+    @property
+    def follows_write(self) -> bool:
+        """Whether it reads a variable that its step has already changed."""
+        return self.differs_from(self._point.start)
+
+    # ------------------------------------------------------------ operands
+
+    def list_reasons(self) -> tuple[AnyReason, ...]:
+        """Return the parts of a condition that its value rests on."""
+        if (whole := self.strip_negation()).value is None:
+            return ()
+        facts = why.Why(self._point.world).explain(whole.expr, {**self._point.names}, whole.is_true)
+        return tuple(self._record_facts(facts))
+
+    def _record_facts(self, facts: Iterable[why.Fact]) -> Iterator[AnyReason]:
+        for fact in facts:
+            if isinstance(fact, why.Binding):
+                yield Witnessed(fact, tuple(self._record_facts(fact.details)))
+            elif isinstance(fact, why.Condition) and fact.value is not None:
+                part = Computation(fact.expr, self._point._replace(names=fact.names), self._used_in)
+                sums = tuple(one for one in fact.operands if one.summands)
+                yield Reason(part.strip_negation(), sums)
+
+    def has_operand(self, part: Computation) -> bool:
+        """Return whether another computation is of code that the spec has inside this one's."""
+        return part.span != self.span and is_inside(part.span, self.span) and is_quotable(part.span)
+
+    def list_inputs(self) -> list[tuple[Span, Shown]]:
+        """Return the code and the value of the largest operands that are neither constant nor sums."""
+        inputs, waiting = [], self._place_operands()[::-1]
+        while waiting:
+            part = waiting.pop()
+            varies = any(isinstance(one, x.Local | x.Global) for one in x.walk(part.expr))
+            is_sum = isinstance(part.syntax, ast.Binary) and part.syntax.op in ("+", "-")
+            is_body = isinstance(self.expr, x.Fold) and part.expr is self.expr.body
+            is_compound = is_sum or is_body or isinstance(part.expr, x.Make)
+            if is_compound or not (varies and self.has_operand(part) and part.value):
+                waiting += part._place_operands()[::-1]
+            elif not isinstance(part.syntax, ast.OwnNode):
+                inputs.append((part.span, part.value))
+        return inputs
+
+    def _place_operands(self) -> list[Computation]:
+        """Return the operands. One of an infix operator gets its span back, if inlining has replaced it."""
+        e, syntax = self.expr, self.syntax
+        if not (isinstance(e, x.Apply) and isinstance(syntax, ast.Binary)):
+            return self.operands
+        if (Form.INFIX, syntax.op) not in OPS[e.op].spellings:
+            return self.operands
+        pairs = zip(e.args, (syntax.left, syntax.right), strict=True)
+        return [
+            self.select(replace(arg).at(side.span) if isinstance(side, ast.Name) else arg)
+            for arg, side in pairs
+        ]
+
+    def list_evaluated(self) -> Iterator[Computation]:
+        """Yield the operands that the step evaluates, and the body of a function or quantifier."""
+        match self.expr:
+            case x.Apply(op) if OPS[op].lazy:
+                first, second = self.operands
+                yield from (first,) if first.is_true == (op is Op.OR) else (first, second)
+            case x.Cond():
+                test, yes, no = self.operands
+                yield from (test, yes if test.is_true else no)
+            case x.Let(name):
+                bound, body = self.operands
+                yield from (bound, body._bind(name, bound.value)) if bound.value else ()
+            case x.Fold(_, binders, body):
+                yield from self._enumerate(binders, body)
+            case _:
+                yield from self.operands
+                yield from filter(None, [self._enter_function()])
+
+    def _enumerate(self, binders: Sequence[x.Binder], body: x.Expr) -> Iterator[Computation]:
+        if not binders:
+            yield self.select(body)
+            return
+        binder = binders[0]
+        yield (domain := self.select(binder.domain))
+        for value in members(domain.value.type, domain.value.value) if domain.value else ():
+            element = Shown(binder.type, value)
+            named = [Argument(written(binder.name), element)] if binder.span.text else []
+            yield (test := self.select(binder.where)._bind(binder.name, element, *named))
+            if test.is_true:
+                yield from test._enumerate(binders[1:], body)
+
+    def _bind(self, name: str, value: Shown, *elements: Argument) -> Computation:
+        names = {**self._point.names, name: value.value}
+        point = self._point._replace(names=names, elements=(*self.elements, *elements))
+        return Computation(self.expr, point, self._used_in)
+
+    # ------------------------------------------------------------ definitions
+
+    def find_definition(self, *, must_hold_now: bool = False) -> Computation | None:
+        """Return the code of the spec that has computed a local name or a call, if this is one.
+
+        Copies are followed to their source. With `must_hold_now`, outdated code is not.
+        """
+        found, last = None, self
+        while (one := last._look_up()) and not (must_hold_now and one.is_outdated):
+            if is_quotable(one.span) and not isinstance(one.expr, x.Lit):
+                found = one
+            if not (isinstance(one.expr, x.Local) or _is_variable(one.expr)):
+                break
+            last = one
+        return found
+
+    def as_statement(self) -> Computation:
+        """Return a definition as its own step sees it, where it is not outdated."""
+        return Computation(self.expr, self._point, self._point.world.state)
+
+    def _look_up(self) -> Computation | None:
+        """Return the body of a call or the last value of a local name; of a conditional, its branch."""
+        plain, definitions = self.strip_conversion(), self._point.definitions
+        if plain.value is None:
+            return None
+        if isinstance(plain.expr, x.Local):
+            found = definitions.get(Location("", (plain.expr.name,)))
+        elif _is_variable(plain.expr):
+            reads = plain.list_reads()
+            found = definitions.get(reads.pop()) if len(reads) == 1 else None
+        else:
+            found = plain._enter_function()
+        if found is None:
+            return None
+        found = Computation(found.expr, found._point, self._used_in).strip_conversion()
+        while isinstance(found.expr, x.Cond) and found.expr.type != t.BOOL:
+            found = [*found.list_evaluated()][-1].strip_conversion()
+        return found
+
+    def _enter_function(self) -> Computation | None:
+        """Return the body of a call, with the values of its arguments."""
+        if not (isinstance(self.expr, x.Call) and self.value):
+            return None
+        point, function = self._point, self._point.world.functions[self.expr.function]
+        pairs = zip(function.parameters, self.expr.args, strict=True)
+        names = {name: evaluate(arg, point.world, point.names) for (name, _), arg in pairs}
+        return Computation(
+            function.body, point._replace(names=names, definitions={}), self._used_in
+        )
+
+
+def _is_variable(e: x.Expr) -> bool:
+    return isinstance(e, x.Global) or (
+        isinstance(e, x.Apply) and e.op is Op.GET and _is_variable(e.args[0])
+    )
+
+
+class Recorder:
+    """Records the steps of a run in order, and remembers how each local name got its value."""
+
+    def __init__(self, system: System) -> None:
+        self._functions = system.functions_by_name
+        self._locals = {
+            v.name
+            for v in system.variables
+            if v.storage is Storage.LOCAL or v.purpose is Purpose.SCRATCH
+        }
+        self._stored: dict[Location, Computation] = {}
+
+    def drop_locals(self, state: Values) -> Values:
+        """Return a state without the variables that hold local names."""
+        return {name: value for name, value in state.items() if name not in self._locals}
+
+    def record(
+        self, step: int, before: Values, accesses: Sequence[Access]
+    ) -> Iterator[tuple[Access, Computation]]:
+        """Yield each access of a step that evaluates an expression, with its computation."""
+        bound: dict[Location, Computation] = {}
+        start = self.drop_locals(before)
+        for access in accesses:
+            target, at = access.target, access.evaluation
+            known = ((one, bound.get(one) or self._stored.get(one)) for one in access.sources)
+            definitions = {location: found for location, found in known if found}
+            if target and target.variable in self._locals:
+                self._stored = {k: v for k, v in self._stored.items() if not k.overlaps(target)}
+            if at is None:
+                continue
+            world = make_step_world(self._functions, at.state)
+            one = Computation(at.expr, _Point(step, world, at.names, definitions, start), at.state)
+            if target and not target.variable:
+                bound[target] = one
+            elif target and target.variable in self._locals and access.replaces:
+                self._stored[target] = one
+            yield access, one
