@@ -1,4 +1,4 @@
-"""The law that each sentence on what would have avoided a violation is true.
+"""The law that each sentence on what would have avoided a violation is true. See also `conditions`.
 
 A finding offers an alternative run as its evidence. The law reads the change from the sentence, and runs
 that alternative like a scenario on a fresh reference engine: the change must really happen, no other
@@ -33,6 +33,7 @@ from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.ticks import Wait
 from dsmc.traces.runs.validate import decides
 from tests.support.laws.certainty import confirm_certainty
+from tests.support.laws.conditions import confirm_conditions
 from tests.support.laws.evidence import (
     MOST_STATES,
     Refuted,
@@ -483,6 +484,7 @@ def confirm_report(job, report):
     for result in report.results:
         for trace in filter(None, (result.trace, result.faultless)):
             yield from confirm_causes(job, trace)
+            yield from confirm_conditions(job, trace)
 
 
 def confirm_subject(subject, _):

@@ -97,7 +97,7 @@ class Lowered:
     def graph(self):
         """Raises `TooLarge`."""
         machine = PythonMachine(self.system)
-        observe = _Observer(self.system, self._places).observe
+        observe = Observer(self.system, self._places).observe
         initial, violated = machine.initial()
         self.has_range_error = machine.error in violated
         seen = {state: observe(machine.decode(state)) for state in initial}
@@ -155,7 +155,7 @@ def _list_verdicts(report):
     return [(result.name, _WORDS.get(result.word, result.word)) for result in report.results]
 
 
-class _Observer:
+class Observer:
     """Finds what a property can read in a state."""
 
     def __init__(self, system, places):

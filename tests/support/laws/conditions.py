@@ -1,0 +1,219 @@
+"""The part of the law `causes` that evaluates each condition that a trace quotes.
+
+It reads the claims from the sentences, and evaluates their code in the reference interpreter, which runs
+the syntax tree. So it shares neither lowering nor the record of evaluations with the wording.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from dsmc.backends.python.wide import needs_sampling
+from dsmc.ir import system as y
+from dsmc.ir.ops import RangeError
+from dsmc.traces.record.findings import Reversal
+from dsmc.traces.record.phrases import Code, Equation, Name, list_parts
+from dsmc.traces.record.terms import Shown, Term
+from tests.reference import TooLarge, Unsupported
+from tests.reference.dispatch import walk
+from tests.reference.expressions import evaluate
+from tests.reference.values import as_node, export
+from tests.support.laws.following import Follower, Lost, find_node
+from tests.support.laws.law import AGREES, differ, skip
+from tests.support.meaning.values import convert
+
+# In these patterns, `c3` is the code and `v3` the value that is part 3 of a sentence.
+_CLAIM = re.compile(
+    r"(?P<defined>(?:where|and) )?`c(?P<code>\d+)`"
+    r"(?: (?P<verb>is|was) (?:(?P<truth>true|false)|v(?P<value>\d+)"
+    r"|(?P<earlier>the earlier )?`c(?P<definition>\d+)`|(?=\(*v))|(?=: ))"
+    r"(?P<values>(?:(?!, where|, so|, as|, because|; | and `| \(with| \(counting).)*)"
+)
+_SIGN = re.compile(r" (?:==|!=|<=|>=|<|>|not in|in) ")
+_UNDEFINED = object()
+
+
+class Sentence:
+    """A sentence about a step, with a placeholder for each piece of code and each value."""
+
+    def __init__(self, text):
+        self._parts = list_parts(text)
+        self.pattern = "".join(map(self._write, range(len(self._parts))))
+
+    def _write(self, number):
+        match part := self._parts[number]:
+            case Code():
+                return f"c{number}"
+            case Shown() | Term():
+                return f"v{number}"
+            case Equation():
+                return f" = v{number}"
+            case Name(name):
+                return f"<{name}>"
+        return str(part)
+
+    def get_span(self, number):
+        return self._parts[int(number)].span
+
+    def get_value(self, number):
+        part = self._parts[int(number)]
+        part = part.value if isinstance(part, Equation) else part
+        shown = part.source if isinstance(part, Term) else part
+        return convert(shown.type, shown.value)
+
+    def calculate(self, formula):
+        """Return the value of a single placeholder, or of arithmetic on numbers; else `_UNDEFINED`."""
+        values = {f"v{n}": self.get_value(n) for n in re.findall(r"v(\d+)", formula)}
+        if formula in values:
+            return values[formula]
+        is_arithmetic = re.fullmatch(r"(v\d+|[-+*() ]|div|mod)+", formula)
+        if not (is_arithmetic and all(type(one) is int for one in values.values())):
+            return _UNDEFINED
+        return eval(formula.replace("div", "//").replace("mod", "%"), values)
+
+    def is_true(self, claim, node, context):
+        """Do the truth value and all other values of a claim hold for some code in one context?"""
+        value, values = _evaluate(node, context), claim["values"]
+        if claim["value"]:
+            values = f"v{claim['value']}{values}"
+        is_condition = claim["truth"] or not claim["verb"]
+        if is_condition and value is not (claim["truth"] != "false"):
+            return False
+        pairs = []
+        for code, number in re.findall(r"c(\d+) = v(\d+)", values):
+            inner = _find_inside(node, self.get_span(code))
+            if (
+                inner and (found := _evaluate(inner, context)) is not _UNDEFINED
+            ):  # it may be bound inside
+                pairs.append((found, f"v{number}"))
+        formula = re.sub(r"^both are (.*)", r"\1 == \1", values.removeprefix(": "))
+        formula = formula.partition(" with ")[0]
+        if not is_condition:
+            pairs += [(value, side) for side in formula.split(" = ")]
+        elif len(sides := _SIGN.split(formula)) == 2:
+            pairs += zip(
+                (_evaluate(e, context) for e in (node.left, node.right)), sides, strict=True
+            )
+        return all(_is_equal(found, self.calculate(text)) for found, text in pairs)
+
+
+def _is_equal(found, stated):
+    """A value may be converted to an option before it is compared."""
+    return (
+        stated is _UNDEFINED or stated in (found, ("some", found)) or found == frozenset([stated])
+    )
+
+
+def _evaluate(node, context):
+    try:
+        return export(as_node(evaluate(node, context)))
+    except (
+        RangeError,
+        Unsupported,
+        KeyError,
+    ):  # the last: a node's variable in a context without one
+        return _UNDEFINED
+
+
+def _find_inside(node, span):
+    """Return the expression at a span, if it is a part of another. The interpreter parses files anew."""
+    is_around = node.span.start <= span.start and span.end <= node.span.end
+    if not is_around or Path(node.span.source.name).name != Path(span.source.name).name:
+        return None
+    return next((one for one in walk(node) if one.span[1:] == span[1:]), None)
+
+
+def _list_uses(evaluated, span):
+    """Yield the code at a span with each context in which it, or a condition around it, is evaluated."""
+    for node, context in evaluated:
+        if inner := _find_inside(node, span):
+            yield inner, context
+
+
+def _is_confirmed(sentence, evaluated, now, later):
+    """Is each claim true? The present tense is about a state in `now`, and after `then` one in `later`."""
+    used_in = now
+    for claim in _CLAIM.finditer(sentence.pattern):
+        before = sentence.pattern[: claim.start()]
+        states = later if re.search(r"(^|; )then ", before) else now
+        if before.endswith("there is no "):
+            used_in = states
+            continue
+        uses = list(_list_uses(evaluated, sentence.get_span(claim["code"])))
+        if claim["verb"] != "was":
+            uses = [(node, one._replace(state=state)) for node, one in uses for state in states]
+        for name, number in re.findall(r"<(\w+)> = v(\d+)(?=.* although )", before):
+            value = sentence.get_value(number)
+            uses = [use for use in uses if export(use[1].locals.get(name)) == value]
+        uses = [use for use in uses if sentence.is_true(claim, *use)]
+        if claim["definition"]:
+            sources = list(_list_uses(evaluated, sentence.get_span(claim["definition"])))
+            if not claim["earlier"]:
+                sources = [(node, one._replace(state=s)) for node, one in sources for s in used_in]
+            values = [_evaluate(*source) for source in sources]
+            uses = [use for use in uses if any(_is_equal(v, _evaluate(*use)) for v in values)]
+        if not uses:
+            return False
+        if not claim["defined"]:
+            used_in = {context.state for _, context in uses}
+    return True
+
+
+def _list_refuted(trace, logs):
+    """Yield the sentences with a claim that the interpreter does not confirm."""
+    for step in (step for step in trace.recorded if step.branches):
+        sources, evaluated = logs[step.number]
+        lanes = (step.lane, *(trace.message(n).receiver for n in step.received))
+        nodes = {find_node(trace, lane) for lane in lanes}
+        if step.lane is not None and not step.fault:
+            evaluated = [
+                e for e in evaluated if not e.context.node or repr(e.context.node) in nodes
+            ]
+        later = {one.context.state for one in evaluated} - {None, *sources}
+        # A thread computes a name with a fixed value at the end of an earlier step.
+        spans = {one.node.span for one in evaluated}
+        earlier = (one for log in logs[: step.number] for one in log.evaluated if step.thread)
+        own = (one for one in earlier if repr(one.context.node) in nodes)
+        evaluated = [*evaluated, *(one for one in own if one.node.span not in spans)]
+        for line in step.branches:
+            if not _is_confirmed(Sentence(line), evaluated, sources, later):
+                yield f"step {step.number}: {line}"
+    starts = (one.alternative.start for one in trace.findings if isinstance(one, Reversal))
+    decisions = (one.decision for one in trace.culprits if one.decision)
+    for start, decision in zip(starts, decisions, strict=False):
+        # A thread passes a condition that constants decide at the end of its previous step.
+        evaluated = [one for log in logs[: start + 1] for one in log.evaluated]
+        states = {*logs[start].sources, *(one.context.state for one in logs[start].evaluated)}
+        if not _is_confirmed(Sentence(decision), evaluated, states - {None}, ()):
+            yield decision
+    prop = next(one for one in trace.execution.system.properties if one.name == trace.name)
+    if isinstance(prop, y.Assertion):
+        evaluated = logs[trace.length].evaluated
+        own = (one for one in evaluated if prop.span.start <= one.node.span.start < prop.span.end)
+        states = {one.context.state for one in (evaluated if prop.is_deadline else own)}
+        for reason in trace.reasons:
+            if not _is_confirmed(Sentence(reason), evaluated, states, ()):
+                yield reason
+
+
+def confirm_conditions(job, trace):
+    """Yield an outcome for a trace that quotes conditions: all its claims about them must be true.
+
+    The interpreter cannot enumerate wide choices, and runs only the instance that the job names.
+    """
+    lines = [line for step in trace.steps for line in step.branches]
+    lines += [one.decision for one in trace.culprits]
+    lines += trace.reasons if trace.headline.startswith("an assertion") else ()
+    if not any(_CLAIM.search(Sentence(line).pattern) for line in lines):
+        return
+    if trace.is_in_smaller_instance or needs_sampling(trace.execution.system):
+        return
+    try:
+        logs = Follower(job, trace).logs
+    except (Lost, TooLarge, Unsupported) as error:
+        yield skip(f"the interpreter cannot follow the trace: {type(error).__name__}")
+        return
+    refuted = list(_list_refuted(trace, logs))
+    yield from (differ("a quoted condition is false", f"{trace.name}: {one}") for one in refuted)
+    yield from [AGREES] * (not refuted)
