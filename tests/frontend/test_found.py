@@ -127,20 +127,20 @@ def test_assertions_in_the_first_state(checked: Checked) -> None:
     bad = checked("var x: 0..3 = 0\ninit { assert x == 1 }")
     assert words(good) == {"assert_line_2": "holds"}
     assert words(bad) == {"assert_line_2": "violated"}
-    told = "during initialisation: `x == 1` is false: `x` is 0"
+    told = "during initialisation: `x == 1` is false: 0 != 1"
     assert bad.result("assert_line_2").note == told
 
 
 def test_why_an_assertion_fails(checked: Checked) -> None:
-    """By the values at the end of its step, if they are those it failed by."""
+    """By the values that it read, even if its step changes them afterwards."""
     report = checked("var x: 0..3 = 0\naction a when x < 2 { x += 1\n assert x < 2 }")
     trace = report.result("assert_line_3").trace
     assert trace is not None
-    assert trace.reasons == ("`x < 2` is false: `x` is 2",)
+    assert trace.reasons == ("`x < 2` is false: 2 >= 2",)
     report = checked("var x: 0..3 = 0\naction a { x := 3\n assert x < 2\n x := 0 }")
     trace = report.result("assert_line_3").trace
     assert trace is not None
-    assert trace.reasons == ()
+    assert trace.reasons == ("at the assertion, `x < 2` is false: 3 >= 2",)
 
 
 def test_a_range_error_in_the_first_state(checked: Checked) -> None:
