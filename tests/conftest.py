@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import gc
 import os
+import tempfile
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -41,6 +42,10 @@ os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in 
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 os.environ.pop("COLUMNS", None)  # tables must not depend on the terminal that started the tests
+# All processes of a run share their compiled C. The first one makes the folder, and others inherit it.
+if "DSMC_CODE_CACHE" not in os.environ:
+    _code_cache = tempfile.TemporaryDirectory(prefix="dsmc-tests-", ignore_cleanup_errors=True)
+    os.environ["DSMC_CODE_CACHE"] = _code_cache.name
 gc.set_threshold(500_000)  # most allocations are acyclic trees and states
 verify.install()
 raise_interpreter_limits()  # as the command line does for the internal functions

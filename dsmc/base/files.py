@@ -36,6 +36,15 @@ def home() -> Path | None:
     return None
 
 
+def find_code_cache() -> Path | None:
+    """Return the directory for compiled C and the compilers' self-tests, or None if none is kept.
+
+    dsmc's own tests set `DSMC_CODE_CACHE`, so that their processes share code but no verdicts.
+    """
+    chosen = os.environ.get("DSMC_CODE_CACHE")
+    return Path(chosen) if chosen else home()
+
+
 def write_file(path: Path, text: str | bytes) -> None:
     """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it."""
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"

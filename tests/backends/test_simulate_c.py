@@ -228,7 +228,7 @@ def _refused(*_: object, **__: object) -> None:
 @pytest.mark.slow
 def test_faster_code_takes_over(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """In the middle of runs; nobody can tell from the answer."""
-    monkeypatch.setenv("DSMC_CACHE", str(tmp_path))
+    monkeypatch.setenv("DSMC_CODE_CACHE", str(tmp_path))
     monkeypatch.setattr(in_c, "_OPTIMISE_AFTER", 0.0)
     monkeypatch.setattr(in_c, "_SLICE", 0.001)
     made = []

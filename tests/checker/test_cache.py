@@ -48,6 +48,7 @@ KEY, OTHER = "a" * 64, "b" * 64
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, _no_cache: None) -> Path:
     """A cache of the test's own."""
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+    monkeypatch.delenv("DSMC_CODE_CACHE")
     return tmp_path / "cache"
 
 

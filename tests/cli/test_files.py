@@ -143,6 +143,7 @@ def test_only_our_files_are_collected_as_tests(data, ours):
 
 def test_parse_tables_are_cached_verified_and_cleared(monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", "cache")
+    monkeypatch.delenv("DSMC_CODE_CACHE")
     options = {
         "parser": "lalr",
         "lexer": "basic",

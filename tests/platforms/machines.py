@@ -39,7 +39,7 @@ class Machine:
         """Run Python in the current folder."""
         return subprocess.run(
             [*self.python, *map(str, arguments)],
-            env=os.environ | self.variables,
+            env=os.environ | {"DSMC_CODE_CACHE": ""} | self.variables,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             encoding="utf-8",

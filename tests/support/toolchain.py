@@ -1,5 +1,6 @@
 """Isolation for tests that change or remove the C compilers."""
 
+import os
 from contextlib import contextmanager
 from unittest.mock import patch
 
@@ -13,7 +14,7 @@ def forget():
     build._maker.cache_clear()
     build._identify.cache_clear()
     selftest._identify_tinycc.cache_clear()
-    with patch.object(outcomes, "home", lambda: None):
+    with patch.object(outcomes, "find_code_cache", lambda: None):
         outcomes.forget_failures()
     tier._in_memory.cache_clear()
     tinycc._tcc.cache_clear()
@@ -22,7 +23,7 @@ def forget():
 @contextmanager
 def isolate_toolchain():
     """Start without compiled code, but keep the runtime for later tests: it takes seconds to build."""
-    with patch.object(build, "_runs", {}):
+    with patch.object(build, "_runs", {}), patch.dict(os.environ, DSMC_CODE_CACHE=""):
         forget()
         yield
         forget()

@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from dsmc.base.files import home
+from dsmc.base.files import find_code_cache
 
 #: All objects together take no more than this; then those not used for longest are removed.
 BOUND = 200 << 20
@@ -43,7 +43,7 @@ class _Entry(NamedTuple):
 
 def folder() -> Path | None:
     """Where objects are kept; None if nothing is."""
-    kept = home()
+    kept = find_code_cache()
     return kept / "objects" if kept is not None else None
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dsmc.backends.c.toolchain.probe import Outcome, Status
-from dsmc.base.files import home, write_file
+from dsmc.base.files import find_code_cache, write_file
 
 #: For how many seconds an outcome counts. A crash may come from a lack of memory, and a timeout from
 #: load.
@@ -95,7 +95,7 @@ def sizes() -> list[int]:
 
 
 def _find_folder() -> Path | None:
-    cache = home()
+    cache = find_code_cache()
     return cache / "compilers" if cache is not None else None
 
 
