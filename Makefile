@@ -16,13 +16,14 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow durations check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
+.PHONY: help demo test test-slow test-changed test-map check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
-	@echo "make test            run the quick tests (3 to 5 minutes)"
+	@echo "make test            run the quick tests (under two minutes)"
 	@echo "make test-slow       run the other tests and models"
-	@echo "make durations       measure the quick tests, and defer those that take too long"
+	@echo "make test-changed    run the tests that your change can affect [BASE=commit]"
+	@echo "make test-map        record what each test reaches, and choose the quick tests [TESTS=paths]"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/ and tests/golden/"
@@ -67,8 +68,11 @@ test: $(DEV)
 test-slow: $(DEV)
 	$(PYTEST) --tier slow
 
-durations: $(DEV)
-	$(PYTEST) --tier measure
+test-changed: $(DEV)
+	$(PYTEST) --tier changed $(BASE:%=--base %)
+
+test-map: $(DEV)
+	$(BIN)/python -m tests.support.selection.record $(TESTS)
 
 check: $(DEV)
 	$(BIN)/ruff format --check .

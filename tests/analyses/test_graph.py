@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from dsmc.analyses.state_graph import draw, state_graph
 from dsmc.checker.api import load
 from dsmc.cli import main
-from tests.support.common import MODELS, ROOT, WIDE_MODELS
+from tests.support.common import MODELS, ROOT, WIDE_MODELS, jobs_of
 
 CYCLE = """spec cycle
 var n: 0..3 = 0
@@ -96,7 +96,7 @@ def labels_of(path: Path, most: int = 400) -> list[set[str]]:
 @pytest.mark.parametrize("path", MODELS, ids=lambda path: path.stem)
 @pytest.mark.sampled
 def test_no_two_states_look_alike(path: Path) -> None:
-    job = next(job for job in load(path) if f"{path.stem}-{job.name}" not in WIDE_MODELS)
+    job = next(job for job in jobs_of(path) if f"{path.stem}-{job.name}" not in WIDE_MODELS)
     graph = state_graph(job, max_states=60)
     labels = [label for _, label in graph.nodes(data="label")]
     assert len(set(labels)) == len(labels) > 1

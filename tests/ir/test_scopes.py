@@ -6,7 +6,7 @@ import pytest
 
 import dsmc
 from dsmc.base.frozen import replace
-from dsmc.frontend.compile import compile_job, program_of
+from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower import lower
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -15,7 +15,7 @@ from dsmc.ir import types as t
 from dsmc.ir.scopes import NameClashError, check_names
 from dsmc.reduce.interface import Goal, list_names
 from dsmc.reduce.passes import reduce_system
-from tests.support.common import MODELS, ROOT, jobs_of, system_of, words
+from tests.support.common import MODELS, ROOT, compile_once, jobs_of, system_of, words
 from tests.support.shared_names import share_names
 
 DATA = ROOT / "tests/data/names"
@@ -93,7 +93,7 @@ def test_a_pass_that_repeats_a_property_is_rejected(spec):
 def test_passes_keep_equal_names_of_different_declarations_apart(path):
     job = jobs_of(path)[-1]
     system = lower(share_names(program_of(job), Random(1)))
-    assert [a.name for a in system.actions] == [a.name for a in compile_job(job).actions]
+    assert [a.name for a in system.actions] == [a.name for a in compile_once(job).actions]
     names = list_names(p for p in system.properties if not isinstance(p, y.APART))
     (part,) = reduce_system(system, Goal(names, names, dsmc.Reductions()))
     check_names(part.system, "all reductions")

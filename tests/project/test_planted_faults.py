@@ -12,6 +12,7 @@ from tests.support.common import ROOT
 def run_with_fault(name, test):
     """Run a test in a process of its own, up to its first failure, and return pytest's summary."""
     command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--tier", "all", "-x"]
+    command += ["-p", "no:pytest-lsp"]  # it is slow to import
     command += ["--tb=line", "-p", "bench.planted.plugin", "--plant", name, test]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, encoding="utf-8", check=False)
     return (done.stdout.strip() or done.stderr).splitlines()[-1]

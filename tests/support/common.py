@@ -42,15 +42,29 @@ def is_evening() -> bool:
 
 
 jobs_of = functools.cache(load)
-#: By the identity of the job, which is kept so that no other job gets its `id`.
-_systems: dict[int, tuple[Job, System]] = {}
+
+
+class _Same:
+    """A job as a key that is equal only to the very same job."""
+
+    def __init__(self, job):
+        self.job = job
+
+    def __hash__(self):
+        return id(self.job)
+
+    def __eq__(self, other):
+        return self.job is other.job
+
+
+@functools.cache
+def _compile_shared(key):
+    return compile_job(key.job)
 
 
 def compile_once(job: Job) -> System:
     """Return the system of a job that several tests share. The test must not patch the front end."""
-    if id(job) not in _systems:
-        _systems[id(job)] = job, compile_job(job)
-    return _systems[id(job)][1]
+    return _compile_shared(_Same(job))
 
 
 class LazyJob(NamedTuple):

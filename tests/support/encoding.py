@@ -8,7 +8,6 @@ from typing import Any
 import z3
 
 from dsmc.base.frozen import replace
-from dsmc.checker.api import compile_job
 from dsmc.checker.strategies.bounded import drop_observers
 from dsmc.frontend.variants import derive
 from dsmc.ir import stmt as s
@@ -22,6 +21,7 @@ from dsmc.smt.steps import State, Steps, Way
 from dsmc.smt.translation import make_solver, term
 from dsmc.smt.values import Fresh
 from tests.support import oracle
+from tests.support.common import compile_once
 
 #: So many states of a system are looked at.
 SAMPLE = 2
@@ -47,7 +47,7 @@ def limit_solver(clock: Clock) -> Solver:
 
 def compile_without_observers(job):
     """Return the system of a job without its guarantees."""
-    system = drop_observers(job, compile_job(job))
+    system = drop_observers(job, compile_once(job))
     return derive(job, properties=()).system if system.observers else system
 
 

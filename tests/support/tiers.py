@@ -1,93 +1,99 @@
-"""Divides the tests between `make test` and `make test-slow`, which together run every one.
+"""Chooses the tests of `make test`, `make test-slow` and `make test-changed`.
 
-A test is quick unless it is marked `slow`, left out of a sample, or listed in `deferred.txt` because it
-was measured to take too long. `make durations` renews that list. A `smoke` test is always quick.
+The first two together run every test. The test map (`selection/`) says which tests are quick, and which
+a change can affect. A test that it does not know yet counts as affected, and as quick unless it is `slow`.
 """
 
-import zlib
-from collections import defaultdict
 from pathlib import Path
+from subprocess import CalledProcessError
 
 import pytest
 
-from tests.support.common import is_evening
+from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_evening
+from tests.support.selection import repository
+from tests.support.selection.changed import select_tests
+from tests.support.selection.source import Source
+from tests.support.selection.testmap import read_entries, read_map
 
-DEFERRED = Path(__file__).with_name("deferred.txt")
-#: A test that takes more seconds than this is deferred.
-QUICK_SECONDS = 0.15
+_CHANGES = pytest.StashKey()
+_SHIPPED = {*SPECS, *MODELS}
 
 
 def pytest_addoption(parser):
     parser.addoption(
         "--tier",
-        choices=("quick", "slow", "all", "measure"),
-        help="the tests to run (default: quick, or all with the profile `many`); "
-        "`measure` times the candidates for the quick tier and rewrites deferred.txt",
+        choices=("quick", "slow", "all", "changed"),
+        help="the tests to run (default: quick, or all with the profile `many`)",
+    )
+    parser.addoption(
+        "--base",
+        metavar="COMMIT",
+        help="the commit that `--tier changed` compares with (default: see CONTRIBUTING.md)",
     )
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "slow: runs in `make test-slow`")
-    config.addinivalue_line("markers", "sampled: two thirds of its cases run in `make test-slow`")
+    config.addinivalue_line("markers", "slow: never runs in `make test`")
     config.addinivalue_line("markers", "smoke: runs in `make test`, however long it takes")
     config.addinivalue_line("markers", "verdicts: `checked` omits warnings and fault analysis")
+    if config.getoption("tier") == "changed":
+        try:
+            config.option.base = config.option.base or repository.choose_base(ROOT)
+            config.stash[_CHANGES] = repository.list_changes(ROOT, config.option.base)
+        except CalledProcessError as error:
+            reason = error.stderr.decode(errors="replace").strip()
+            raise pytest.UsageError(f"git cannot list the changes: {reason}") from error
 
 
 def pytest_collection_modifyitems(config, items):
     dropped = _find_duplicate_models(items)
-    tier = config.getoption("tier") or ("all" if is_evening() else "quick")
-    if tier != "all":
-        slow = _find_slow(items) | (set() if tier == "measure" else _find_deferred(items))
-        slow = {item for item in slow if not item.get_closest_marker("smoke")}
-        dropped |= set(items) - slow if tier == "slow" else slow
+    match config.getoption("tier") or ("all" if is_evening() else "quick"):
+        case "quick":
+            dropped |= set(items) - _find_quick(items)
+        case "slow":
+            dropped |= _find_quick(items)
+        case "changed":
+            dropped |= _find_unaffected(items, config.stash[_CHANGES])
     config.hook.pytest_deselected(items=[*dropped])
     items[:] = [item for item in items if item not in dropped]
+    items.sort(key=_name_swept_spec)
 
 
 def pytest_terminal_summary(terminalreporter, config):
-    if config.getoption("tier") == "measure":
-        seconds = defaultdict(float)
-        for reports in terminalreporter.stats.values():
-            for report in reports:
-                if isinstance(report, pytest.TestReport) and "smoke" not in report.keywords:
-                    seconds[report.nodeid] += report.duration
-        write_deferred(seconds)
+    if _CHANGES in config.stash:
+        count = len(config.stash[_CHANGES])
+        terminalreporter.line(f"Files that differ from {config.option.base}: {count}")
 
 
-def write_deferred(seconds):
-    """List the tests that took too long. A function stands for its cases if they all did."""
-    cases = defaultdict(list)
-    for test in seconds:
-        cases[_get_function(test)].append(test)
-    lines = []
-    for function, tests in cases.items():
-        long = [test for test in tests if seconds[test] > QUICK_SECONDS]
-        lines += [function] if long == tests else long
-    DEFERRED.write_text("".join(f"{line}\n" for line in sorted(lines)), encoding="utf-8")
+def _find_quick(items):
+    entries = read_entries()
+
+    def is_quick(item):
+        if item.get_closest_marker("smoke"):
+            return True
+        entry = entries.get(item.nodeid)
+        return not item.get_closest_marker("slow") and (entry is None or entry.is_quick)
+
+    return set(filter(is_quick, items))
 
 
-def _get_function(test):
-    return test.partition("[")[0]
+def _find_unaffected(items, changes):
+    recorded = read_map()
+    selected = select_tests(recorded, Source(repository.read_code(ROOT)), changes)
+    unaffected = recorded.tests.keys() - selected
+    return {item for item in items if item.nodeid in unaffected}
 
 
-def _find_deferred(items):
-    listed = set(DEFERRED.read_text(encoding="utf-8").splitlines())
-    return {item for item in items if {item.nodeid, _get_function(item.nodeid)} & listed}
+def _name_swept_spec(item):
+    """Return the shipped spec that is the parameter of a test, or an empty string.
 
-
-def _find_slow(items):
-    """Return the slow tests and two thirds of the cases of each sampled test and model file."""
-    found = {item for item in items if item.get_closest_marker("slow")}
-    cases = defaultdict(list)
-    for item in items:
-        if item.get_closest_marker("sampled"):
-            cases[_get_function(item.nodeid)].append(item)
-        elif item.path.suffix == ".dsm":
-            cases[item.path.name].append(item)
-    for group in cases.values():
-        group.sort(key=lambda item: zlib.crc32(item.nodeid.encode()))
-        found.update(group[(len(group) + 2) // 3 :])
-    return found
+    Tests are sorted by it, so that one worker loads and lowers each spec for all the sweeps.
+    """
+    for value in item.callspec.params.values() if hasattr(item, "callspec") else ():
+        path = value.path if isinstance(value, LazyJob) else value
+        if isinstance(path, Path) and path in _SHIPPED:
+            return path.name
+    return ""
 
 
 def _find_duplicate_models(items):
