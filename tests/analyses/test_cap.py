@@ -41,7 +41,6 @@ CUT = "partition {Client, Site.1} | {Site.2}"
 FORMS = ["available(reg)", "available(reg, majority)", "available(reg, sticky)"]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("needs", "faults", "kept"),
     [
@@ -161,7 +160,6 @@ VERSIONS = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("name", "version"), [(n, v) for n, of in VERSIONS.items() for v in of])
 def test_versions_of_shipped_specs(name, version):
     one = "WRITERS=1" if name == "cap_register" else "ADDERS=1"

@@ -35,7 +35,6 @@ def test_the_manual_has_twelve_asynchronous_designs_of_which_five_are_ap():
         assert not re.search(r"\bsynchronous\b", read_spec(name))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("name", "known", "keeps"), DESIGNS, ids=[row[0] for row in DESIGNS])
 def test_a_textbook_design_gets_its_class(name, known, keeps):
     table = cap(*load(ROOT / f"specs/{name}.dsm"), Options())

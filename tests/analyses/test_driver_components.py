@@ -120,7 +120,6 @@ class Writer:
         self.node.emit("saved", k + self.offset)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("head", "label", "step"),
     [

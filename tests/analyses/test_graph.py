@@ -94,7 +94,6 @@ def labels_of(path: Path, most: int = 400) -> list[set[str]]:
 
 
 @pytest.mark.parametrize("path", MODELS, ids=lambda path: path.stem)
-@pytest.mark.sampled
 def test_no_two_states_look_alike(path: Path) -> None:
     job = next(job for job in jobs_of(path) if f"{path.stem}-{job.name}" not in WIDE_MODELS)
     graph = state_graph(job, max_states=60)

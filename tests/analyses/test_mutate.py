@@ -128,7 +128,6 @@ def test_a_procedure_is_changed_wherever_it_is_called(spec: Callable[[str], Path
     assert [action.body for action in system.actions] == [(), ()]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("path", SPECS, ids=lambda p: p.stem)
 def test_mutations_of_every_spec_can_be_made(path: Path) -> None:
     """Each changes the program, which still compiles. One of each kind is tried, or all under `many`."""

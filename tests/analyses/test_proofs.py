@@ -74,7 +74,6 @@ SKIPPED = (
 )
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     """With candidates of a sample of few states, so that many of them are wrong."""

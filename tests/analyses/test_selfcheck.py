@@ -155,7 +155,6 @@ WRONG = [
 ]  # fmt: skip
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("name", "wrong", "seen"), WRONG)
 def test_what_is_seen(
     name: str, wrong: Callable[[Report], Report], seen: list[str], spec: Write,

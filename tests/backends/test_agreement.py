@@ -16,7 +16,6 @@ from tests.support.common import ROOT, compile_once, one_of_some_specs, system_o
 SMALL = 300
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("oracle", SMALL))
 def test_models(job: Job) -> None:
     """States, transitions, depth, and what is decided at which depth."""

@@ -11,7 +11,6 @@ from tests.support.specs import HARD, LARGE
 
 
 @pytest.mark.parametrize("job", small_jobs(LARGE))
-@pytest.mark.sampled
 def test_models(job: Job) -> None:
     """Counts, verdicts and runs, to the end and only until all is decided."""
     agreement.assert_c_agrees(compile_once(job), to_the_end=(True, False))

@@ -89,7 +89,6 @@ def model(file: str, name: str) -> System:
 # ---------------------------------------------------------------- stopped
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("file", "name"),
     [

@@ -24,14 +24,12 @@ TINY = 200
 
 @pytest.mark.parametrize("fair", [True, False])
 @pytest.mark.parametrize("job", JOBS)
-@pytest.mark.sampled
 def test_corpus(job: Job, fair: bool) -> None:
     """Everything that has no bound is decided in C."""
     system = compile_once(job)
     assert assert_c_agrees(system, fair=fair) == supports_liveness(system)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_as_expected(job: Job) -> None:
     report = check(job, Options(engine="c"))

@@ -75,7 +75,6 @@ def _assert_possible(machine: PythonMachine, run: Run) -> None:
         machine.expand(state, before, [])
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("manners", LARGE))
 def test_models(job: Job) -> None:
     assert_alike(compile_once(job))

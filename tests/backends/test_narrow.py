@@ -188,7 +188,6 @@ action all(p in FIRST, q in 1..60) when (p, q) in s and x < 50 {
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("first", "more"), [("{1, 4}", 5), ("0..39", 0), ("0..50", 0)])
 def test_members_that_no_parameter_can_be(first: str, more: int) -> None:
     """To go through a set whose members may be larger, or smaller, is no error."""

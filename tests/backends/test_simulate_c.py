@@ -117,7 +117,6 @@ def plans(runs: int, depth: int, seed: int) -> list[Plan]:
     return [*(Plan(runs, depth, seed, scheduler) for scheduler in SCHEDULERS), postponing]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("random runs"))
 def test_models(job: Job) -> None:
     assert sum(found.steps for found in assert_same(compile_once(job), *plans(2, 20, 1)))
@@ -131,7 +130,6 @@ def test_runs(name: str) -> None:
     assert all(f.decided and f.steps for f in found[:2])
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", HARD)
 def test_hard(name: str) -> None:
     assert_same(system_of(f"spec hard\n{HARD[name]}"), *plans(20, 40, 7))

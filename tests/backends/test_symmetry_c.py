@@ -89,7 +89,6 @@ def test_two_phase(name: str, states: int, all_states: int) -> None:
     assert (found.states, found.unreduced, found.complete) == (states, all_states, True)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("kinds", "types"), STATES + LARGE + RELATIONS)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
@@ -188,7 +187,6 @@ def assert_is_run(machine: PythonMachine, number: int, run: Run) -> None:
         assert number in violated
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("symmetry in C", MOST))
 def test_models(job: Job) -> None:
     system = compile_once(job)

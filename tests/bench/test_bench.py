@@ -50,7 +50,6 @@ def checked(system: System, value: int, engine: str) -> Report:
     return check(instance(system, value), Options(properties=properties, engine=engine))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
 def test_smallest_size(system: System, engine: str) -> None:

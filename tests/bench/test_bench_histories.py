@@ -15,7 +15,6 @@ from dsmc.histories.model import Status
 from dsmc.histories.verdict import Holds, Undecided, Violated
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", OPERATIONS)
 def test_operations(name: str) -> None:
     (row,) = of_operations(name)

@@ -33,7 +33,6 @@ def verify(case, folder, old="", new=""):
     return built(commands, folder, 600, spin.read_result)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", CASES)
 def test_every_case_has_expectations(name, tmp_path):
     assert CASES[name].removed in CASES[name].spec.read_text()

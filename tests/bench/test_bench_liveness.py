@@ -91,7 +91,6 @@ def test_contradictions(found: Row, why: str) -> None:
 # ---------------------------------------------------------------- what is measured
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("question", SMALLEST, ids=lambda question: question.name)
 def test_smallest_size(question: Question) -> None:
     """The invariants hold, as many states as the peers count; and what holds of whole runs does not

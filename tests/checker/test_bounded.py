@@ -69,7 +69,6 @@ SKIPPED = (
 )
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     system = compile_without_observers(job)
@@ -105,7 +104,6 @@ NETWORKS = {
 }  # fmt: skip
 
 
-@pytest.mark.sampled
 @pytest.mark.usefixtures("bags_as_sequences")
 @pytest.mark.parametrize("model", NETWORKS)
 def test_bags_of_many_possible_elements(model: str) -> None:

@@ -122,7 +122,6 @@ def _within(machine: PythonMachine, state: object) -> bool:
     return machine.is_within is None or machine.is_within(state)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("coverage", 500))
 def test_counts_are_those_of_the_steps(job: Job) -> None:
     """Steps of processes and faults by name and place, and in all every step that is counted."""

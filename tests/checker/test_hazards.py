@@ -77,7 +77,6 @@ def run(command, path, name):
     return CliRunner().invoke(main, [word, str(path), *flags]).output
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS)
 def test_every_command_reports_a_timelock_and_an_impossible_fault(spec, command):
     text = LEASE + "faults { lose Ping at most 1 }\nmodel m { expect all hold }"
@@ -86,7 +85,6 @@ def test_every_command_reports_a_timelock_and_an_impossible_fault(spec, command)
     assert "warning[D816]" in output
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     "command",
     ["check", "test", "tolerate", "cap", "solve --for N", "mutate", COMMANDS[-1]],
@@ -195,7 +193,6 @@ invariant fine { A.1.n <= 2 }
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("fault", "impossible"),
     [

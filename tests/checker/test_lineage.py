@@ -233,7 +233,6 @@ def assert_finds_the_same(schedule: Schedule, most: int) -> None:
             assert found.runs <= count
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("name", "model", "rounds", "fault_rounds"),
     [

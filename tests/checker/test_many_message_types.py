@@ -101,7 +101,6 @@ def assert_lists_change_nothing(system):
         agreement.assert_agree(system, limit=300)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("lists", 300))
 def test_code_that_keeps_collections_in_a_list_agrees_on_models(job):
     assert_lists_change_nothing(compile_once(job))

@@ -46,7 +46,6 @@ def test_instalments_continue_the_analysis_and_repeat_none_of_it():
         assert reduce(system, work / 10)[:2] == (complete, False)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("work", [0.001, 0.004, 0.02])
 @pytest.mark.parametrize("name", ["voting", "counting", "ballots", "calls", "witnesses"])
 def test_an_analysis_may_be_cut_short_anywhere(spec, monkeypatch, name, work):

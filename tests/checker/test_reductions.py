@@ -37,13 +37,11 @@ SLICES = Reductions(symmetry=False, dead_values=False, after=0)
 # ---------------------------------------------------------------- the same answers
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("reductions", 300))
 def test_models(job: Job) -> None:
     assert_same_answers(compile_once(job), ALL)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("each reduction", 80))
 def test_each_alone(job: Job) -> None:
     assert_same_answers(compile_once(job), SYMMETRY, DEAD_VALUES, SLICES)

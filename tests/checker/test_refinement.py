@@ -89,7 +89,6 @@ def test_known_verdicts(write, tmp_path, spec, constants, faults, declaration, s
     assert ("safety refinement" in result.note) == (steps is None)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(1_000 if is_evening() else 36))
 def test_random_pairs_agree_with_brute_force(write, seed):
     pair = draw_pair(seed)

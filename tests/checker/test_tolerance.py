@@ -74,7 +74,6 @@ def compare_with_every_point(path, faults):
     return profiles
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("kind", FAULTS)
 def test_agrees_with_every_point(spec, kind):
     other = Random(kind).choice(sorted(set(TARGETS) - {kind}))

@@ -31,7 +31,6 @@ role C { var won: bool; var done: set<S>
 SAFE = "invariant safe { C.1.won implies forall p in S: p.voted }\n"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("properties", "expected", "is_unordered"),
     [

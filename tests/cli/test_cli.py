@@ -241,7 +241,6 @@ def test_out_that_cannot_be_written(counter: Path, out: str) -> None:
     assert result.stderr.strip()
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     "command",
     [
@@ -370,7 +369,6 @@ model third {}
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("as_json", [False, True])
 @pytest.mark.parametrize(
     "command",

@@ -84,7 +84,6 @@ def expire_in(monkeypatch):
     return install
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("command", [*COMMANDS, "solve --for N -p ok", "log check R.1.jsonl"])
 def test_commands_compile_only_under_their_limit(command, write, has_limit):
     words = command.split()

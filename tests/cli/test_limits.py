@@ -85,7 +85,6 @@ def run_process(*args, prelude="", stdout=subprocess.PIPE, **env):
     return subprocess.run(command, cwd=ROOT, env=os.environ | env, stdout=stdout, check=False)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("command", [*COMMANDS, "solve --for N"])
 def test_time_limit_stops_constant_evaluation(command, write):
     options = ["--json", "--max-time", "0.1", "--max-memory", "7.5G"]

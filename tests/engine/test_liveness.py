@@ -42,7 +42,6 @@ def test_the_corpus_is_large() -> None:
     assert len(JOBS) >= 60
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_as_expected(job: Job) -> None:
     assert not check(job, Options(engine="python")).surprises
@@ -55,14 +54,12 @@ def test_says_something_of_each_property(path: Path) -> None:
     assert named >= {p.name for _, p in list_temporal(compile_job(jobs[0]))}
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_decided_alike_by_brute_force(job: Job) -> None:
     assert_agree(compile_once(job))
 
 
 @pytest.mark.parametrize("job", JOBS)
-@pytest.mark.sampled
 def test_is_decided_alike_without_fairness(job: Job) -> None:
     assert_agree(compile_once(job), fair=False)
 

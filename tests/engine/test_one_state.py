@@ -49,7 +49,6 @@ def engine(request: pytest.FixtureRequest) -> Search:
     return ENGINES[request.param]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
 @pytest.mark.parametrize(
     "limits",
@@ -69,7 +68,6 @@ def test_limits(engine: Search, text: str, limits: dict[str, Any]) -> None:
     assert time.process_time() - began < 60
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
 @pytest.mark.parametrize("walk", [simulate, walk_in_c], ids=["python", "c"])
 def test_random_runs(walk: Callable[..., Any], text: str) -> None:
@@ -125,7 +123,6 @@ LIVE = (
 )
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
 @pytest.mark.parametrize(
     "limits", [Limits(states=30_000), Limits(seconds=1.0)], ids=["states", "time"]

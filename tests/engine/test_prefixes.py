@@ -59,7 +59,6 @@ def assert_same(system: System) -> None:
 
 
 @pytest.mark.parametrize("job", JOBS)
-@pytest.mark.sampled
 def test_corpus(job: Job) -> None:
     assert_same(compile_once(job))
 

@@ -88,7 +88,6 @@ def test_a_limit_that_is_not_met(checked: Checked) -> None:
     assert words(report)["in_range"] == "holds"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("limit", ["--max-states=1000", "--max-time=0.2", "--max-memory=1M"])
 def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     """3, and what was covered."""
@@ -175,7 +174,6 @@ invariant fine { not A.1.heard or B.1.said }
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("faults", "told"),
     [

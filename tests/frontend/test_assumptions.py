@@ -20,7 +20,6 @@ SAMPLE = (
 )
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", CASES)
 def test_lowering_agrees_with_the_oracles(name):
     assert assert_agree(system_of(CASES[name].text)).states == count_states(CASES[name])
@@ -31,7 +30,6 @@ def test_c_engine_agrees(name):
     assert_c_agrees(system_of(CASES[name].text))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", CASES)
 def test_reductions_agree(name):
     assert_same_answers(system_of(CASES[name].text), EAGER)

@@ -272,7 +272,6 @@ BROADCASTS = [
 ]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("first", BROADCASTS, ids=lambda event: event[0])
 def test_a_sender_delivers_its_own_messages(checked, first):
     for second in BROADCASTS:

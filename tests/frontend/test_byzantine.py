@@ -40,7 +40,6 @@ quiescent something { Reader.1.believed != none }
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("faults", "right", "something"),
@@ -162,7 +161,6 @@ def test_what_no_liar_can_be_tried_with_is_refused(checked: Checked) -> None:
         checked(text.replace("Tell(2)", "Tell(2, [])"), "byzantine Source at most 1")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("script", "faults"),
     [
@@ -192,7 +190,6 @@ invariant addressed { Bank.2.debited == 0 }
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("nonce", "flags", "once", "addressed"),
     [

@@ -74,7 +74,6 @@ def list_needs(report, name):
     return [need.text for need in result.trace.needs]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("faults", "violated"),
     [
@@ -160,7 +159,6 @@ def test_a_report_names_the_failures_that_a_run_uses(checked):
     )
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("faults", "is_answered"),
     [
@@ -191,7 +189,6 @@ def test_a_loop_of_calls_is_pointed_to_the_right_form(checked):
     assert "call_until_answered" in result.trace.render("text")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("threads", ["", "[1]"])
 @pytest.mark.parametrize(
     ("body", "violated"),

@@ -73,7 +73,6 @@ def assert_reference_agrees(text):
     assert outcome.agrees, outcome
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     "code",
     [
@@ -93,7 +92,6 @@ def test_only_a_fault_is_neither_forced_nor_progress(checked, code, word):
     assert_reference_agrees(text)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("code", "verdict"),
     [
@@ -179,7 +177,6 @@ def test_a_statement_that_can_be_cancelled_keeps_its_label_while_it_waits(checke
     assert_reference_agrees(WAITS + LOCKED)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("items", "fault", "claim", "verdict"),
     [

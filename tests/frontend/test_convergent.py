@@ -229,7 +229,6 @@ FAULTS = [
 ]  # fmt: skip
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize(("kind", "faults", "violated"), FAULTS)
 def test_updates_in_any_order(

@@ -53,7 +53,6 @@ OPENINGS = [
 ]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("code", "is_lost"), OPENINGS)
 def test_a_crash_before_the_first_statement_of_start_precedes_the_step(checked, code, is_lost):
     procedures = """proc greet(peer: B) { send Hello to peer }

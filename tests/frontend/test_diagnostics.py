@@ -55,7 +55,6 @@ def test_every_code_that_is_used_has_a_page_and_every_page_is_used() -> None:
     assert used == set(CODES)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("code", sorted(CODES))
 def test_the_example_of_a_page_is_refused_and_mended(code: str, spec: Write) -> None:
     page = CODES[code]

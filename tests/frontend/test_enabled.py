@@ -80,7 +80,6 @@ def compare(system, probes, limit=150):
     return answers
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("faults", ["", "restart R at most 1", "pause R at most 1"])
 @pytest.mark.parametrize("name", BODIES)
 def test_it_is_true_where_the_action_has_a_successor(name, faults):
@@ -211,7 +210,6 @@ role R[2] {
 TARGETS = {Takes.ROLE: "R", Takes.LABEL: "asking", Takes.CONSTANT: "N in 1..2", Takes.CODE: "call"}
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", FAULTS)
 def test_every_step_was_enabled_unless_it_ignored_its_guard(checked, name):
     clause = f"{name} {TARGETS.get(FAULTS[name].takes, '')} {'over 0' * (name == 'cascade')}"

@@ -32,7 +32,6 @@ def crumpled(text: str) -> str:
 
 
 @pytest.mark.parametrize("text", TEXTS, ids=NAMES)
-@pytest.mark.sampled
 def test_formatting_is_idempotent_and_keeps_meaning_and_comments(text: str) -> None:
     formatted = format_source("x.dsm", crumpled(text))
     before, after = parse(Source("x.dsm", crumpled(text))), parse(Source("x.dsm", formatted))
@@ -42,7 +41,6 @@ def test_formatting_is_idempotent_and_keeps_meaning_and_comments(text: str) -> N
     assert format_source("x.dsm", formatted) == formatted
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda p: f"{p.parent.name}/{p.stem}")
 def test_what_is_shipped_is_formatted(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

@@ -15,7 +15,6 @@ from tests.support.reduced import EAGER, assert_same_answers
 pytestmark = pytest.mark.verdicts
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(50 if is_evening() else 2))
 @pytest.mark.parametrize("style", ["action run when not done", "process"])
 def test_random_programs_agree_with_python(style, seed):

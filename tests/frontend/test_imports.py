@@ -180,7 +180,6 @@ def describe(job):
     return [re.sub(r"imported[._]", "", line) for line in lines if not line.startswith("spec ")]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_an_imported_example_is_lowered_to_the_same_system(path):
     importer = path.with_name("importer.dsm")

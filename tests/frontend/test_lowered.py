@@ -56,7 +56,6 @@ def explored(system: System) -> tuple[int, int, int]:
 
 
 @pytest.mark.parametrize("job", one_of_some_specs("printed") + live_jobs())
-@pytest.mark.sampled
 def test_printed_and_read_again(job: Job) -> None:
     """The same numbers of states, transitions and levels."""
     system = compile_once(job)

@@ -33,7 +33,6 @@ def receiver(rng):
         """ + "".join(f"invariant i{i} {{ B.1.log != {list(log)} }}\n" for i, log in logs)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(
     ("fault", "other"),
@@ -218,7 +217,6 @@ FAMILIES = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(40 if is_evening() else 6))
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_guarantee_agrees_with_its_ghost_equivalent(family, seed):

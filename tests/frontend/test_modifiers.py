@@ -230,7 +230,6 @@ def build(spec):
     return run
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("text", "default", "modifiers"), [*list_for_code(), *list_for_models(), *list_for_faults()]
 )

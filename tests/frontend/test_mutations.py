@@ -153,7 +153,6 @@ def assert_good(problems: tuple[Diagnostic, ...]) -> None:
 
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda p: p.stem)
-@pytest.mark.sampled
 def test_a_mutated_spec_is_understood_or_refused(path: Path) -> None:
     for mutant in mutants(path.read_text(encoding="utf-8"), OF_A_SPEC):
         with in_time(mutant):
@@ -166,7 +165,6 @@ def test_a_mutated_spec_is_understood_or_refused(path: Path) -> None:
 
 
 @pytest.mark.parametrize("path", MODELS, ids=lambda p: p.stem)
-@pytest.mark.sampled
 def test_a_mutated_model_is_understood_or_refused(
     path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

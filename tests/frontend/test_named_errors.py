@@ -15,7 +15,6 @@ PLACES = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("place", PLACES)
 @pytest.mark.parametrize(
     ("body", "result"),

@@ -224,7 +224,6 @@ reachable two {{ R.1.got == 2 }}
         "process { receive 1 of M(some(ok(v)), (v, _)) { got := v } }",
     ],
 )
-@pytest.mark.sampled
 def test_a_message_pattern_nests(checked, code, options):
     text = SENDER.replace("OPTIONS", options)
     text += f"role R {{ var got: 0..2 = 0; var wanted: 0..2 = 2; {code} }}"

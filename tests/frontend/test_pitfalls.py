@@ -70,7 +70,6 @@ def test_a_receive_in_a_loop_starts_empty(checked):
     assert found["assert_line_7"] == "holds"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize(
     ("code", "old", "new", "misleading", "meant"),

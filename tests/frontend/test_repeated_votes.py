@@ -15,7 +15,6 @@ TWICE = f"start {{ {SEND}; {SEND} }}"
 COUNT = "on 2 of M(_) { n += 1 }"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("sender", "receiver", "faults"),
     [

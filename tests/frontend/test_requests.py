@@ -102,7 +102,6 @@ ABORTS = [
 ]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("code", "other", "verdict"), ABORTS)
 def test_an_abort_is_a_response_only_if_the_client_had_a_choice(checked, code, other, verdict):
     text = CLIENT.replace("CODE", code).replace("OTHER", other)
@@ -166,7 +165,6 @@ FORCED = [
 ]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("member", "verdict"), FORCED)
 def test_an_abort_that_fairness_forces_is_a_refusal(checked, member, verdict):
     text = RETRYING.replace("MEMBER", member)
@@ -363,7 +361,6 @@ def test_nothing_is_inferred_from_stated_events(spec):
         assert list_inferences(program, program.promises) == ()
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(18))
 def test_the_interpreter_agrees_on_generated_specs(seed):
     assert_interpreter_agrees(write_availability(Random(seed)))

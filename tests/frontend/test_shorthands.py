@@ -144,7 +144,6 @@ def verdicts(report):
     return {(name.rstrip("01"), word) for name, word in words(report).items()}
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("short", "long", "faults"), PAIRS)
 def test_a_short_form_has_the_states_of_the_long_one(checked, short, long, faults):
     found, expected = checked(short, faults), checked(long, faults)

@@ -48,7 +48,6 @@ def list_failed(report):
     return [name for name, word in found.items() if word != "holds"]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("caller", CALLERS)
 @pytest.mark.parametrize("component", ["ReliableBroadcast", "CausalBroadcast"])
 def test_broadcast(checked, component, caller):
@@ -59,7 +58,6 @@ def test_broadcast(checked, component, caller):
     assert not list_failed(checked(text, "crash Peer at most 1"))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("caller", CALLERS)
 def test_retry(checked, caller):
     ready, call = "rpc.can_request()", "rpc.request(Bank.1, v)"

@@ -80,14 +80,12 @@ def assert_understood(text: str, path: Path) -> None:
         pytest.fail(render_all(mistakes.diagnostics))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("text", DECLARATIONS)
 def test_a_declaration(text: str, spec: Write) -> None:
     whole = CORE + text
     assert_understood(whole, spec(whole))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("condition", CONDITIONS)
 def test_a_condition(condition: str, spec: Write) -> None:
     whole = (
@@ -96,14 +94,12 @@ def test_a_condition(condition: str, spec: Write) -> None:
     assert_understood(whole, spec(whole))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("statement", STATEMENTS)
 def test_a_statement_of_an_action(statement: str, spec: Write) -> None:
     whole = f"{CORE}action a {{ {statement} }}\n"
     assert_understood(whole, spec(whole))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("member", "top"), MEMBERS)
 def test_a_part_of_a_protocol(member: str, top: str, spec: Write) -> None:
     whole = ROLES % (member, top)

@@ -22,7 +22,6 @@ def list_failed(report):
     return [name for name, word in words(report).items() if word not in ("holds", "reachable")]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("code", "rolls_back"),
     [
@@ -65,7 +64,6 @@ def test_an_update_commits_with_the_values_of_its_statement(checked):
     assert not list_failed(checked(BOOK + text, "crash R at most 1"))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("code", "warns"),
     [

@@ -117,7 +117,6 @@ always eventually opens { Client.1.open or Client.1.done }
 """
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(24))
 def test_agrees_with_the_definition(seed):
     job = load_text(write_throws(Random(seed)) + PROPERTIES)

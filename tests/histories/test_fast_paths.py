@@ -55,7 +55,6 @@ def simulate(rng, spec, functions, least=-1):
     return sorted(found, key=lambda one: one.invoked)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("spec", "functions", "least"),
     [
@@ -129,7 +128,6 @@ def test_chronological_order_agrees_with_pruning(level, monkeypatch):
     assert {Holds, Violated} <= outcomes
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("workload", "guarantee", "object"),
     [

@@ -111,7 +111,6 @@ ORACLES = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", sorted(ORACLES))
 def test_causal_guarantees(name: str) -> None:
     seen_verdicts: set[bool] = set()
@@ -190,7 +189,6 @@ def legal(spec: object, order: tuple[Operation, ...]) -> bool:
     return True
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
 def test_sequential(name: str) -> None:
     @settings(max_examples=75)
@@ -292,7 +290,6 @@ IMPLIES = [
 
 
 @pytest.mark.parametrize(("strong", "weak"), IMPLIES)
-@pytest.mark.sampled
 def test_implications(strong: str, weak: str) -> None:
     held = []
 

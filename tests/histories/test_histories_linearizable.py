@@ -28,7 +28,6 @@ def check_against_all_orders(name: str, operations: tuple[Operation, ...]) -> No
         assert {o.id for o in operations if o.status is Status.OK} <= set(verdict.witness)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
 def test_random_histories(name: str) -> None:
     @settings(max_examples=150)

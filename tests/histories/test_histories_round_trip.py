@@ -95,7 +95,6 @@ def dbcop(history: Transactions) -> bytes:
     return b"".join(parts)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("write", [polysi, edn, dbcop])
 def test_round_trip(write: Callable[[Transactions], bytes]) -> None:
     @settings(max_examples=75)

@@ -196,7 +196,6 @@ def test_smt_on_constants(batch):
             assert found == expected, (e, state)
 
 
-@pytest.mark.sampled
 @each_batch
 def test_smt_on_variables(batch):
     """Z3 finds no operands, whatever their padding, for which the encoding departs from the table."""

@@ -110,7 +110,6 @@ def test_the_verifier_rejects_broken_systems(lowered) -> None:
         verify_code(replace(system, actions=(action,)), "a test")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("path", MODELS[1::6], ids=lambda path: path.stem)
 def test_every_pass_leaves_well_formed_code(path: Path) -> None:
     def verified(one):

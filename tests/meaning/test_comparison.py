@@ -89,7 +89,6 @@ def test_the_manual_states_each_rule(rule):
     assert rule.quotation in " ".join(read_page(rule.page).split())
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("law", LAWS, ids=lambda law: law.name)
 def test_each_law_holds_and_can_fail(law, monkeypatch):
     ((_, outcome),) = apply_laws(ECHO, [law], 0, 100)

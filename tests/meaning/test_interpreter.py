@@ -102,7 +102,6 @@ def test_corner_cases(text, name, verdict):
         assert explore(sample.path).verdicts[name] == verdict
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("text", SMALL_EXAMPLES, ids=name_example)
 def test_every_model_in_the_manual(text):
     bounded = text.replace(UNBOUNDED, f"{UNBOUNDED} explore while network.len <= 1;")

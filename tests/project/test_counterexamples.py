@@ -14,7 +14,6 @@ from tests.support.laws.causes import confirm_report
 from tests.support.pictures.facts import find_falsehoods
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(of=golden.may_be_violated))
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")

@@ -18,7 +18,6 @@ def name(text: str) -> str:
     return found[1]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("text", EXAMPLES, ids=name)
 def test_models(text: str, spec: Callable[[str], Path]) -> None:
     """All its models are as they expect; and it has some."""

@@ -76,7 +76,6 @@ def test_every_reduction_has_a_checkpoint():
     assert {switch for some, _ in SAVED.values() for switch in some.split()} == SWITCHES.keys()
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("spec", "version"), [(spec, one) for spec, (_, versions) in SAVED.items() for one in versions]
 )
@@ -102,7 +101,6 @@ def test_the_old_reductions_outlast_a_further_stop(resume):
     assert words(report) == check_afresh("terms")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("version", BOTH)
 def test_states_with_observers_are_loaded(resume, version, monkeypatch):
     restore_monotonic_reads(monkeypatch)
@@ -111,7 +109,6 @@ def test_states_with_observers_are_loaded(resume, version, monkeypatch):
     assert words(report) == check_afresh("observed")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("version", "spec", "reductions", "verdict"),
     [
@@ -127,7 +124,6 @@ def test_a_finished_proof_is_used(resume, version, spec, reductions, verdict):
     assert not has_note(report, "not used")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("folder", "spec", "reductions", "correction"),
     [

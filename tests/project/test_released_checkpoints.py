@@ -36,7 +36,6 @@ def list_restarts(report):
     return [note for note in report.notes if "started again" in note]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("folder", "spec", "count", "changes"),
     [
@@ -63,7 +62,6 @@ def test_dead_messages_and_quorums():
     assert summarise(resumed) == summarise(check(job, OPTIONS))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("folder", ["local_steps", "monitors"])
 def test_narrower_reductions_are_rebuilt(folder, monkeypatch):
     restore_monotonic_reads(monkeypatch)
@@ -92,7 +90,6 @@ def test_a_check_that_stops_before_the_reductions_reports_no_restart():
     assert not list_restarts(run("symmetric", "default", reductions=Reductions(), limits=Limits(9)))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("folder", "spec", "edit", "changes", "reason"),
     [

@@ -26,7 +26,7 @@ def list_cases():
     for release in sorted(ROOT.glob("tests/data/release_*")):
         for line in (release / "cases.tsv").read_text().splitlines()[1:]:
             name, *row = line.split("\t")
-            marks = pytest.mark.slow if SLOW.fullmatch(name) else pytest.mark.sampled
+            marks = pytest.mark.slow if SLOW.fullmatch(name) else ()
             yield pytest.param(release, *row, id=f"{release.name}-{name}", marks=marks)
 
 

@@ -58,7 +58,6 @@ def test_every_spec_has_models() -> None:
     assert specs == {path.relative_to(ROOT / "models") for path in MODELS}
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("path", sorted(ROOT.glob("specs/guide/*.dsm")), ids=lambda p: p.stem)
 def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
     (job,) = load(path)
@@ -92,7 +91,6 @@ PLAIN = [
 ]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("path", PLAIN)
 def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> None:
     (job,) = load(path)

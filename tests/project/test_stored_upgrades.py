@@ -44,7 +44,6 @@ def summarise(report):
     return [(r.name, r.word, r.steps) for r in results], report.statistics.states
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("folder", FOLDERS)
 def test_the_work_is_used(folder, tmp_path):
     resumed, fresh = resume(folder, tmp_path)
@@ -54,7 +53,6 @@ def test_the_work_is_used(folder, tmp_path):
     assert not any(has_note(resumed, text) for text in ("again", "not used", "corrected"))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("folder", [one for one in FOLDERS if "resend" in one])
 def test_a_proof_is_not_used_for_an_edited_spec(folder, tmp_path):
     resumed, fresh = resume(folder, tmp_path, ("readings <= 2", "readings <= 1"))

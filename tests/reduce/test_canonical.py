@@ -41,7 +41,6 @@ def system_with(kinds: tuple[t.Type, ...]) -> System:
     return System("s", (), variables, (), (), (), ())
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("kinds", "types"), STATES)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
@@ -133,7 +132,6 @@ def agrees(system: System, limit: int = SMALL) -> None:
         assert steps[0] == steps[1] or (error is not None and min(steps) >= error), name
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("canonical forms", SMALL))
 def test_models(job: Job) -> None:
     agrees(compile_once(job))

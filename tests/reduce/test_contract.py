@@ -258,7 +258,6 @@ def test_every_switch_has_a_pass_and_a_spec():
     assert {switch for _, some in SPECS.values() for switch in some.split()} == FOR_SAFETY.keys()
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("name", "switch"), [(name, s) for name, (_, some) in SPECS.items() for s in some.split()]
 )
@@ -272,13 +271,12 @@ def list_pairs():
     """Each reduction with every other, on a spec in which at least the first takes effect."""
     for pair in itertools.combinations(FOR_SAFETY, 2):
         fits = {name: len({*pair} & {*some.split()}) for name, (_, some) in SPECS.items()}
-        marks = pytest.mark.sampled if max(fits.values()) == 2 else pytest.mark.slow
+        marks = () if max(fits.values()) == 2 else pytest.mark.slow
         for name, count in fits.items():
             if count == max(fits.values()):
                 yield pytest.param(name, pair, marks=marks, id="-".join((name, *pair)))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("name", "pair"), list(list_pairs()))
 def test_each_pair(name, pair):
     applied, counts = check_claims(name, pair)
@@ -306,7 +304,6 @@ eventually noisy { Client.1.done and not Client.1.done }
 FOR_LIVENESS = ("symmetry", "slices", "dead_values", "dead_messages")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("pair", list(itertools.combinations_with_replacement(FOR_LIVENESS, 2)))
 def test_liveness(spec, pair):
     (job,) = load(spec(LIVE))

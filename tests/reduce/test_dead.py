@@ -252,7 +252,6 @@ def test_interrupted_steps(size: int, control: str, data: str, prop: str, is_dea
 # ---------------------------------------------------------------- nobody notices
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("dead values", SMALL))
 def test_models(job: Job) -> None:
     assert_unnoticed(compile_once(job), 100 * SMALL)

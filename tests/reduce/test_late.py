@@ -43,7 +43,6 @@ def assert_unnoticed(system: System) -> bool:
     return True
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(MOST, lambda job: "loss" in job.name))
 def test_models(job: Job) -> None:
     """Their properties that do not notice a loss."""

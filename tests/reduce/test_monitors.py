@@ -185,7 +185,6 @@ def monitor_all(system, name):
     return add_monitors(system, numbers, false_alarms).system
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", CLIENTS)
 def test_random_events_violate_no_guarantee_without_an_alarm(name):
     """Clients do anything at all. A walk avoids alarms, so that it gets deep."""

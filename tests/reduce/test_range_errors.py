@@ -89,7 +89,6 @@ def decide(path, reductions):
     return words(check(load(path)[0], options))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("text", "reduction", "fails"), CASES, ids=range(len(CASES)))
 def test_a_reduction_keeps_range_errors(spec, text, reduction, fails):
     path = spec(f"spec s\n{text}\n")

@@ -63,7 +63,6 @@ def test_left_out(text: str) -> None:
     assert_same_answers(system)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("slices", SMALL))
 def test_models(job: Job) -> None:
     assert_same_answers(compile_once(job))

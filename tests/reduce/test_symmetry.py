@@ -262,7 +262,6 @@ KEPT = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", KEPT)
 def test_lowering_keeps_symmetry(name):
     text, expected = KEPT[name]
@@ -305,7 +304,6 @@ def test_only_what_is_asked_for() -> None:
 # ---------------------------------------------------------------- they are automorphisms
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("symmetry", SMALL))
 def test_models(job: Job) -> None:
     automorphisms.assert_symmetric(compile_once(job), SMALL)

@@ -34,7 +34,6 @@ def _compare(system: System) -> None:
         raise NotCompared(error.what) from None
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("formulas", 250))
 def test_models(job: Job) -> None:
     with skip_only(job, SKIPPED):

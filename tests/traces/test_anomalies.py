@@ -61,7 +61,6 @@ def find_circle(picture, step):
     return complex(float(circle.get("cx")), float(circle.get("cy")))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("path", "start"), SENTENCES.items())
 def test_every_format_opens_with_the_anomaly(path, start):
     trace = find_trace(path)

@@ -29,7 +29,6 @@ def lay_out(trace):
     return {row[1]: (float(row[2]), float(row[3])) for row in rows}
 
 
-@pytest.mark.sampled
 @each_run
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_networkx_loads_steps_and_messages(tmp_path, text, name):
@@ -52,7 +51,6 @@ def test_networkx_loads_steps_and_messages(tmp_path, text, name):
     assert nx.is_directed_acyclic_graph(nx.DiGraph(forward))
 
 
-@pytest.mark.sampled
 @each_run
 @needs_dot
 def test_dot_draws_the_rows_and_lanes_of_the_svg(tmp_path, text, name):

@@ -321,7 +321,6 @@ def test_what_an_until_waits_for() -> None:
 
 
 @pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
-@pytest.mark.sampled
 def test_each_form_shows_where_it_goes_round(job) -> None:
     lassos = {r.name: r.trace for r in check(job).results if r.trace and r.trace.loop is not None}
     assert lassos.keys() >= list_expected_lassos(job)

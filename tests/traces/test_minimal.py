@@ -88,7 +88,6 @@ test_random_systems = random_systems.test_of(
 
 
 @pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
-@pytest.mark.sampled
 def test_lassos(job: Job) -> None:
     """The way into the round may change; that it is a fair run and breaks the property does not."""
     machine = PythonMachine(compile_once(job))

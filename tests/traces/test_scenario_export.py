@@ -93,7 +93,6 @@ def test_an_edited_scenario_is_not_overwritten(spec, tmp_path):
     assert (saved.read_text(), len(list(folder.iterdir()))) == ("# edited", 2)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     "fault",
     "lose, duplicate, reorder, corrupt, partition, crash Peer, restart Peer, outage Peer,"

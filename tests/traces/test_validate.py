@@ -95,7 +95,6 @@ GIVES_UP = "eventually p { Client.1.gave_up }"
 SEND = "send Ping to Server.1"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("faults", ["", "duplicate", "duplicate; lose", "lose at most 1"])
 @pytest.mark.parametrize(
     ("client", "claim", "verdict"),
