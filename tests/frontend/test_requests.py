@@ -352,6 +352,13 @@ def test_reports_name_what_was_inferred(spec, command, name, history, key, state
     assert inferred == {history: {"requests": [], "refusals": [], "gossip": [], key: found}}
 
 
+def test_an_abort_that_a_constant_turns_off_is_no_inferred_refusal(spec):
+    text = read("abort_beside_try").replace("tx.abort", "if ON { tx.abort } else { tx.refuse }")
+    path = spec(f"{text}const ON = true\n")
+    assert "inferred refusals" in run("check", path)
+    assert "inferred refusals" not in run("check", path, "-D", "ON=false")
+
+
 def test_nothing_is_inferred_from_stated_events(spec):
     for name, old, new in (
         ("versioned_request", "send Edit", "c.request; send Edit"),

@@ -15,6 +15,7 @@ from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.requests.aborts import is_abort, mark_aborts
+from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.lower.requests.updates import list_gossip, mark_requests
 from dsmc.frontend.lower.routines import Sending
 from dsmc.frontend.lower.topology import find_topology
@@ -62,7 +63,7 @@ def list_inferences(program: Program, promises: Iterable[Promise]) -> tuple[Infe
         marked = _MARKERS[subject](inlined, history.name)
         gossip = list_gossip(inlined, history.name) if subject is Subject.REPLICAS else []
         sends, aborts = [], []
-        for statement in (one for block in code_of(marked) for one in s.walk(block)):
+        for statement in (one for block in code_of(marked) for one in list_reached(block)):
             if isinstance(statement, Sending) and history.name in statement.requests:
                 sends.append(statement.span)
             elif is_abort(statement, history.name) and not _is_settled(statement):

@@ -103,3 +103,16 @@ class Paths(Generic[Fact]):
     def _land(self, is_wanted: Callable[[s.Statement], bool]) -> set[Fact]:
         wanted = [jump for jump in self._jumps if is_wanted(jump)]
         return set().union(*map(self._jumps.pop, wanted))
+
+
+def list_reached(block: s.Block) -> list[s.Statement]:
+    """Return the statements of a block, without those that a constant condition or a jump cuts off."""
+    reached = []
+
+    def visit(statement: s.Statement, facts: set[None]) -> tuple[s.Statement, set[None]]:
+        if facts:
+            reached.append(statement)
+        return statement, facts
+
+    Paths(visit).run(block, None)
+    return reached
