@@ -293,3 +293,16 @@ def test_the_law_rejects_a_false_reason_for_an_assertion(check):
     job, trace = check(next(iter(ASSERTIONS)))
     false = replace(trace, reasons=tuple(map(falsify, trace.reasons)))
     assert next(confirm_conditions(job, false)).differences
+
+
+@pytest.mark.parametrize(
+    ("call", "sentence"),
+    [
+        ("above(high, low)", "is true, as `high > low`: 3 > 1"),
+        ("not above(low, high)", "is false, as within the function `high > low` is false: 1 <= 3"),
+    ],
+)
+def test_a_function_that_swaps_the_names_of_its_arguments_is_marked(explain, call, sentence):
+    function = "fun above(high: 0..3, low: 0..3): bool = high > low\n"
+    body = f"let high = n + 2; let low = n; if {call} {{ done := true }}"
+    assert sentence in " ".join(explain(function + STEP % body).split())

@@ -23,7 +23,7 @@ from dsmc.ir.ops import OPS, Form, Op, RangeError
 from dsmc.ir.system import Purpose, Storage, System
 from dsmc.traces.explanation import why
 from dsmc.traces.record.accesses import Access, Location, Values, list_reads, make_step_world
-from dsmc.traces.record.code import is_inside, is_quotable
+from dsmc.traces.record.code import is_inside, is_quotable, list_names, write_span
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
 
@@ -261,6 +261,17 @@ class Computation:
                 break
             last = one
         return found
+
+    @property
+    def renames_arguments(self) -> bool:
+        """Whether this is a call that mentions a name which means another value inside the function."""
+        if not isinstance(call := self.expr, x.Call):
+            return False
+        parameters = self._point.world.functions[call.function].parameters
+        texts = [argument.span.text for argument in call.args]
+        mentioned = {name for a in call.args for name in list_names(write_span(a.span)).values()}
+        pairs = zip(parameters, texts, strict=True)
+        return any(written(name) in mentioned - {text} for (name, _), text in pairs)
 
     def as_statement(self) -> Computation:
         """Return a definition as its own step sees it, where it is not outdated."""

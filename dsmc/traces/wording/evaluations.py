@@ -211,7 +211,8 @@ class _Writer:
         code, verb = quote(write_span(one.span)), "was" if one.is_outdated else "is"
         truth = fill("{} {} {}", code, verb, name_truth(one.is_code_true))
         if inner:
-            return [fill("{}, as {}", truth, inner[0]), *inner[1:]]
+            scope = "within the function " * one.renames_arguments
+            return [fill("{}, as {}{}", truth, scope, inner[0]), *inner[1:]]
         values = _compare(one)
         if values is None:
             text = join(" with ", [truth, _write_inputs(one)])
