@@ -10,6 +10,7 @@ import pytest
 from dsmc import Mistakes
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.frontend.project import Overrides
+from tests.support import agreement
 from tests.support.common import size, words
 
 pytestmark = pytest.mark.verdicts
@@ -685,3 +686,19 @@ def test_an_unknown_message_of_an_instance_lists_those_that_it_has(checked):
     assert [one.help for one in caught.value.diagnostics] == [
         "`api` has `api.Call` and `api.Reply`"
     ]
+
+
+@pytest.mark.parametrize("faults", ["lose reply of l", "fail l; lose reply of l"])
+@pytest.mark.parametrize("place", ["action a { %s }", "process { atomic { %s } }"])
+@pytest.mark.parametrize(
+    "code", ["l: g := read()", "l: let v = read(); g := v", "l: if read() == 1 { g := 1 }"]
+)
+def test_the_result_of_an_atomic_call_outlives_its_faults(lowered, faults, place, code):
+    text = f"""var g: 0..1 = 0
+    role A {{
+      stable x: 0..1 = 0
+      atomic proc read(): 0..1 {{ x := 1; return x }}
+      {place % code}
+    }}
+    reachable stored {{ g == 1 }}"""
+    agreement.assert_c_agrees(lowered(text, faults))

@@ -178,6 +178,13 @@ class _Jumps:
                 return self.atomic(body, catch)
             case s.Await(condition):
                 return (s.Require(condition).at(statement.span),)
+            case s.Choose(((*call, s.Let(name, value)), (*_, s.Throw(label=label)) as thrown)) if (
+                label and call and isinstance(call[-1], s.Atomic)
+            ):
+                # A fault can strike this call. A `let` would end its result with the branch.
+                normal = (*call, s.SetLocal(name, value.type, value))
+                thrown = s.rename_in(thrown, {name: own(f"lost {name}")})
+                return self._one(replace(statement, branches=(normal, thrown)), catch)
             case _:
                 return (s.map_parts(statement, lambda e: e, lambda b: self.atomic(b, catch)),)
 
