@@ -39,7 +39,8 @@ def write_spec(fault, seed):
 
 @pytest.mark.parametrize("fault", [name for name in FAULTS if TARGETS[name] != "asking"])
 def test_the_forms_mean_their_expansion(fault):
-    trial = run_trial(Spec(fault, write_spec(fault, 0)), [LAWS["expanded-waits"]])
+    text = write_spec(fault, 0).replace("not punctual", "")  # the expansion is of punctual threads
+    trial = run_trial(Spec(fault, text), [LAWS["expanded-waits"]])
     assert trial.list_failures() == []
     assert sum(outcome.agrees for outcome in trial.outcomes["expanded-waits"]) > 3
 
