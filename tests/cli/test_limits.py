@@ -137,7 +137,7 @@ def test_violation_survives_a_limit_that_expires_between_phases(write, monkeypat
 @pytest.mark.parametrize(
     ("phase", "option", "code"),
     [
-        ("coverage", "--coverage", 0),
+        ("measure_coverage", "--coverage", 0),
         ("find_unused_handlers", "--all", 0),
         ("find_uncovered", "--all", 3),
     ],

@@ -101,7 +101,7 @@ def test_guide_output(path: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "number"),
     [
-        ("Values of a map's key type |", MAX_DENSE),
+        ("(wide-ranges.md#which-properties-are-decided) |", MAX_DENSE),
         ("a `pick` or parameter that is not symbolic |", MAX_DOMAIN),
         ("Iterations of a `while` in one step |", MAX_ROUNDS),
         ("States drawn by `dsmc graph` |", MAX_STATES),

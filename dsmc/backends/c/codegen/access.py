@@ -168,6 +168,14 @@ def _split(position: str, type: Type) -> list[tuple[str, int]]:
     return [(f"({position}) + {at}", min(WORD, width(type) - at)) for at in starts]
 
 
+def is_large(of: Type) -> bool:
+    """Return whether C needs casts to compute with an integer type, or with its width.
+
+    Other types get none, because checkpoints of early releases are recognised by the generated text.
+    """
+    return isinstance(of, t.Int) and max(-of.low, of.high, of.high - of.low) >= 1 << 31
+
+
 def raised(code: str, of: Type) -> str:
     """The register of a code: integers have a sign and their own zero."""
     if not isinstance(of, t.Int):
@@ -175,4 +183,6 @@ def raised(code: str, of: Type) -> str:
     value = constant(code)
     if value is not None:
         return signed(value + low(of))
-    return f"(i64)({code} + (u64){signed(low(of))})" if low(of) else f"(i64){code}"
+    if low(of) and is_large(of):
+        return f"(i64)({code} + (u64){signed(low(of))})"
+    return f"((i64){code} + {signed(low(of))})" if low(of) else f"(i64){code}"

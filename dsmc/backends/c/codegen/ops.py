@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.backends.c.codegen import sequences
-from dsmc.backends.c.codegen.access import signed
+from dsmc.backends.c.codegen.access import is_large, signed
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.codec import low, mask, width
 from dsmc.ir import types as t
@@ -24,6 +24,18 @@ Row: TypeAlias = "str | Callable[[Expressions, Apply], str]"
 
 
 # ---------------------------------------------------------------- integers
+
+
+def _widened(template: str) -> Row:
+    """Compute a large result in 64 bits. An operand that is made of small literals has the C type `int`."""
+
+    def row(emit: Expressions, e: Apply) -> str:
+        first, *others = map(emit.value, e.args)
+        has_variable = any(map(str.isidentifier, (first, *others)))  # these have 64 bits
+        is_narrow = is_large(e.type) and not has_variable
+        return template.format(f"(i64){first}" if is_narrow else first, *others)
+
+    return row
 
 
 def _divided(function: str) -> Row:
@@ -212,13 +224,12 @@ def _item(emit: Expressions, e: Apply) -> str:
 
 
 C: dict[Op, Row] = {
-    # An operand that is made of small literals has the C type `int`.
-    Op.ADD: "((i64){0} + {1})",
-    Op.SUB: "((i64){0} - {1})",
-    Op.MUL: "((i64){0} * {1})",
+    Op.ADD: _widened("({0} + {1})"),
+    Op.SUB: _widened("({0} - {1})"),
+    Op.MUL: _widened("({0} * {1})"),
     Op.DIV: _divided("quotient"),
     Op.MOD: _divided("modulo"),
-    Op.NEG: "(-(i64){0})",
+    Op.NEG: _widened("(-{0})"),
     Op.LEAST: _extreme("<"),
     Op.GREATEST: _extreme(">"),
     Op.EQ: _equal(""),

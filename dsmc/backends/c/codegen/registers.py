@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from dsmc.backends.c.codegen.access import Access, raised, signed, unsigned
+from dsmc.backends.c.codegen.access import Access, is_large, raised, signed, unsigned
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.pool import Pool, box_fields
 from dsmc.backends.c.codegen.writer import Writer
@@ -98,7 +98,9 @@ class Registers:
         """The code of a register."""
         if not isinstance(type, t.Int):
             return text
-        return f"((u64){text} - (u64){signed(low(type))})" if low(type) else f"(u64){text}"
+        if low(type) and is_large(type):
+            return f"((u64){text} - (u64){signed(low(type))})"
+        return f"(u64)({text} - {signed(low(type))})" if low(type) else f"(u64){text}"
 
     def place(self, text: str, type: Type) -> str:
         """The place of a register among all values of a type."""
