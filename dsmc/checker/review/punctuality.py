@@ -43,7 +43,7 @@ def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
     if check.cache:
         from dsmc.checker.cache.key import key_of
 
-        key = key_of("waits", unchosen(check.job).select_properties(()))
+        key = key_of("waits", derive(check.job, properties=()).program)
         if check.cache.answers.get(key) == _ALL_REACHED:
             return []
     missed: list[Result] = []
