@@ -101,7 +101,7 @@ def _is_idle(trace: TraceData, run: Execution, steps: Round) -> bool:
         if any(m.ended not in numbers or m.copy_of is not None for m in sent):
             return False
         for change in step.changes:
-            if change.place and change.place.variable not in timers:
+            if change.place and change.place.variable not in timers and change.was != change.now:
                 changes.setdefault(change.place, []).append((step.number, change))
     for (first, old), (last, new) in ((one[0], one[-1]) for one in changes.values()):
         owner = old.owner if old.place and old.place.node is not None else None
