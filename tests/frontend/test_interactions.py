@@ -313,7 +313,7 @@ def test_time_does_not_wait_for_a_start_that_nothing_needs(checked, network, cod
 def test_a_deadline_that_stays_enabled_is_explained(checked):
     code = "deadline warn when lease == 0 { skip }"
     report = checked(LEASE.format(network="unordered", options="", code=code))
-    assert report.result("deadline_warn").trace.reasons == ("`lease == 0` is true: `lease` is 0",)
+    assert report.result("deadline_warn").trace.reasons == ("`lease == 0` is true",)
 
 
 # ---------------------------------------------------------------- the faults that a violation needs

@@ -70,7 +70,8 @@ def _check_replaced(spec: Parsed, instance: Instance) -> Iterator[Diagnostic]:
         reason = "every model in this file replaces it with its own"
         help = f"to check it, add a model that has no {what}: `model as_declared {{}}`"
         for item in items:
-            if isinstance(item, kind) and item != ast.Faults(()):
+            is_repeated = any(item in model.items for model in models)
+            if isinstance(item, kind) and item != ast.Faults(()) and not is_repeated:
                 yield report_ineffective(f"this {what}", item.span, reason, help)
 
 
