@@ -4,8 +4,8 @@ During `make test-map`, Python imports this file as `probes` at the start of pyt
 that a test starts. It may import nothing from the repository.
 
 Each outermost function is compiled with one more statement, which looks up its name in the global
-mapping `_reached_by_test`. A process appends each new name to a log at once, because it may be killed. A worker
-of pytest collects the names in memory instead, with `capture`.
+mapping `_reached_by_test`. A process appends each new name to a log at once, because it may be killed.
+A worker of pytest collects the names in memory instead, with `capture`.
 """
 
 import builtins
