@@ -3,7 +3,7 @@
 import heapq
 
 #: The recorded CPU seconds of all quick tests. With these, `make test` takes under two minutes.
-BUDGET = 150.0
+BUDGET = 125.0
 
 
 def choose_quick(entries, functions, budget=BUDGET):
