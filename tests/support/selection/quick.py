@@ -2,8 +2,8 @@
 
 import heapq
 
-#: The recorded CPU seconds of all quick tests. With these, `make test` takes under two minutes.
-BUDGET = 125.0
+#: The recorded CPU seconds of all quick tests. Collecting the tests and filling caches add to them.
+BUDGET = 85.0
 
 
 def choose_quick(entries, functions, budget=BUDGET):

@@ -25,6 +25,9 @@ from tests.support.selection.testmap import Entry, Map, read_map, write_map
 
 ROOT = Path(__file__).parents[3]
 
+#: The sweeps over the shipped models share their work, so each is slower alone than it was recorded.
+_SWEEP = "tests/support/common.py::LazyJob.load"
+
 _LOADER = """\
 import os, sys
 if os.environ.get({variable!r}) == {folder!r} and "probes" not in sys.modules:
@@ -96,7 +99,9 @@ def build_map(folder, root, earlier):
     for test, entry, bits in _read_tests(folder, numbers):
         entries[test], rows[test] = entry, bits
     functions = _make_bits((n for name, n in numbers.items() if "::" in name), len(numbers))
-    quick = choose_quick(entries, {test: bits & functions for test, bits in rows.items()})
+    sweep = _make_bits([numbers[_SWEEP]] if _SWEEP in numbers else [], len(numbers))
+    gains = {test: 0 if bits & sweep else bits & functions for test, bits in rows.items()}
+    quick = choose_quick(entries, gains)
     tests = {test: entries[test]._replace(is_quick=test in quick) for test in sorted(entries)}
     columns = _transpose([rows[test] for test in tests], len(numbers))
     imports = defaultdict(set, {name: set(paths) for name, paths in earlier.imports.items()})
