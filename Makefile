@@ -20,7 +20,7 @@ DEV := $(VENV)/stamp-dev
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
-	@echo "make test            run the quick tests (under two minutes)"
+	@echo "make test            run the quick tests (about two minutes)"
 	@echo "make test-slow       run the other tests and models"
 	@echo "make test-changed    run the tests that your change can affect [BASE=commit]"
 	@echo "make test-map        record what each test reaches, and choose the quick tests [TESTS=paths]"
