@@ -200,9 +200,14 @@ def list_diagnosed():
     for code in ("process { either { @ } or { w := true } }", "timeout[1] t { @ }"):
         text = f"{STATE}role R {{ {code} }}\ninvariant i {{ not R.1.at(here) }}"
         yield text, "w := true; here: v := true", "here: v := true", "D842"
-    for declared in ("faults { lose }", "network fifo", "detector perfect"):
+    for declared, other in (
+        ("faults { lose }", "faults { duplicate }"),
+        ("network fifo", "network unordered"),
+        ("detector perfect", "detector eventually perfect"),
+    ):
         text = f"{SENDER}message M(b: bool)\nrole R {{ {STATE}on M(_) {{ v := suspects(S.2) }} }}\n"
-        yield text + f"{declared}\nmodel m {{ @ }}", "", declared, "D840"
+        for kept in ("", declared):
+            yield text + f"{declared}\nmodel m {{ @ }}", kept, other, "D840"
     yield FAULTY + "faults { partition {1} | {2} @ }", "", "{2} | {3}", "D840"
     for misplaced in ("{1} | {2}", "over 1", "in 1..2", "heals", "at most 2"):
         yield FAULTY + "faults { crash R at most 1 @ }", "", misplaced, "D405"
