@@ -59,10 +59,12 @@ def pytest_collection_modifyitems(config, items):
     items.sort(key=_name_swept_spec)
 
 
-def pytest_terminal_summary(terminalreporter, config):
-    if _CHANGES in config.stash:
-        count = len(config.stash[_CHANGES])
-        terminalreporter.line(f"Files that differ from {config.option.base}: {count}")
+def pytest_sessionstart(session):
+    """Name the changed files before the run, since one stray file can select every test."""
+    config = session.config
+    if _CHANGES in config.stash and not hasattr(config, "workerinput"):
+        paths = " ".join(change.path for change in config.stash[_CHANGES])
+        config.get_terminal_writer().line(f"Files that differ from {config.option.base}: {paths}")
 
 
 def _find_quick(items):
