@@ -13,7 +13,7 @@ from dsmc.ir import types as t
 from dsmc.ir.connectives import alternatives, conjuncts
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
-from dsmc.ir.signatures import WIDEST
+from dsmc.ir.signatures import WIDEST, fits_word
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Param
 from dsmc.ir.total import Facts, Functions, total
@@ -85,7 +85,7 @@ class Range:
             yield from _around(each) if len(several) <= _SEVERAL else ()
             return
         for op, bound in _comparisons(test, name):
-            if _fits(bound.type) and self._is_known(bound, name):
+            if _fits(bound.type) and not _overflows(bound) and self._is_known(bound, name):
                 yield op, bound
 
     def _is_known(self, e: x.Expr, name: str) -> bool:
@@ -114,6 +114,17 @@ def _around(each: list[list[tuple[Op, x.Expr]]]) -> Iterator[tuple[Op, x.Expr]]:
 def _fits(of: t.Type) -> bool:
     """May one be added?"""
     return isinstance(of, t.Int) and WIDEST.low < of.low and of.high < WIDEST.high
+
+
+def _overflows(bound: x.Expr) -> bool:
+    """Return whether solving a test has given an intermediate result that C cannot hold."""
+    parts = (e for e in x.walk(bound) if isinstance(e, x.Apply))
+    return not all(fits_word(part.type) for part in parts)
+
+
+def has_overflowing_bound(test: x.Expr, name: str) -> bool:
+    """Return whether a test gives a name a bound that only its intermediate results make unusable."""
+    return any(_fits(bound.type) and _overflows(bound) for _, bound in _comparisons(test, name))
 
 
 def _equals(test: x.Expr, name: str) -> Iterator[x.Expr]:

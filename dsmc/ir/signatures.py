@@ -20,8 +20,16 @@ class Signature(Frozen):
 Rule: TypeAlias = Callable[[tuple[Type, ...]], Signature | None]
 Interval: TypeAlias = tuple[int, int]
 
-#: Integers of which nothing better is known. Wider results are refused by the type checker.
+#: The integers that generated C computes with. The other engines have no such limit.
 WIDEST = t.Int(-(1 << 62), 1 << 62)
+#: Arithmetic is exact up to this power of two. Without a limit, repeated squaring would exhaust the
+#: memory. With this one, analyses can still combine a bound with a float's infinity.
+MAX_RESULT_BITS = 1000
+
+
+def fits_word(of: Type) -> bool:
+    """Return false for a range with an integer that a signed 64-bit word cannot hold."""
+    return not isinstance(of, t.Int) or (of.low >= -(1 << 63) and of.high < 1 << 63)
 
 
 def is_within_limit(of: t.Int) -> bool:

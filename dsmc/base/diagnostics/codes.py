@@ -241,10 +241,13 @@ CODES: dict[str, Page] = {
         "var s: set<0..3> = {}\naction a { s := s union {1} }",
     ),
     "D308": Page(
-        "possible integer overflow",
-        "The results of arithmetic, including intermediate ones, are limited to ±2^62.",
-        "const M = 2000000000\nvar x: 0..M = 0\ninvariant i { x * x * x > -1 }",
-        "const M = 2000\nvar x: 0..M = 0\ninvariant i { x * x * x > -1 }",
+        "integer too large",
+        "Arithmetic is exact, but the types of the operands must keep each result within ±2^1000. A"
+        " literal may have at most 4,300 digits.",
+        "var x: 0..18446744073709551615 = 0\n"
+        "invariant i { let y = x * x * x * x; y * y * y * y > -1 }",
+        "var x: 0..18446744073709551615 = 0\n"
+        "invariant i { let y = x * x * x * x mod 1000003; y * y * y * y > -1 }",
     ),
     "D309": Page(
         "incompatible types",
@@ -755,8 +758,9 @@ CODES: dict[str, Page] = {
     ),
     "D721": Page(
         "no C code for this spec",
-        "Generated C holds neither integers beyond ±2^62, nor history events with a bag or an"
-        " unbounded sequence. `dsmc check` and `dsmc simulate` run such a spec in Python.",
+        "Generated C holds neither integers beyond ±2^62, even as intermediate results, nor history"
+        " events with a bag or an unbounded sequence. `dsmc check` and `dsmc simulate` run such a spec"
+        " in Python.",
     ),
     "D725": Page(
         "no usable fault budgets",

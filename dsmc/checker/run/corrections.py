@@ -11,10 +11,11 @@ from collections import defaultdict
 from collections.abc import Callable, Collection
 from itertools import product
 
-from dsmc.backends.c.codegen.support import find_large_integer, list_expressions
+from dsmc.backends.c.codegen.support import list_expressions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
+from dsmc.checker.run import overflows
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
@@ -29,14 +30,12 @@ from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children, inside
 from dsmc.histories.declarations import Family, Subject, list_parts
-from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.expr import FALSE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
 from dsmc.ir.ops import RangeError
-from dsmc.ir.signatures import is_within_limit
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal, Transition
 from dsmc.ir.types import BOOL
@@ -311,34 +310,6 @@ def _shares_counted_name(job: Job, _: System) -> bool:
     return not plain.isdisjoint(quorums)
 
 
-def _may_overflow_in_c(_: Job, system: System) -> bool:
-    """C wrapped integers beyond its limit, and computed with literals in 32 bits."""
-
-    def is_made_of_literals(e: x.Expr) -> bool:
-        if isinstance(e, x.Cond):
-            return is_made_of_literals(e.yes) and is_made_of_literals(e.no)
-        is_arithmetic = isinstance(e, x.Apply | x.Convert) and isinstance(e.type, t.Int)
-        return isinstance(e, Lit) or (
-            is_arithmetic and all(map(is_made_of_literals, x.children(e)))
-        )
-
-    return find_large_integer(system) is not None or any(
-        isinstance(e, x.Apply)
-        and isinstance(e.type, t.Int)
-        and max(-e.type.low, e.type.high) >= 1 << 31
-        and is_made_of_literals(e)
-        for e in list_expressions(system)
-    )
-
-
-def _has_large_sum(_: Job, system: System) -> bool:
-    parts = (e.of if isinstance(e, x.Convert) else e for e in list_expressions(system))
-    return any(
-        isinstance(e, x.Fold) and isinstance(e.type, t.Int) and not is_within_limit(e.type)
-        for e in parts
-    )
-
-
 def _may_order_symbolically(job: Job, system: System) -> bool:
     """The symbolic engine had its own order for some elements that contain a sequence or a bag."""
     if not list_wide_choices(system) or _list_words(job).isdisjoint({"choose", "for"}):
@@ -454,13 +425,13 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "integer-overflow",
         "the C engine could overflow on large integers",
-        _may_overflow_in_c,
+        overflows.may_overflow_in_c,
         is_in_system=False,
     ),
     Correction(
         "sum-overflow",
         "a `sum` beyond 2^62 could get a wrong value",
-        _has_large_sum,
+        overflows.has_large_sum,
     ),
     Correction(
         "symbolic-order",
@@ -487,6 +458,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "variant-out-of-range",
         "a value outside its range in a variant or record of a pattern was a range error",
         _compares_constructor,
+    ),
+    Correction(
+        "bound-overflow",
+        "the C engine could skip values of a choice that was compared with large integers",
+        overflows.may_narrow_wrongly,
+        is_in_system=False,
     ),
 )
 

@@ -34,6 +34,6 @@ def find_oversized(tree: Tree, source: Source) -> Diagnostic | None:
                 stack.append((child, depth + (child.rule in ("block", "if_statement"))))
             elif child is not None and child.type == "INT" and len(child) > MAX_DIGITS:
                 start = child.start_pos or 0
-                message = f"this number has {len(child):,} digits; integers are limited to 2^62"
+                message = f"this number has {len(child):,} digits; the limit is {MAX_DIGITS:,}"
                 return Diagnostic("D308", message, Span(source, start, start + 1), "", "")
     return None

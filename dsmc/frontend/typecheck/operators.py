@@ -30,7 +30,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, WRITTEN, Form, Op
-from dsmc.ir.signatures import is_within_limit
+from dsmc.ir.signatures import MAX_RESULT_BITS
 from dsmc.ir.types import Type
 from dsmc.ir.width import count_elements
 
@@ -103,21 +103,16 @@ def _compare_tuples(scope: Scope, symbol: str, args: Sequence[x.Expr], span: Spa
 _ARITHMETIC = (Op.ADD, Op.SUB, Op.MUL, Op.DIV, Op.MOD, Op.NEG)
 
 
-def _is_large_sum(e: x.Expr) -> bool:
-    is_sum = isinstance(e, x.Fold) and e.quantifier is x.Quantifier.SUM
-    return is_sum and isinstance(e.type, t.Int) and not is_within_limit(e.type)
-
-
 def _bounded(scope: Scope, e: x.Expr) -> x.Expr:
-    """Report a possible overflow. Released specs may compute with a large sum, which Python does exactly."""
+    """Report a result that the types of its operands allow to be too large."""
     of = e.type
-    if isinstance(of, t.Int) and not is_within_limit(of) and not any(map(_is_large_sum, x.walk(e))):
+    if isinstance(of, t.Int) and (largest := max(-of.low, of.high)) > 1 << MAX_RESULT_BITS:
         scope.problems.add(
             "D308",
             e.span,
-            "this expression may overflow",
-            label=f"up to {Decimal(max(abs(of.low), of.high)):.1e}",
-            help="narrow the ranges of its operands",
+            f"this expression may be beyond ±2^{MAX_RESULT_BITS}",
+            label=f"up to {Decimal(largest):.1e}",
+            help="narrow the ranges of its operands, or reduce an intermediate result with `mod`",
         )
         return POISON
     return e

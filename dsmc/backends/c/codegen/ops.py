@@ -12,10 +12,12 @@ from typing import TYPE_CHECKING, TypeAlias
 from dsmc.backends.c.codegen import sequences
 from dsmc.backends.c.codegen.access import is_large, signed
 from dsmc.backends.c.codegen.layout import Form, form, words
+from dsmc.backends.c.codegen.support import UnrepresentableError
 from dsmc.backends.codec import low, mask, width
 from dsmc.ir import types as t
 from dsmc.ir.expr import Apply
-from dsmc.ir.ops import Op
+from dsmc.ir.ops import OPS, Op
+from dsmc.ir.signatures import fits_word
 
 if TYPE_CHECKING:
     from dsmc.backends.c.codegen.expressions import Expressions
@@ -27,9 +29,15 @@ Row: TypeAlias = "str | Callable[[Expressions, Apply], str]"
 
 
 def _widened(template: str) -> Row:
-    """Compute a large result in 64 bits. An operand that is made of small literals has the C type `int`."""
+    """Compute a large result in 64 bits. An operand that is made of small literals has the C type `int`.
+
+    Code generation derives expressions that `find_obstacle` has not seen, so each one is tested again.
+    """
 
     def row(emit: Expressions, e: Apply) -> str:
+        signature = OPS[e.op].rule(tuple(arg.type for arg in e.args))
+        if signature and not fits_word(signature.result):
+            raise UnrepresentableError("an intermediate result may need more than 64 bits")
         first, *others = map(emit.value, e.args)
         has_variable = any(map(str.isidentifier, (first, *others)))  # these have 64 bits
         is_narrow = is_large(e.type) and not has_variable

@@ -24,7 +24,7 @@ def find_obstacle(system: System) -> str:
     if any(form(of) is Form.BOX for of in _list_event_types(system)):
         return "a history or a refinement mapping has values without a fixed width"
     number = find_large_integer(system)
-    return "" if number is None else f"the integer {number} is beyond ±2^62"
+    return "" if number is None else f"a value or intermediate result may be {number}, beyond ±2^62"
 
 
 def find_large_integer(system: System) -> int | None:

@@ -1,0 +1,51 @@
+"""Which systems earlier versions could check wrongly because of large integers. See `corrections.py`."""
+
+from __future__ import annotations
+
+from dsmc.backends.c.codegen.support import find_large_integer, list_expressions
+from dsmc.backends.ranges import has_overflowing_bound
+from dsmc.frontend.project import Job
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.ops import Op
+from dsmc.ir.signatures import is_within_limit
+from dsmc.ir.system import System
+from dsmc.ir.width import list_choices
+
+
+def may_overflow_in_c(_: Job, system: System) -> bool:
+    """C wrapped integers beyond its limit, and computed with literals in 32 bits."""
+
+    def is_made_of_literals(e: x.Expr) -> bool:
+        if isinstance(e, x.Cond):
+            return is_made_of_literals(e.yes) and is_made_of_literals(e.no)
+        is_arithmetic = isinstance(e, x.Apply | x.Convert) and isinstance(e.type, t.Int)
+        return isinstance(e, x.Lit) or (
+            is_arithmetic and all(map(is_made_of_literals, x.children(e)))
+        )
+
+    return find_large_integer(system) is not None or any(
+        isinstance(e, x.Apply)
+        and isinstance(e.type, t.Int)
+        and max(-e.type.low, e.type.high) >= 1 << 31
+        and is_made_of_literals(e)
+        for e in list_expressions(system)
+    )
+
+
+def may_narrow_wrongly(_: Job, system: System) -> bool:
+    """C skipped the values of a choice beyond a bound, whose computation could overflow."""
+    names = {one.name for a in system.actions for one in list_choices(a.params, a.body)}
+    names.update(one.name for one in list_choices((), system.init))
+    products = (e for e in list_expressions(system) if isinstance(e, x.Apply) and e.op is Op.MUL)
+    factors = names & {name for e in products for name in x.free_names(e)}
+    return any(has_overflowing_bound(e, name) for name in factors for e in list_expressions(system))
+
+
+def has_large_sum(_: Job, system: System) -> bool:
+    """A sum beyond the limit of C wrapped there, and could corrupt other variables in Python."""
+    parts = (e.of if isinstance(e, x.Convert) else e for e in list_expressions(system))
+    return any(
+        isinstance(e, x.Fold) and isinstance(e.type, t.Int) and not is_within_limit(e.type)
+        for e in parts
+    )
