@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable
 
 from dsmc.frontend.syntax.layout import PUNCTUAL, TIMED_WAIT
+from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import keywords, reserved_words
 from dsmc.frontend.typecheck.models import OUTCOMES
 from dsmc.frontend.typecheck.scope import BUILT_IN
@@ -25,7 +26,7 @@ def render_grammar() -> str:
         "comment.line.documentation": "##.*",
         "comment.line.number-sign": "#.*",
         "string.quoted.double": '"[^"]*"',
-        "constant.numeric": r"\b[0-9]+\b",
+        "constant.numeric": rf"\b(?:{NUMBER})\b",
         "variable.other.member": r"(?<=[^.]\.)[A-Za-z_]\w*",
         "constant.language": _match_words(("true", "false", "none")),
         "variable.language": _match_words(("self", "others")),

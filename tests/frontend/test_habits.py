@@ -34,7 +34,6 @@ CONDITIONS = {
     "(s and s) == s": "`intersect`",
     "(int) a == 1": "no casts",
     "x < 1.5": "use integers",
-    "x ** 2 == 1": "no power",
     "a whn if a then count(y for y in s if b) > 1 else a": "",
 }
 STATEMENTS = {

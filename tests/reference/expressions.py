@@ -324,6 +324,12 @@ def compare_with(relation):
     return lambda a, b: relation(rank(a), rank(b))
 
 
+def require_natural(count):
+    if count < 0:
+        raise RangeError("negative exponent or shift count")
+    return count
+
+
 OPERATORS = Table(
     {
         "+": concatenate,
@@ -331,6 +337,9 @@ OPERATORS = Table(
         "*": operator.mul,
         "div": OPS[Op.DIV].evaluate,
         "mod": OPS[Op.MOD].evaluate,
+        "**": lambda a, n: a ** require_natural(n),
+        "<<": lambda a, n: a << require_natural(n),
+        ">>": lambda a, n: a >> require_natural(n),
         "==": are_equal,
         "!=": lambda a, b: not are_equal(a, b),
         "<": compare_with(operator.lt),

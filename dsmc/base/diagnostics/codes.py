@@ -71,6 +71,13 @@ CODES: dict[str, Page] = {
         _VAR + "invariant nonzero { x # 0 }",
         _VAR + "invariant nonzero { x != 0 }",
     ),
+    "D108": Page(
+        "shift needs parentheses",
+        "Languages disagree on the precedence of `<<` and `>>`: `1 << n - 1` is `1 << (n - 1)` in C,"
+        " Java, Python and Rust, but `(1 << n) - 1` in Go and Swift. Write the one that you mean.",
+        "const MASK = 1 << 12 - 1",
+        "const MASK = (1 << 12) - 1",
+    ),
     # ------------------------------------------------------------ names
     "D201": Page(
         "unknown name",
@@ -350,6 +357,20 @@ CODES: dict[str, Page] = {
         "The initial value does not show which values the variable will have to hold.",
         "action a { var seen = {}; seen += 1 }",
         "action a { var seen: set<0..3> = {}; seen += 1 }",
+    ),
+    "D325": Page(
+        "power too large",
+        "An exponent or a shift count is at most 1024, and a power at most `2 ** 1024`. The types of"
+        " the operands must show this; a guard is not enough.",
+        "fun backoff(attempt: 0..5000) = min(2 ** attempt, 60)",
+        "fun backoff(attempt: 0..5000) = min(2 ** min(attempt, 6), 60)",
+    ),
+    "D326": Page(
+        "negative exponent or shift count",
+        "All numbers are integers, so an exponent or a shift count cannot be negative. One that is"
+        " negative only in some states is a range error there.",
+        _VAR + "action halve { x := x * 2 ** -1 }",
+        _VAR + "action halve { x := x div 2 }",
     ),
     # ------------------------------------------------------------ constants, models
     "D401": Page(
@@ -1168,6 +1189,13 @@ CODES: dict[str, Page] = {
         "  on 2 of M(v) as acks { match o { some(v) => { o := some(not v) } none => { } } } }",
         "message M(v: bool)\nrole R[2] { var o: option<bool>\n  on start { send M(true) to R.1 }\n"
         "  on 2 of M(v) as acks { match o { some(w) => { o := some(not w) } none => { } } } }",
+    ),
+    "D833": Page(
+        "a minus sign before a power",
+        "`-a ** n` means `-(a ** n)`, as in mathematics and Python; some languages read `(-a) ** n`."
+        " The two agree for an odd exponent, so `-2 ** 63` gets no warning.",
+        "const LOWEST = -2 ** 8",
+        "const LOWEST = -(2 ** 8)",
     ),
     "D835": Page(
         "a comment reads as code",

@@ -11,6 +11,7 @@ from lark import Token
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.literals import read_number
 from dsmc.frontend.syntax.tree import NO_OFFSET, Part, Tree
 
 Maker = Callable[..., Any]
@@ -37,7 +38,7 @@ def _node(part: Part, source: Source) -> Any:
 
 def _leaf(token: Token, source: Source) -> Any:
     if token.type == "INT":
-        return ast.Number(int(token)).at(_span(token, source))
+        return ast.Number(read_number(token)).at(_span(token, source))
     if token.type == "STRING":
         return ast.Quoted(token[1:-1]).at(_span(token, source))
     if token.type == "BROKEN":

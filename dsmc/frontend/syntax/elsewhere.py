@@ -7,6 +7,8 @@ from itertools import takewhile
 
 from lark import Token
 
+from dsmc.frontend.syntax.masks import suggest_arithmetic
+
 #: Signs, and what is written here.
 _SIGNS = {
     "&": "and", "&&": "and", "/\\": "and", "||": "or", "\\/": "or", "!": "not", "~": "not",
@@ -19,6 +21,11 @@ _SIGNS = {
     "∈": "in", "∉": "not in", "⊆": "subset", "∪": "union", "∩": "intersect", "∀": "forall", "∃": "exists",
     "⇒": "implies",
 }  # fmt: skip
+#: What the hint adds for a sign that other languages also apply to the bits of a number.
+_ON_NUMBERS = {
+    "&": " for conditions; to keep the low 8 bits of a number, write `x mod 256`",
+    "~": " for a condition; the bitwise complement of a number is `-x - 1`",
+}
 #: Signs in whose place nothing can be put, and what to say of them.
 _OTHER_SIGNS = {
     "'": "write `x := e` to set the next value, and `old(x)` for the previous value",
@@ -173,13 +180,16 @@ SYNONYMS = {
 }  # fmt: skip
 
 
-def meant(sign: Token, before: str) -> tuple[Token | None, str]:
-    """The token that a sign means after some text, and what to say of it; nothing if nobody knows."""
+def meant(sign: Token, before: str, after: str) -> tuple[Token | None, str]:
+    """The token that a sign means between two texts, and what to say of it; nothing if nobody knows."""
+    if sign == "&" and (arithmetic := suggest_arithmetic(before, after)):
+        return Token.new_borrow_pos("BROKEN", "&", sign), arithmetic
     is_formula = sign == "<>" and _BEFORE_A_FORMULA.search(before.rstrip())
     word = "eventually" if is_formula else _SIGNS.get(str(sign), "")
     if not word:
         return None, _OTHER_SIGNS.get(str(sign), "")
-    return Token.new_borrow_pos(_KINDS.get(word, word.upper()), word, sign), f"write `{word}`"
+    help = f"write `{word}`{_ON_NUMBERS.get(str(sign), '')}"
+    return Token.new_borrow_pos(_KINDS.get(word, word.upper()), word, sign), help
 
 
 def suggest_form(keyword: str, *, is_handler: bool) -> str:

@@ -19,7 +19,7 @@ _COMMENTS = ("COMMENT", "DOC")
 _OPENING = ("LPAR", "LSQB", "_LSET", "_LBRACE")
 _CLOSING = ("RPAR", "RSQB", "_RSET", "_RBRACE")
 #: Operators that may be written close (`N-1`): as the author did, the same on both sides.
-_CLOSE = ("PLUS", "MINUS", "STAR")
+_CLOSE = ("PLUS", "MINUS", "STAR", "POWER", "SHIFT_LEFT", "SHIFT_RIGHT")
 _NEVER_BEFORE = ("RPAR", "RSQB", "_RSET", "COMMA", "DOT", "QMARK", "COLON", "_DOTS", "SEMICOLON")
 _NEVER_AFTER = ("LPAR", "LSQB", "_LSET", "DOT", "_DOTS")
 #: Statements and declarations that end in a block: what goes on with them is set off from it.

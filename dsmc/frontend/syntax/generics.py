@@ -11,7 +11,7 @@ CONSTRUCTORS = ("SET", "MAP", "OPTION", "SEQ", "BAG")
 _GENERIC = (*CONSTRUCTORS, "NAME", "BROADCAST")
 #: What can stand inside the brackets of a type.
 _IN_TYPES = (*CONSTRUCTORS, "NAME", "INT", "COMMA", "_DOTS", "LESSTHAN", "MORETHAN", "LPAR", "RPAR",
-             "PLUS", "MINUS", "STAR", "MESSAGE")  # fmt: skip
+             "PLUS", "MINUS", "STAR", "POWER", "SHIFT_LEFT", "SHIFT_RIGHT", "MESSAGE")  # fmt: skip
 #: These declare a name with its type and its first value.
 _DECLARING = ("VAR", "STABLE", "VOLATILE", "BUFFERED", "GHOST", "HISTORY", "CONST")
 _UNSEEN = ("SPACE", "NEWLINE", "COMMENT", "DOC")

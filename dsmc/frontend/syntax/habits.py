@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.elsewhere import DECLARE_TYPE, LEADS_TO
+from dsmc.frontend.syntax.literals import NUMBER
 
 _SYNTAX_ERRORS = ("D101", "D102", "D105")
 #: Where a statement or declaration begins.
@@ -19,6 +20,7 @@ _CONSTANT = "write `const N = 3`"
 _FUNCTION = "write `fun f(a: T): R = e`, or `proc p(a: T) { … }` for statements"
 _VARIABLE = "write `var x: 0..9 = 0`, or `let x = e` in a block"
 _IMPORT = 'write `import "other.dsm"`; sets, sequences and numbers need no import'
+_BAR = "write `or` for conditions, `union` for sets, or `+` for bit fields that do not overlap"
 #: The argument of a method, from an anonymous function to the end of the line.
 _LAMBDA = r" *[({] *(?:\(?[\w, ]+\)? *(?:=>|->)|\|\w+\||lambda\b).*"
 
@@ -47,7 +49,10 @@ _HABITS = (
     (r"\b(EXCEPT)\b", "write `f with [k: e]`"),
     (r"\b([WS]F_\w*)", "write `fair action` or `strong fair action` in the action's declaration"),
     (r"^(\w+(?:\([\w, ]*\))? *==)", "define a name with `const`, `fun`, `action` or `invariant`"),
-    (r"(?<!UNCHANGED )(<<[^<]*>>)", "write a sequence as `[a, b]` and a tuple as `(a, b)`"),
+    (
+        r"(?<!UNCHANGED )(?<![\w)\]])(?<![\w)\]] )(<<[^<]*>>)",
+        "write a sequence as `[a, b]` and a tuple as `(a, b)`",
+    ),
     (r"(\\o|\\circ)\b", "write `+`"),
     (r"(\\X|\\times)\b", "write `{(a, b) for a in S, b in T}`"),
     (r"\{[^{}:]+(:) *\w+ +\\in\b", "write `{e for x in S}`"),
@@ -132,12 +137,16 @@ _HABITS = (
         "write `forall x in S: p`, or `for x in S { … }` as a statement",
     ),
     (r'\b(assert *\().*, *"', 'write `assert c, "message"` without parentheses'),
-    (r"[\w)] *(\*\*|\^) *[\w(]", "there is no power or bitwise operator; `!=` is exclusive or"),
+    (
+        r"[\w)\]] *(\^) *[\w(]",
+        "write `**` for a power, or `!=` for the exclusive or of two conditions;"
+        " there are no bitwise operators",
+    ),
     (
         rf"{_START}(class) +\w+.*:",
         "write `role R[2] { … }` for nodes, or `record R { a: T }` for data",
     ),
-    (r"\b(xor)\b", "write `!=`"),
+    (r"\b(xor)\b", "write `!=` for two conditions; there are no bitwise operators"),
     (r"[\w)}] *(\|) *\{", "write `union`"),
     (r"\} *(except)\b", "write `catch`"),
     # C
@@ -149,12 +158,22 @@ _HABITS = (
     (rf"{_START}(int|bool|byte|char|short|long|unsigned) +\w+ *[=;,\[]", _VARIABLE),
     (r": *[\w.]+(\[\w*\]) *(?:=|$)", "write an array as `map<0..N - 1, T>` or `seq<T, N>`"),
     (rf"{_START}(\+\+|--)\w", "write `x += 1` or `x -= 1`"),
-    (rf"{_START}[\w.\[\]]+ *([*%|&]=)", "only `+=` and `-=` exist; write `x := x * 2`"),
+    (
+        rf"{_START}[\w.\[\]]+ *((?:[*%|&^]|\*\*|<<|>>)=)",
+        "only `+=` and `-=` exist; write `x := x * 2`",
+    ),
     (rf"{_START}[\w.\[\]]+ *(<-)", "write `:=`"),
-    (r"[\w)] +(<<|>>) +[\w(]", "there is no shift operator; use `*` or `div`"),
+    (r"[\w)\]] *(>>>) *[\w(]", "write `>>`; for a negative 32-bit value, `(x mod 2 ** 32) >> n`"),
     (r"\w(::)\w", "write an enum member without its type: `red`"),
-    (r"\b(0[xb][0-9a-fA-F]+)\b", "write the number in decimal"),
-    (r"^[^{]*(?:\{[^{]*)?[\w)] +(\|) +[\w(](?!.* in )", "write `or`, or `union` for sets"),
+    (r"\b(0[bBoO][0-9_]+)\b", "write the number in decimal or hexadecimal: `255`, `0xff`"),
+    (r"\b(\d[\d_]*[eE]\+?\d+)\b", "write the digits or a power: `1_000_000`, `10 ** 6`"),
+    (r"\b(\d\w*(?:_|__\w+))\b", "put a single `_` between two digits: `10_000`"),
+    (
+        rf"\b(?:{NUMBER})((?i:u?ll?|u|n)|_?[iu]\d+)\b",
+        "remove the suffix: a number has no fixed width",
+    ),
+    (r"\b(0[xX]\w*[g-zG-Z]\w*|0[xX])\b", "the digits after `0x` are 0 to 9 and a to f"),
+    (r"^[^{]*(?:\{[^{]*)?[\w)] +(\|) +[\w(](?!.* in )", _BAR),
     # dsmc's own forms, incomplete
     (
         r"\b(?:exists|forall|the|choose|for|pick) *(\( *\w+(?: *, *\w+)+ *\)) *in\b.*",

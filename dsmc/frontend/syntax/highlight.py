@@ -6,6 +6,7 @@ from pygments.lexer import RegexLexer, words
 from pygments.token import Comment, Keyword, Name, Number, Operator, Punctuation, String, Text
 
 from dsmc.frontend.syntax.layout import PUNCTUAL, TIMED_WAIT
+from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import keywords
 
 _CONSTANTS = ("true", "false", "none", "self", "others")
@@ -24,7 +25,7 @@ class DsmLexer(RegexLexer):
             (r"##.*", Comment.Special),
             (r"#.*", Comment.Single),
             (r'"[^"\n]*"?', String),
-            (r"[0-9]+", Number.Integer),
+            (NUMBER, Number.Integer),
             (r"on +commit\b(?= *(\{|of\b))", Keyword),
             (TIMED_WAIT, Keyword),
             (PUNCTUAL, Keyword),

@@ -28,6 +28,7 @@ from dsmc.frontend.syntax.layout import Layout
 from dsmc.frontend.syntax.primes import join_primes
 from dsmc.frontend.syntax.recognize import Recognizer
 from dsmc.frontend.syntax.repair import parse_tokens, unknown_text
+from dsmc.frontend.syntax.shifts import SHIFTS, find_ambiguous_shifts, join_shifts
 from dsmc.frontend.syntax.sizes import MAX_TOKENS, find_oversized, report_length
 from dsmc.frontend.syntax.tables import load_parser
 from dsmc.frontend.syntax.tree import Tree
@@ -102,7 +103,7 @@ def tokenize(source: Source, most: int | None = None) -> list[Token]:
             token.type = words.get(token.value, "NAME")
         elif token.type == "OTHER" and token.isspace():  # such as a pasted no-break space
             token.type = "SPACE"
-    return parted(join_primes(tokens))
+    return parted(join_shifts(join_primes(tokens)))
 
 
 def keywords() -> frozenset[str]:
@@ -130,6 +131,8 @@ def _parse(source: Source, text: str) -> Parsed:
     problems.extend(unclosed)
     tokens = list(layout.arrange(balanced))
     tree, wrong = parse_tokens(_lark(), tokens, source, problems)
+    if any(token.type in SHIFTS for token in tokens):
+        problems.extend(find_ambiguous_shifts(tree, source))
     names = frozenset(t.value for t in wrong if t.type == "NAME")
     file, signs = _built(tree, source, problems), tuple(find_candidates(every, source))
     return Parsed(file, source, layout.docs, problems.sorted(), names, signs)
@@ -190,7 +193,10 @@ def _get_words() -> dict[str, str]:
 
 @compute_once
 def _lexer() -> Lexer:
-    """A lexer that reads every word as a name. Lark would try each name against all words in turn."""
-    settings = copy(_lark().lexer_conf)
-    settings.terminals = [t for t in settings.terminals if t.pattern.value not in _get_words()]
+    """A lexer that reads every word as a name. Lark would try each name against all words in turn.
+
+    It reads `>>` as two signs, because they may close two types.
+    """
+    settings, left_out = copy(_lark().lexer_conf), {*_get_words(), ">>"}
+    settings.terminals = [t for t in settings.terminals if t.pattern.value not in left_out]
     return BasicLexer(settings)

@@ -63,7 +63,7 @@ def _is_repair(token: Token, source: Source) -> bool:
 def unknown_text(token: Token, source: Source) -> tuple[Diagnostic, Token | None]:
     """The problem of a sign that means nothing in the language, and the token that was meant."""
     span = Span(source, token.start_pos or 0, token.end_pos or 0)
-    other, help = meant(token, source.text[: span.start])
+    other, help = meant(token, source.text[: span.start], source.text[span.end :])
     if span.text == "#":
         return Diagnostic("D107", "`#` begins a comment, not an inequality", span, help=help), other
     shown = f"`{token}`"

@@ -6,6 +6,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.interpreter import MAX_DIGITS
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.frontend.sizes import TOO_LARGE
+from dsmc.frontend.syntax.literals import count_digits
 from dsmc.frontend.syntax.tree import Tree
 
 #: Nested blocks and `if` statements; each `else if` is one level.
@@ -32,8 +33,9 @@ def find_oversized(tree: Tree, source: Source) -> Diagnostic | None:
         for child in node.children:
             if isinstance(child, Tree):
                 stack.append((child, depth + (child.rule in ("block", "if_statement"))))
-            elif child is not None and child.type == "INT" and len(child) > MAX_DIGITS:
+            elif child is not None and child.type == "INT" and count_digits(child) > MAX_DIGITS:
                 start = child.start_pos or 0
-                message = f"this number has {len(child):,} digits; the limit is {MAX_DIGITS:,}"
+                digits = count_digits(child)
+                message = f"this number has {digits:,} digits; the limit is {MAX_DIGITS:,}"
                 return Diagnostic("D308", message, Span(source, start, start + 1), "", "")
     return None

@@ -151,7 +151,7 @@ _ALTERNATIVES = {
     "EQUAL": ("EQUALS", "BECOMES"), "EQUALS": ("BECOMES", "EQUAL"), "BECOMES": ("EQUAL", "EQUALS"),
     "_ARROW": ("_GIVES", "IMPLIES", "TO"), "_GIVES": ("_ARROW", "IMPLIES"), "IN": ("COLON",),
     "COLON": ("BECOMES", "IN", "_LBRACE"), "_LBRACE": ("COLON",), "_LSET": ("COLON",), "_SEP": ("AND",),
-    "IF": ("WHEN", "WHERE"), "WHERE": ("WHEN", "IF"), "WHEN": ("WHERE", "IF"),
+    "IF": ("WHEN", "WHERE"), "WHERE": ("WHEN", "IF"), "WHEN": ("WHERE", "IF"), "SHIFT_RIGHT": ("MORETHAN",),
 }  # fmt: skip
 #: What the layout makes of signs and line ends.
 _BY_LAYOUT = {"_LBRACE": "{", "_SEP": ";"}

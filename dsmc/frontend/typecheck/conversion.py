@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.typecheck import sparse_sets
@@ -128,7 +130,8 @@ def _literal(scope: Scope, e: x.Lit, to: Type, span: Span) -> x.Expr:
 
 
 def _is_number(span: Span) -> bool:
-    return span.text.lstrip("- (")[:1].isdigit()
+    """Is it written with digits and no name? A power of constants is a literal too."""
+    return span.text.lstrip("- (")[:1].isdigit() and not re.search(r"\b[A-Za-z_]", span.text)
 
 
 def _integer(e: x.Expr, source: t.Int, to: t.Int, span: Span) -> x.Expr:

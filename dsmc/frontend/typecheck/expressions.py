@@ -20,6 +20,7 @@ from dsmc.frontend.typecheck import (
     names,
     operators,
     partial_maps,
+    powers,
     sparse_sets,
     types,
 )
@@ -78,12 +79,16 @@ def _infer(scope: Scope, written: ast.Expr, env: Env, hint: Type | None) -> x.Ex
             return folds.quantified(scope, written, env)
         case ast.Conditional():
             return _conditional(scope, written, env, hint)
+        case ast.Binary(op="**" | "<<" | ">>"):
+            return powers.infer(scope, written, env)
         case ast.Binary():
             return operators.binary(scope, written, env)
         case ast.Negated(value):
             return operators.apply(
                 scope, (Form.PREFIX, "not"), [infer(scope, value, env)], written.span
             )
+        case ast.Negative(ast.Binary(op="**") as power):
+            return powers.negate(scope, written, power, env)
         case ast.Negative(value):
             return operators.negative(scope, written, value, env)
         case ast.Temporal(op, value):

@@ -1,0 +1,93 @@
+"""The syntax of `<<` and `>>`: which `>>` is an operator, and where a shift needs parentheses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from lark import Token
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import Source, Span
+from dsmc.frontend.syntax.tree import Part, Tree
+
+SHIFTS = ("SHIFT_LEFT", "SHIFT_RIGHT")
+#: These begin an operand, and never follow a type on its line.
+_OPERAND_STARTS = ("INT", "NAME", "LPAR", "MINUS", "SELF", "OLD")
+#: These do not stand directly inside the brackets of a type, so an earlier `<` was a comparison.
+_OUTSIDE_TYPES = frozenset(
+    "AND OR NOT IMPLIES IFF THEN ELSE COLON EQUAL EQUALS DIFFERS BECOMES ADDS REMOVES AT_LEAST".split()
+)
+
+
+def join_shifts(tokens: Sequence[Token]) -> list[Token]:
+    """Return the tokens with each `>>` as one, except where it closes two types: `seq<set<T>>`."""
+    joined: list[Token] = []
+    opened = [0]  # for each open bracket, the `<` directly inside it that may have begun a type
+    place = 0
+    while place < len(tokens):
+        token = tokens[place]
+        place += 1
+        if token.type == "MORETHAN" and _completes_shift(tokens, place, opened[-1]):
+            token = Token.new_borrow_pos("SHIFT_RIGHT", ">>", token)
+            token.end_pos, token.end_column = tokens[place].end_pos, tokens[place].end_column
+            place += 1
+        match token.type:
+            case "LPAR" | "LSQB" | "LBRACE":
+                opened.append(0)
+            case "RPAR" | "RSQB" | "RBRACE" if len(opened) > 1:
+                opened.pop()
+            case "LESSTHAN":
+                opened[-1] += 1
+            case "MORETHAN" if opened[-1]:
+                opened[-1] -= 1
+            case kind if kind in _OUTSIDE_TYPES:
+                opened[-1] = 0
+        joined.append(token)
+    return joined
+
+
+def _completes_shift(tokens: Sequence[Token], place: int, open_types: int) -> bool:
+    """Does the token at a place make a shift of the `>` before it?"""
+    if place == len(tokens) or tokens[place].type != "MORETHAN":
+        return False
+    following = next((one.type for one in tokens[place + 1 : place + 3] if one.type != "SPACE"), "")
+    return open_types < 2 or following in _OPERAND_STARTS
+
+
+def find_ambiguous_shifts(tree: Tree, source: Source) -> Iterator[Diagnostic]:
+    """Yield an error for each shift that C and Go would group differently.
+
+    The grammar groups as Go does, where a shift binds like `*`. In C it binds more loosely than `+`.
+    """
+
+    def quote(first: Part, last: Part) -> str:
+        assert isinstance(first, Tree)
+        assert isinstance(last, Tree)
+        return " ".join(source.text[first.outer_start : last.outer_end].split())
+
+    waiting = [tree]
+    while waiting:
+        node = waiting.pop()
+        waiting += (child for child in node.children if isinstance(child, Tree))
+        if (sign := _find_sign(node)) not in ("+", "-", "*", "div", "mod"):
+            continue
+        left, _, right = node.children
+        if isinstance(left, Tree) and (shift := _find_sign(left)) in ("<<", ">>"):
+            value, _, count = left.children
+            shift_first = f"({quote(left, left)}) {sign} {quote(right, right)}"
+            shift_last = f"{quote(value, value)} {shift} ({quote(count, right)})"
+        elif isinstance(right, Tree) and (shift := _find_sign(right)) in ("<<", ">>"):
+            value, _, count = right.children
+            shift_first = f"{quote(left, left)} {sign} ({quote(right, right)})"
+            shift_last = f"({quote(left, value)}) {shift} {quote(count, count)}"
+        else:
+            continue
+        message = f"`{shift}` next to `{sign}` needs parentheses"
+        help = f"write `{shift_first}` or `{shift_last}`"
+        yield Diagnostic("D108", message, Span(source, node.start, node.end), help=help)
+
+
+def _find_sign(node: Tree) -> str:
+    """Return the operator between the two operands of a node, or an empty string."""
+    sign = node.children[1] if node.rule == "binary" else None
+    return str(sign.children[0] if isinstance(sign, Tree) else sign or "")

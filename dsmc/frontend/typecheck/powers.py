@@ -1,0 +1,154 @@
+"""Expands `**`, `<<` and `>>` into products, quotients and tables, which every engine supports.
+
+A power with a variable exponent is a lookup in the map from each exponent to its power. The outermost
+node of an expansion has the span of the whole expression, and the operands keep theirs.
+"""
+
+from __future__ import annotations
+
+from functools import reduce
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import NOWHERE, Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck import expressions, operators
+from dsmc.frontend.typecheck.conversion import POISON, poisoned
+from dsmc.frontend.typecheck.scope import CONSTANT, Env, Scope
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import OPS, Form, Op, RangeError
+from dsmc.ir.signatures import join_all
+
+#: The largest exponent and shift count. No power may exceed that of 2.
+MAX_EXPONENT = 1024
+
+
+def infer(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
+    """Return a power or a shift."""
+    return _expand(scope, e, *_infer_operands(scope, e, env))
+
+
+def negate(scope: Scope, e: ast.Negative, power: ast.Binary, env: Env) -> x.Expr:
+    """Return `-(a ** n)`. Warn if it lacks the parentheses and may differ from `(-a) ** n`."""
+    base, exponent = _infer_operands(scope, power, env)
+    is_odd = isinstance(exponent, x.Lit) and isinstance(exponent.value, int) and exponent.value % 2
+    if e.span.end == power.span.end and not is_odd:
+        message = f"`{e.span.text}` means `-({power.span.text})`"
+        help = "put parentheses around the power, or around the base with its sign"
+        scope.ambiguities.append(Diagnostic("D833", message, e.span, help=help))
+    value = _expand(scope, power, base, exponent)
+    return operators.apply(scope, (Form.PREFIX, "-"), [value], e.span)
+
+
+def _infer_operands(scope: Scope, e: ast.Binary, env: Env) -> tuple[x.Expr, x.Expr]:
+    left, right = (expressions.infer(scope, side, env) for side in (e.left, e.right))
+    if poisoned(left) or poisoned(right):
+        return POISON, POISON
+    if not (isinstance(left.type, t.Int) and isinstance(right.type, t.Int)):
+        shown = f"`{t.show(left.type)}` and `{t.show(right.type)}`"
+        help = "both operands must be numbers"
+        scope.problems.add("D307", e.span, f"`{e.op}` cannot be applied to {shown}", help=help)
+        return POISON, POISON
+    return _fold(scope, left, env), _fold(scope, right, env)
+
+
+def _fold(scope: Scope, e: x.Expr, env: Env) -> x.Expr:
+    """Return arithmetic on constants as a literal. Its type alone may allow a much larger power."""
+    may_vary = (isinstance(part, x.Local | x.Global | x.Call | x.Fold) for part in x.walk(e))
+    if env is not CONSTANT and any(may_vary):
+        return e
+    try:
+        return x.number(evaluate(e, World(scope.functions))).at(e.span)
+    except RangeError:
+        return e
+
+
+def _expand(scope: Scope, e: ast.Binary, left: x.Expr, right: x.Expr) -> x.Expr:
+    if not (isinstance(left.type, t.Int) and isinstance(right.type, t.Int)):
+        return POISON
+    if (
+        isinstance(e.right, ast.Negative)
+        and isinstance(e.right.value, ast.Number)
+        and right.type.low
+    ):
+        message = f"the {_name_right_operand(e)} of `{e.op}` cannot be negative"
+        help = "divide with `div`" if e.op == "**" else "shift in the other direction"
+        scope.problems.add("D326", e.right.span, message, help=help)
+        return POISON
+    if e.op == "**":
+        return _raise(scope, e, left, right, e.span)
+    if e.op == ">>" and right.type.high > (bits := _find_magnitude(left).bit_length()):
+        # Every larger count shifts out all bits too.
+        capped = operators.apply(scope, (Form.FUNCTION, "min"), [right, x.number(bits)], NOWHERE)
+        right = x.number(bits) if isinstance(right, x.Lit) else capped
+    factor = _raise(scope, e, x.number(2), right, NOWHERE)
+    return operators.apply(
+        scope, (Form.INFIX, "*" if e.op == "<<" else "div"), [left, factor], e.span
+    )
+
+
+def _raise(scope: Scope, e: ast.Binary, base: x.Expr, exponent: x.Expr, span: Span) -> x.Expr:
+    """Return a power. A negative exponent is a range error."""
+    assert isinstance(exponent.type, t.Int)
+    exponents = t.Int(max(0, exponent.type.low), max(0, exponent.type.high))
+    if exponents.high > (most := _find_largest_exponent(_find_magnitude(base))):
+        what = _name_right_operand(e)
+        help = f"narrow its type, or cap it: `min({e.right.span.text}, {most})`"
+        message = f"the {what} of `{e.op}` can exceed {most}"
+        label, help = (
+            f"its type is `{t.show(exponent.type)}`",
+            "" if isinstance(exponent, x.Lit) else help,
+        )
+        scope.problems.add("D325", e.right.span, message, label=label, help=help)
+        return POISON
+    if exponents != exponent.type:
+        exponent = x.Convert(exponent, exponents).at(e.right.span)
+
+    def select(powers: list[x.Expr]) -> x.Expr:
+        return powers[0] if isinstance(exponent, x.Lit) else _look_up(powers, exponent)
+
+    counts = range(exponents.low, exponents.high + 1)
+    if isinstance(base, x.Lit):
+        return select([x.number(base.value**n) for n in counts]).at(span)
+    squares, values = [], [base]  # the locals for base ** 1, 2, 4 and so on, and their values
+    for _ in range(max(1, exponents.high.bit_length())):
+        squares.append(x.Local(scope.fresh("base"), values[-1].type))
+        values.append(_multiply(squares[-1], squares[-1]))
+    factors = ([one for bit, one in enumerate(squares) if n >> bit & 1] for n in counts)
+    result = select([reduce(_multiply, some) if some else x.number(1) for some in factors])
+    for square, value in reversed(list(zip(squares, values, strict=False))):
+        result = x.Let(square.name, value, result, result.type)
+    return result.at(span)
+
+
+def _multiply(left: x.Expr, right: x.Expr) -> x.Expr:
+    signature = OPS[Op.MUL].rule((left.type, right.type))
+    assert signature is not None
+    return x.Apply(Op.MUL, (left, right), signature.result)
+
+
+def _look_up(powers: list[x.Expr], exponent: x.Expr) -> x.Expr:
+    """Return the entry for the exponent in a table that has one for each value of its type."""
+    of = join_all([power.type for power in powers])
+    assert of is not None
+    table, values = t.Map(exponent.type, of), [p.value for p in powers if isinstance(p, x.Lit)]
+    is_constant = len(values) == len(powers)
+    entries = x.Lit(tuple(values), table) if is_constant else x.Make(table, tuple(powers))
+    return x.Apply(Op.GET, (entries, exponent), of)
+
+
+def _find_magnitude(e: x.Expr) -> int:
+    assert isinstance(e.type, t.Int)
+    return max(-e.type.low, e.type.high)
+
+
+def _find_largest_exponent(base: int) -> int:
+    power, exponent = base, 0
+    while power <= 1 << MAX_EXPONENT and exponent < MAX_EXPONENT:
+        power, exponent = power * base, exponent + 1
+    return exponent
+
+
+def _name_right_operand(e: ast.Binary) -> str:
+    return "exponent" if e.op == "**" else "count"
