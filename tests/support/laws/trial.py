@@ -60,6 +60,7 @@ def run_trial(spec, laws, seed=0, *, weight=None):
         _record(trial, BASELINE, _check_baseline(subject))
         if trial.outcomes[BASELINE][0].agrees:
             for law in _draw_laws(subject, laws, seed, weight) if weight else laws:
+                subject.write()  # an earlier law may have left another text in the file
                 _record(trial, law.name, law.apply(subject, Random(f"{law.name} {seed}")))
     return trial
 
