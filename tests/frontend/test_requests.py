@@ -179,6 +179,53 @@ def test_an_abort_after_a_top_level_action_is_a_refusal(checked):
     assert checked(text, PARTITION).result("available").word == "violated"
 
 
+#: Sites that gossip their balance. Nothing in it can time out.
+GOSSIPING = """message Balance(value: 0..1)
+history tx: transactions<0..0, 0..1> = 0
+var expired: bool = false
+role Site[2] {
+  var balance: 0..1 = 0
+  var heard: bool = false
+  var rounds: 0..2 = 0
+  on start { broadcast Balance(0) to others }
+  on Balance(value) { balance := value; heard := true }
+  proc finish(ok: bool) { if ok { tx.commit } else { tx.abort } }
+  MEMBER
+}
+guarantee available(tx)
+faults { partition at most 1 }
+"""
+SPEND = "tx.begin; let seen = balance; tx.read(0, seen); finish(seen > 0)"
+LOCAL = [
+    (f"process {{ {SPEND} }}", "holds"),
+    (f"action spend when rounds < 1 {{ rounds += 1; {SPEND} }}", "holds"),
+    (f"process {{ while rounds < 1 {{ rounds += 1; {SPEND} }} }}", "holds"),
+    ("process { tx.begin; pick ok in bool; finish(ok) }", "holds"),
+    ("process { tx.begin; finish(heard) }", "violated"),
+    ("process { tx.begin; rounds := if heard then 1 else 0; finish(rounds > 0) }", "violated"),
+    ("process { tx.begin; finish(balance > 0) }", "violated"),
+    ("action quit when rounds < 1 and not heard { rounds += 1; tx.begin; tx.abort }", "violated"),
+    (
+        "process { tx.begin; finish(not expired) }\n}\nrole Other { action a { expired := true }",
+        "violated",
+    ),
+    (
+        "process { tx.begin; finish(not expired) }\n}\naction a { expired := true }\nrole Other {",
+        "violated",
+    ),
+    ("process { tx.begin; await rounds == 0; finish(false) }", "violated"),
+    ("process { tx.begin; while rounds < 2 { rounds += 1 }; finish(false) }", "violated"),
+    (f"process {{ {SPEND} }}\ntimeout idle when rounds < 1 {{ rounds += 1 }}", "violated"),
+]
+
+
+@pytest.mark.parametrize(("member", "verdict"), LOCAL)
+def test_the_abort_of_a_local_transaction_is_a_response(checked, member, verdict):
+    text = GOSSIPING.replace("MEMBER", member)
+    assert checked(text).result("available").word == verdict
+    assert_interpreter_agrees(text)
+
+
 def test_a_stated_refusal_needs_no_partition_and_still_aborts(checked):
     text = """history tx: transactions<0..0, 0..1> = 0
     role Site { process { tx.begin; tx.write(0, 1); tx[self].refuse; tx.begin; tx.read(0, 1); tx.commit } }

@@ -4,7 +4,8 @@ from functools import cache
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import messages, paths, processes
+from tests.reference import messages, paths, processes, updates
+from tests.reference.dispatch import walk
 from tests.reference.state import FAULT
 
 ABORTS = ("abort", "cancel", "refuse")
@@ -14,6 +15,9 @@ _PASSED = ast.Let | ast.Pick | ast.Require | ast.AwaitStatement | ast.Lock | ast
 _PASSED |= ast.IfStatement | ast.MatchStatement | ast.Loop | ast.WhileStatement | ast.Labelled
 _PASSED |= ast.TryStatement | ast.Interruptible | ast.ThrowStatement | ast.ReturnStatement
 _PASSED |= ast.Skip | ast.Emit | ast.Describe
+_WAITS = ast.AwaitStatement | ast.Require | ast.Receive | ast.Lock | ast.TryStatement
+_WAITS |= ast.Interruptible
+_DECISIONS = ast.IfStatement | ast.MatchStatement | ast.WhileStatement | ast.ForStatement | ast.Pick
 
 
 def enter_branches(run, either, context):
@@ -103,6 +107,82 @@ def take_choice(run, recorder):
         for frame in run.stack
     )
     return bool(frames)
+
+
+def is_local(run, recorder):
+    """Is the run in a process or action that decides its transactions alone?"""
+    frame = next((one for one in reversed(run.stack) if one.kind == "routine"), None)
+    return bool(frame and frame.code) and id(frame.code.node) in list_local_routines(recorder)
+
+
+@cache
+def list_local_routines(recorder):
+    """Return the ids of the syntax of the routines whose transactions are local."""
+    spec = recorder.spec
+    routines = [(role, one) for role in spec.roles for one in role.routines]
+    if (
+        spec.timers
+        or spec.clocks
+        or spec.monitors
+        or any(form.network == "synchronous" for form in spec.messages)
+        or any(updates.is_periodic(one) for _, one in routines)
+        or any(isinstance(p, ast.TimeoutArm | ast.Sleep) for _, one in routines for p in one.parts)
+    ):
+        return set()
+    shared = {
+        paths.find_assigned(part, paths.Place(one.scope, None, {}))
+        for one in (*spec.actions, *spec.inits)
+        for part in walk(one.node)
+    }
+    uses = [Uses(role, one, recorder) for role, one in routines]
+    return {
+        id(own.routine.node)
+        for own in uses
+        if own.can_be_local
+        and not own.tested & shared.union(*(other.assigned for other in uses if other is not own))
+    }
+
+
+class Uses:
+    """The variables that a routine assigns, and those that it tests without reading them as data."""
+
+    def __init__(self, role, routine, recorder):
+        self.routine, self.recorder, node = routine, recorder, routine.node
+        self.can_be_local = isinstance(node, ast.Process) or (
+            isinstance(node, ast.Action) and not routine.threads
+        )
+        place = paths.Place(routine.scope, role, {}, stored={})
+        self.tested = set(place.trace(getattr(node, "binders", None), getattr(node, "when", None)))
+        self.read, self.assigned = set(), set()
+        paths.follow(node.body, place, frozenset(["reached"]), self.visit)
+        self.can_be_local &= self.begins(node.body, place)
+        for sources in (self.tested, self.read) * len(place.stored):
+            sources.update(*(place.stored.get(variable, ()) for variable in list(sources)))
+        self.tested -= self.read
+
+    def visit(self, node, place, facts):
+        if not facts:
+            return facts
+        self.assigned.add(paths.find_assigned(node, place))
+        if isinstance(node, _WAITS):
+            self.can_be_local = False
+        if isinstance(node, ast.Loop | ast.WhileStatement):
+            self.can_be_local &= self.begins(node.body, place)
+        if isinstance(node, _DECISIONS):
+            self.tested |= place.trace(*paths.list_inputs(node))
+        if place.find_event(node, self.recorder) == "read":
+            self.read |= place.trace(*node.call.arguments)
+        return facts
+
+    def begins(self, block, place):
+        events = set()
+
+        def visit(node, place, facts):
+            events.add(place.find_event(node, self.recorder))
+            return facts
+
+        paths.follow(block, place._replace(stored={}), frozenset(), visit)
+        return "begin" in events
 
 
 @cache

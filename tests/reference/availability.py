@@ -53,7 +53,8 @@ def is_refusal(run, recorder, name):
     is_chosen = aborts.take_choice(run, recorder)
     if name != "abort":
         return name == "refuse"
-    return bool(run.state.cut) and not is_chosen and aborts.uses_messages(run.spec)
+    is_voluntary = is_chosen or not aborts.uses_messages(run.spec) or aborts.is_local(run, recorder)
+    return bool(run.state.cut) and not is_voluntary
 
 
 def list_replicas(spec):

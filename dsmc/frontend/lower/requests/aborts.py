@@ -1,8 +1,9 @@
 """Infers which aborts of transactions are voluntary.
 
-An abort is voluntary only if a node has chosen it: the node took a branch of an `either` on which every
+An abort is voluntary if a node has chosen it: the node took a branch of an `either` on which every
 path aborts, while another branch could go on. The runs that take the other branch show whether it blocks
-later. Code that this analysis does not understand leaves an abort unmarked, and so a refusal.
+later. In a program that cannot time out, the aborts of local transactions are voluntary too.
+Code that this analysis does not understand leaves an abort unmarked, and so a refusal.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.requests.blocking import Readiness, build_test
 from dsmc.frontend.lower.requests.context import Context, find_handler_context
+from dsmc.frontend.lower.requests.local import can_time_out, is_local
 from dsmc.frontend.lower.requests.paths import Paths, is_injected
 from dsmc.frontend.lower.routines import Sending, is_periodic
 from dsmc.ir import expr as x
@@ -27,6 +29,7 @@ from dsmc.ir.system import Action, Fairness
 
 _Handler = TypeVar("_Handler", Handler, QuorumHandler)
 _Action = TypeVar("_Action", Action, RoleAction, Hook)
+_Routine = TypeVar("_Routine", Process, RoleAction)
 
 
 class _Outcome(Enum):
@@ -43,15 +46,26 @@ def is_abort(statement: s.Statement, history: str) -> TypeGuard[s.Event]:
 
 
 def mark_aborts(program: Program, history: str) -> Program:
-    """Mark the chosen aborts of a history, or all if the program has no message that a partition can stop."""
-    if _uses_messages(program):
-        return _Choices(program, history).mark_program()
+    """Mark the aborts of a history that no partition can force."""
 
     def mark_all(block: s.Block) -> s.Block:
         inner = (s.map_parts(statement, lambda e: e, mark_all) for statement in block)
         return tuple(_make_voluntary(one) if is_abort(one, history) else one for one in inner)
 
-    return map_all(program, mark_all)
+    def mark_local(routine: _Routine) -> _Routine:
+        if not is_local(routine, program, history):
+            return routine
+        return replace(routine, body=mark_all(routine.body))
+
+    def mark_role(code: RoleCode) -> RoleCode:
+        actions, processes = map(mark_local, code.actions), map(mark_local, code.processes)
+        return replace(code, actions=tuple(actions), processes=tuple(processes))
+
+    if not _uses_messages(program):
+        return map_all(program, mark_all)
+    if not can_time_out(program):
+        program = replace(program, codes=tuple(map(mark_role, program.codes)))
+    return _Choices(program, history).mark_program()
 
 
 def _is_event(statement: s.Statement, history: str, method: str) -> bool:

@@ -1,0 +1,92 @@
+"""Finds the code whose transactions are local: they wait for nothing, and only their data decides them.
+
+No partition can force the abort of such a transaction. Code that is not understood here is not local.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+
+from dsmc.frontend.lower.routines import is_periodic
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.access import looked_at
+from dsmc.ir.fresh import code_of
+from dsmc.ir.names import ON_START
+from dsmc.ir.protocol import NetworkKind, Process, Program, RoleAction
+from dsmc.ir.system import Purpose
+
+_WAITS = (s.Await, s.Require, s.Receive, s.Lock, s.Try, s.Interruptible)
+_DECISIONS = (s.If, s.While, s.For, s.Pick)
+
+
+def can_time_out(program: Program) -> bool:
+    """Return whether a program has a timeout, fair action, timer, detector or synchronous message."""
+    actions = [one for code in program.codes for one in code.actions]
+    actions += [one.action for code in program.codes for one in code.processes if one.action]
+    statements = (one for block in code_of(program) for one in s.walk(block))
+    return (
+        bool(program.timers)
+        or any(code.clocks for code in program.codes)
+        or any(map(is_periodic, actions))
+        or any(
+            isinstance(one, s.Receive) and not all(a.pattern for a in one.arms)
+            for one in statements
+        )
+        or any(one.purpose is Purpose.DETECTOR for one in program.variables)
+        or any(one.network is NetworkKind.SYNCHRONOUS for one in program.messages)
+    )
+
+
+def is_local(routine: Process | RoleAction, program: Program, history: str) -> bool:
+    """Return whether a process or action runs the transactions of a history alone.
+
+    It must begin them and never wait. Its conditions may depend only on the variables that it reads
+    as the transaction's data, and on those that no other code assigns.
+    """
+    if routine.is_task if isinstance(routine, Process) else routine.name == ON_START:
+        return False
+    statements = list(s.walk(routine.body))
+    loops = [one.body for one in statements if isinstance(one, s.Loop | s.While)]
+    # A loop inside a transaction may poll for a message.
+    if not all(_list_events(block, history, "begin") for block in (routine.body, *loops)):
+        return False
+    if any(isinstance(one, _WAITS) for one in statements):
+        return False
+
+    conditions = [e for one in statements if isinstance(one, _DECISIONS) for e in s.exprs_of(one)]
+    if isinstance(routine, RoleAction):
+        conditions += [routine.when, *(e for p in routine.params for e in (p.domain, p.where))]
+    read = [e for event in _list_events(routine.body, history, "read") for e in event.args]
+    others = (block for block in code_of(program) if block is not routine.body)
+    foreign = {one.name for one in program.variables if one.purpose is not Purpose.DECLARED}
+    foreign = foreign.union(*map(s.assigned, others))
+    data = _find_sources(read, statements, program)
+    return foreign.isdisjoint(_find_sources(conditions, statements, program) - data)
+
+
+def _list_events(block: s.Block, history: str, method: str) -> list[s.Event]:
+    events = (one for one in s.walk(block) if isinstance(one, s.Event))
+    return [one for one in events if (one.history, one.method) == (history, method)]
+
+
+def _find_sources(
+    expressions: Iterable[x.Expr], statements: Iterable[s.Statement], program: Program
+) -> set[str]:
+    """Return the variables and locals from which some statements compute the values of expressions."""
+    functions = {one.name: one for one in program.functions}
+    inputs: dict[str, list[x.Expr]] = defaultdict(list)
+    for one in statements:
+        if isinstance(one, s.Assign):
+            inputs[one.place.base.name] += s.exprs_of(one)
+        elif isinstance(one, s.Let | s.SetLocal):
+            inputs[one.name].append(one.value)
+    sources: set[str] = set()
+    waiting = list(expressions)
+    while waiting:
+        e = waiting.pop()
+        for name in {*looked_at([e], functions), *x.free_names(e)} - sources:
+            sources.add(name)
+            waiting += inputs[name]
+    return sources
