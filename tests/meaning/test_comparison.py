@@ -110,3 +110,11 @@ def test_each_law_holds_and_can_fail(law, monkeypatch):
 
 def test_a_seed_gives_the_same_spec():
     assert generate(3) == generate(3) != generate(4)
+
+
+def test_a_range_error_in_a_history_leaves_other_properties_decided():
+    outcome = compare_text("""history cast: broadcast<0..1>
+    role A { var n: 0..1 = 0; process { cast.send(1); cast.send(1); n := 1 } }
+    invariant untouched { A.1.n == 0 }
+    guarantee exactly_once(cast)""")
+    assert outcome.agrees, str(outcome)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 from dsmc.base.diagnostics import Mistakes
+from dsmc.frontend.syntax import ast
 from tests import reference
 from tests.support.common import TooLarge
 from tests.support.meaning.lowered import Graph, Lowered
@@ -15,6 +17,7 @@ from tests.support.meaning.outcome import (
     describe_error,
     describe_rejection,
 )
+from tests.support.meaning.rewrites import edit_text, find_nodes, parse_text, replace_node
 from tests.support.meaning.rules import RULES
 
 MAX_STATES = 3_000
@@ -32,13 +35,15 @@ def compare(sample, max_states=MAX_STATES):
         return Outcome(skipped="too large for dsmc")
     except Exception as error:  # noqa: BLE001 - reported as a difference
         return Outcome((describe_error("dsmc", error),))
+    explore = partial(
+        reference.explore,
+        sample.path,
+        model=lowered.job.name or None,
+        constants=dict(constant.split("=", 1) for constant in sample.constants),
+        max_states=_REFERENCE_FACTOR * max_states,
+    )
     try:
-        behaviour = reference.explore(
-            sample.path,
-            model=lowered.job.name or None,
-            constants=dict(constant.split("=", 1) for constant in sample.constants),
-            max_states=_REFERENCE_FACTOR * max_states,
-        )
+        behaviour = _recheck_without_guarantees(explore(), found.verdicts, sample.path, explore)
     except reference.Unsupported as error:
         return Outcome(skipped=f"unsupported: {error}")
     except reference.TooLarge:
@@ -56,6 +61,20 @@ def compare(sample, max_states=MAX_STATES):
         *compare_graphs({"the interpreter": expected, "dsmc": found}),
     )
     return Outcome(differences, rules=tuple(rules))
+
+
+def _recheck_without_guarantees(behaviour, verdicts, path, explore):
+    """After a range error in a history or a mapping, the manual checks the other properties without it."""
+    names = [n for n, word in behaviour.verdicts.items() if word == "unknown" != verdicts.get(n)]
+    if not names or behaviour.verdicts.get("no_range_error") != "violated":
+        return behaviour
+    text = path.read_text(encoding="utf-8")
+    dropped = find_nodes(parse_text(text), ast.Guarantee | ast.Refines)
+    # The names of assertions have their lines in them.
+    edits = [replace_node(one, "\n" * one.span.text.count("\n")) for one in dropped]
+    rechecked = explore(text=edit_text(text, edits)).verdicts
+    decided = {name: rechecked[name] for name in names if name in rechecked}
+    return behaviour._replace(verdicts=behaviour.verdicts | decided)
 
 
 def _compare_verdicts(expected, found):
