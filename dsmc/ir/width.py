@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import math
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -14,6 +15,9 @@ from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import UNBOUNDED
 from dsmc.ir.system import Action, Param, System
+
+#: A loop with a wide choice counts for at most so many rounds, which is already too many to enumerate.
+_MANY_ROUNDS = 8
 
 
 def most_choices(system: System) -> int:
@@ -33,8 +37,27 @@ def _of_block(block: s.Block) -> int:
 
 
 def _of_statement(one: s.Statement) -> int:
-    inside = sum(map(_of_block, s.blocks_of(one)))
-    return count_elements(one.domain) if isinstance(one, s.Pick) else max(1, inside)
+    if isinstance(one, s.Pick):
+        return count_elements(one.domain)
+    inside = max(1, sum(map(_of_block, s.blocks_of(one))))
+    return int(inside ** _count_rounds(one)) if inside > 1 and _count_wide_picks((one,)) else inside
+
+
+def _count_rounds(one: s.Statement) -> int:
+    """Return how often a statement may run its body, up to `_MANY_ROUNDS`."""
+    match one:
+        case s.For(domain=Apply(Op.RANGE, (_, high))) if _is_of_a_length(high):
+            return _MANY_ROUNDS
+        case s.For(domain=Apply(Op.ALL | Op.RANGE) | Lit()):
+            return min(count_elements(one.domain), _MANY_ROUNDS)
+        case s.For():
+            of = one.domain.type
+            most = t.size(of.of) if isinstance(of, t.Set) else getattr(of, "bound", None)
+            return min(most or _MANY_ROUNDS, _MANY_ROUNDS)
+        case s.While():
+            return _MANY_ROUNDS
+        case _:
+            return 1
 
 
 def count_elements(domain: Expr) -> int:
@@ -127,6 +150,29 @@ def list_choices(params: Iterable[Param], block: s.Block) -> list[Param | s.Pick
 def chooses_widely(action: Action) -> bool:
     """Return whether an action has a wide choice."""
     return any(is_wide_domain(one.domain) for one in list_choices(action.params, action.body))
+
+
+class WideChoices(NamedTuple):
+    """The `names` of the wide choices of a step, and the most that one path through it makes."""
+
+    names: frozenset[str]
+    most: int
+
+
+def summarise_wide_choices(params: Iterable[Param], block: s.Block) -> WideChoices:
+    """Describe the wide choices among the parameters and in the code of a step."""
+    wide = [one for one in list_choices(params, block) if is_wide_domain(one.domain)]
+    most = sum(isinstance(one, Param) for one in wide) + _count_wide_picks(block)
+    return WideChoices(frozenset(one.name for one in wide), most)
+
+
+def _count_wide_picks(block: s.Block) -> int:
+    return sum(
+        is_wide_domain(one.domain)
+        if isinstance(one, s.Pick)
+        else max(map(_count_wide_picks, s.blocks_of(one)), default=0) * _count_rounds(one)
+        for one in block
+    )
 
 
 def list_wide_choices(system: System) -> list[Param | s.Pick]:

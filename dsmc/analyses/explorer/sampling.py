@@ -1,59 +1,85 @@
 """The steps that the explorer offers, which are a sample if wide choices have too many values.
 
-A path then needs the values of the run that it came from. They follow the number in its first key, each as
-`~type.register`, where `type` counts the types of the wide choices.
+A path then needs the values of the run that it came from. They follow the number in its first key. A single
+value is `~type.register`, where `type` counts the types of the wide choices. The values of one step are
+`~_choice.register_choice.register`, and so on, where `choice` counts their names.
 """
 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 
-from dsmc.backends.codec import decode
+from dsmc.backends.codec import decode, encode
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices
 from dsmc.traces.model import Execution
+from dsmc.traces.record.choices import offer_arguments
 
-_VALUE = re.compile(r"~([0-9]{1,4})\.(-?[0-9]{1,1000})")
+_PAIR = re.compile(r"([0-9]{1,4})\.(-?[0-9]{1,1000})")
 
 
 def build_sampler(system: System, values: str) -> PythonMachine:
     """Return a machine whose wide choices take a fixed sample, and those of the `values` that are valid."""
+    from dsmc.backends.symbolic.combinations import Offers, combine
     from dsmc.backends.symbolic.randomised import RandomisedMachine
 
-    machine, types = RandomisedMachine(system, seed=0), _list_types(system)
-    for number, register in _VALUE.findall(values):
+    offers, choices = Offers(), _list_choices(system)
+    for item in values.split("~"):
+        if item.startswith("_"):
+            offers.add(combine(_read_values(item, choices)))
+        else:
+            for _, of, register in _read_values(item, [("", of) for of in _list_types(system)]):
+                offers.add_value(of, register)
+    return RandomisedMachine(system, 0, offers)
+
+
+def _read_values(text: str, choices: list[tuple[str, t.Type]]) -> Iterable[tuple[str, t.Type, int]]:
+    for number, register in _PAIR.findall(text):
         with suppress(IndexError):
-            of = types[int(number)]
+            name, of = choices[int(number)]
             if _is_value(of, value := decode(of, int(register))):
-                machine.offer(of, value)
-    return machine
+                yield name, of, encode(of, value)
 
 
 def describe_values(execution: Execution) -> str:
     """Return the values with which `build_sampler` gives the steps of a run."""
-    from dsmc.backends.symbolic.sampled import Offers, SampledMachine
+    from dsmc.backends.symbolic.combinations import Offers
+    from dsmc.backends.symbolic.sampled import SampledMachine
 
-    offers: Offers = {}
-    machine, types = SampledMachine(execution.system, offers), _list_types(execution.system)
+    offers, system = Offers(), execution.system
+    machine, types = SampledMachine(system, offers), _list_types(system)
     for step in execution.steps:
-        reported = (pair for e in step.events for pair in zip(e.types, e.values, strict=True))
-        for of, value in (*((of, value) for _, value, of in step.labels), *reported):
+        offer_arguments(machine, step)
+        for of, value in (
+            pair for e in step.events for pair in zip(e.types, e.values, strict=True)
+        ):
             if of in types:
-                machine.offer(of, value)
+                offers.add_value(of, encode(of, value))
     targets = (step.target for step in execution.steps if step.target is not None)
     machine.admit([execution.first, *targets])
-    return "".join(
-        f"~{number}.{register}"
+    items = [
+        f"{number}.{register}"
         for number, of in enumerate(types)
-        for register in sorted(offers.get(of, ()))
+        for register in offers.values.get(of, ())
+    ]
+    choices = _list_choices(system)
+    items += (
+        "".join(f"_{choices.index((key.name, key.type))}.{value}" for key, value in one.items())
+        for one in offers.list_combinations()
     )
+    return "".join(f"~{item}" for item in items)
+
+
+def _list_choices(system: System) -> list[tuple[str, t.Type]]:
+    return list(dict.fromkeys((choice.name, choice.type) for choice in list_wide_choices(system)))
 
 
 def _list_types(system: System) -> list[t.Type]:
-    return list(dict.fromkeys(choice.type for choice in list_wide_choices(system)))
+    return list(dict.fromkeys(of for _, of in _list_choices(system)))
 
 
 def _is_value(of: t.Type, value: t.Value) -> bool:

@@ -149,8 +149,8 @@ class Tester:
         """Remove steps, with those that depend on them, until the failure needs each one that is left."""
         assert self.failure is not None
         machine = self._machine
-        for _, value, of in (label for step in self.failure.run.steps for label in step.labels):
-            machine.offer(of, value)
+        for step in self.failure.run.steps:
+            machine.offer(step.labels)
         while True:
             length = len(self.failure.run.steps)
             for number in reversed(range(length)):

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from dsmc.backends.codec import Register, low, mask, width
 from dsmc.backends.python import runtime
 from dsmc.ir.types import Type
+from dsmc.ir.width import WideChoices
 
-#: Returns the values to try for a wide choice, given its type, the state, and the ends of a range.
-Sampler: TypeAlias = Callable[..., Iterable[Register]]
+#: Returns the values to try for a wide choice, given its name, its type, and the ends of a range.
+ValueLister: TypeAlias = Callable[..., Iterable[Register]]
+#: Begins to list the steps of one action from a state, or with None the initial states.
+Sampler: TypeAlias = Callable[[WideChoices, Any], ValueLister]
 
 
 class Pool:

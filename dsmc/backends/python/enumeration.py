@@ -81,8 +81,8 @@ class _ValueCounter:
     def __init__(self) -> None:
         self.total = self.before_state = 0
 
-    def list_values(self, of: t.Type, _state: object, *ends: int) -> Iterable[Register]:
-        """Return all values of a choice. This is a `Sampler`."""
+    def list_values(self, _name: str, of: t.Type, *ends: int) -> Iterable[Register]:
+        """Return all values of a choice. This is a `ValueLister`."""
         self.total += max(0, ends[1] - ends[0] + 1) if ends else t.size(of) or 0
         if self.total - self.before_state > _MOST_TRIED:
             raise EnoughError
@@ -92,7 +92,7 @@ class _ValueCounter:
 def _take_trial_runs(system: System) -> int:
     """Return how many wide values a few random runs try. Raises `EnoughError` if a state has too many."""
     counter = _ValueCounter()
-    machine = PythonMachine(system, counter.list_values)
+    machine = PythonMachine(system, lambda _step, _state: counter.list_values)
     starts, work = machine.initial(_make_bounded_list(_MOST_STARTS))[0], 0
     for number in range(_RUNS if starts else 0):
         random = SplitMix(0, number)

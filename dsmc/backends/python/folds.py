@@ -18,6 +18,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
+from dsmc.ir.stmt import Pick
+from dsmc.ir.system import Param
 from dsmc.ir.types import Type
 from dsmc.ir.width import is_wide_domain
 
@@ -42,12 +44,13 @@ def _may_be_long(domain: x.Expr) -> bool:
     return False
 
 
-def choices(emit: Expressions, domain: x.Expr, of: Type) -> str:
+def choices(emit: Expressions, choice: Param | Pick) -> str:
     """Return the distinct values of a parameter or `pick`, as `items` does, or fail if they are many."""
+    domain = choice.domain
     if emit.pool.sample and is_wide_domain(domain):
-        sample = emit.pool.name("sample", partial(emit.pool.sample, of), of)
+        named = emit.pool.name("choice", (choice.name, choice.type))
         with emit.unnamed():
-            return f"{sample}(s, {', '.join(map(emit.value, ends_of(domain) or ()))})"
+            return f"list_values(*{named}, {', '.join(map(emit.value, ends_of(domain) or ()))})"
     if not may_be_wide(domain):
         return items(emit, domain, distinct=True)
     check = emit.pool.name("check", partial(check_count, span=domain.span), domain.span)

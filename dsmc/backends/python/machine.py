@@ -10,7 +10,7 @@ from __future__ import annotations
 import functools
 import itertools
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, get_args
 
@@ -170,8 +170,8 @@ class PythonMachine:
         """Return a machine for a related system, which can make the choices of this one's runs."""
         return PythonMachine(system)
 
-    def offer(self, of: Type, value: Value) -> None:
-        """Make sure that the wide choices of a type try a value."""
+    def offer(self, chosen: Iterable[tuple[str, Value, Type]]) -> None:
+        """Make sure that a step tries these values together for its wide choices of these names."""
 
     def admit(self, path: Sequence[State]) -> None:
         """Make sure that the machine has the steps of a run of its system."""

@@ -256,7 +256,7 @@ class Statements(Assignments):
                     self.inside(f"if {test}:", lambda: self._way(then))
 
         self._remember()
-        self.write_choice(f"for {local} in {choices(self.e, domain, pick.type)}:", chosen)
+        self.write_choice(f"for {local} in {choices(self.e, pick)}:", chosen)
         self._forget()
 
     def _choose(self, branches: tuple[s.Block, ...], then: Then) -> None:

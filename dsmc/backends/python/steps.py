@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Iterable
+from functools import partial
+
 from dsmc.backends.acting import labels, named
 from dsmc.backends.assertions import instrument_init, list_assertions
-from dsmc.backends.narrow import narrow, staged
+from dsmc.backends.narrow import Staged, narrow, staged
 from dsmc.backends.python.access import Pool
 from dsmc.backends.python.emitter import Emitter
 from dsmc.backends.python.expressions import Expressions
@@ -19,6 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.simplify import certain
 from dsmc.ir.system import Action, Fairness, Function, NoError, Param, System
+from dsmc.ir.width import chooses_widely, is_wide_domain, list_choices, summarise_wide_choices
 
 
 class Steps:
@@ -98,8 +103,7 @@ class Steps:
             w.line(f"{self._layout.names()} = {start!r}")
         else:
             w.line(f"p = {start}")
-        if self._pool.sample:
-            w.line("s = None")
+        self._begin_sampling(w, (), init, "None")
         if w.logs:
             w.line("ev = ()")
             w.line("evs = []")
@@ -111,11 +115,33 @@ class Steps:
             state = self._result(w)
             w.line(f"found.append(({state}, ev))" if self._traced else f"found.append({state})")
 
-        w.run(narrow(init, self._system), end)
+        narrowed = narrow(init, self._system)
+        miscounts = self._miscounts(list_choices((), init), list_choices((), narrowed))
+        w.run(init if miscounts else narrowed, end)
         body = w.lines
         if not self._traced:
             body = ["    try:", *("    " + line for line in body), *self._caught("violated")]
         return ["def initial(found, violated):", *body]
+
+    def _begin_sampling(
+        self, w: Statements, params: tuple[Param, ...], block: s.Block, state: str
+    ) -> None:
+        """Define the function that gives the wide choices of a step their values."""
+        if self._pool.sample and (step := summarise_wide_choices(params, block)).names:
+            begin = self._pool.name("sample", partial(self._pool.sample, step), step)
+            w.line(f"list_values = {begin}({state})")
+
+    def _miscounts(self, written: Iterable[Param | s.Pick], left: Iterable[Param | s.Pick]) -> bool:
+        """A sampler tells the wide choices of one name apart by counting them. It would lose count if
+        narrowing has left only some of them wide, so such a step is not narrowed.
+        """
+        if not self._pool.sample:
+            return False
+        before, after = (
+            Counter(one.name for one in choices if is_wide_domain(one.domain))
+            for choices in (written, left)
+        )
+        return any(count < before[name] for name, count in after.items())
 
     def _caught(self, errors: str) -> list[str]:
         return ["    except RangeError:", f"        {errors}.append({self._error})"]
@@ -164,7 +190,8 @@ class Steps:
             self._failed(w, "err")
             w.line(f"a({self._result(w)})")
 
-        for instance in instances(action):
+        is_sampled = self._pool.sample and chooses_widely(action)
+        for instance in (action,) if is_sampled else instances(action):
             self._instance(w, instance, end)
         if _certain(action) or not w.lines:  # no lines: for no parameters is it possible
             return w.lines
@@ -173,8 +200,11 @@ class Steps:
     def _instance(self, w: Statements, action: Action, end: Then) -> None:
         """The loops over the parameters, the names, the guard, the body."""
         stages = staged(action, self._system)
+        if self._miscounts(*(list_choices(a.params, a.body) for a in (action, stages.action))):
+            stages = Staged(x.TRUE, action)
 
         def go() -> None:
+            self._begin_sampling(w, action.params, action.body, "s")
             self._each(w, stages.action.params, 0, lambda: self._taken(w, stages.action, end))
 
         def start() -> None:
@@ -194,7 +224,7 @@ class Steps:
             return
         param, names = params[done], [one.name for one in params[: done + 1]]
         w.note_heading(names[:-1], param.domain)
-        items = choices(w.e, param.domain, param.type)
+        items = choices(w.e, param)
 
         def chosen() -> None:
             if param.where == x.TRUE:

@@ -14,21 +14,23 @@ class Chooser:
     def __init__(self, explorer: Explorer, narrow: int) -> None:
         self._explorer, self._narrow = explorer, narrow
         self.pick = explorer.pick
+        #: The most values of a range with known ends that fork, instead of giving an unknown.
+        self.most_listed = narrow
 
-    def choose_integer(self, of: Type, low: Number, high: Number) -> Number:
+    def choose_integer(self, name: str, of: Type, low: Number, high: Number) -> Number:
         """Return any integer of a range. In some states, the range of a wide choice is narrow."""
         value: Number
-        if isinstance(low, int) and isinstance(high, int) and high - low < self._narrow:
+        if isinstance(low, int) and isinstance(high, int) and high - low < self.most_listed:
             value = self.pick(range(low, high + 1))
         else:
             value = self._explorer.choose_between(low, high)
-        self._explorer.chosen += (Chosen(of, value),)
+        self._explorer.chosen += (Chosen(name, value, of),)
         return value
 
-    def choose_value(self, of: Type) -> Value:
+    def choose_value(self, name: str, of: Type) -> Value:
         """Return any value of a type that has wide integers in it."""
         value = self._build(of)
-        self._explorer.chosen += (Chosen(of, value),)
+        self._explorer.chosen += (Chosen(name, value, of),)
         return value
 
     def _build(self, of: Type) -> Value:

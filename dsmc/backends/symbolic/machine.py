@@ -48,7 +48,8 @@ class SymbolicMachine:
         #: The type of each item of a state.
         self.types = (*(variable.type for variable in system.variables), reported.type)
         expressions = Expressions(system, narrow, observe or reported.observe)
-        self._compiler = Compiler(system, expressions, Chooser(explorer, narrow), reported)
+        self.chooser = Chooser(explorer, narrow)
+        self._compiler = Compiler(system, expressions, self.chooser, reported)
         self._actions: dict[int, Code] = {}
         numbered = enumerate(system.variables)
         self._channels = [

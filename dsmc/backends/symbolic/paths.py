@@ -72,8 +72,9 @@ class _Fork(NamedTuple):
 class Chosen(NamedTuple):
     """The value of a wide choice. It contains terms."""
 
-    type: Type
+    name: str
     value: Value
+    type: Type
 
 
 class Path(NamedTuple):

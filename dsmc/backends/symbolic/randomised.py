@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
 from itertools import pairwise
 from random import Random
+from typing import Any, NamedTuple
 
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.codec import Register
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.symbolic.sampled import Offers, SampledMachine
+from dsmc.backends.symbolic.combinations import Combination, Ends, Offers, Sampling
+from dsmc.backends.symbolic.sampled import SampledMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import NOWHERE
-from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import expr as x
@@ -22,7 +22,31 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of
 from dsmc.ir.types import Type
-from dsmc.ir.width import NARROW
+from dsmc.ir.width import NARROW, WideChoices
+
+
+class _Steps(NamedTuple):
+    """The first choices that lead to each state, and those that violate each property."""
+
+    targets: dict[State, Combination]
+    violated: dict[int, Combination]
+
+
+class _Recorder(list[Any]):
+    """Stands in for a list of generated code. It keeps the current `choices` for each new item."""
+
+    def __init__(self, copy_choices: Callable[[], Combination]) -> None:
+        super().__init__()
+        self._copy_choices = copy_choices
+        self.choices: dict[Any, Combination] = {}
+
+    def append(self, item: Any) -> None:
+        if item not in self.choices:
+            self.choices[item] = self._copy_choices()
+
+    def extend(self, items: Iterable[Any]) -> None:
+        for item in items:
+            self.append(item)
 
 
 class RandomisedMachine(SampledMachine):
@@ -31,14 +55,12 @@ class RandomisedMachine(SampledMachine):
     These depend only on the seed, the number of the run and the state, so any process can repeat a run.
     """
 
-    def __init__(self, system: y.System, seed: int) -> None:
+    def __init__(self, system: y.System, seed: int, offers: Offers | None = None) -> None:
         self._generator = Random()  # noqa: S311
-        self._kept: Offers = {}
-        super().__init__(system, self._kept, self._generator)
+        super().__init__(system, offers, self._generator)
         self._seed, self._run, self._restarts = seed, 0, 0
-        #: While `_keep_needed` works: the values that choices have taken, and those that they may not.
-        self._seen: dict[tuple[Type, Register], None] | None = None
-        self._withheld: set[tuple[Type, Register]] = set()
+        #: That of the step that was listed last.
+        self._sampling: Sampling | None = None
 
     def begin_run(self, number: int) -> None:
         """Switch to the random values of a run, including those of the initial states."""
@@ -52,7 +74,7 @@ class RandomisedMachine(SampledMachine):
     def initial(self, found: list[State] | None = None) -> tuple[list[State], list[int]]:
         """See `Machine`. Raises `TooManyChoices` if it finds no state although there may be one."""
         states, violated = super().initial(found)
-        if not (states or violated or self._withheld) and None in self._unsupported:
+        if not (states or violated) and None in self._unsupported:
             message = "no sampled value gives an initial state, and there are too many to try all"
             help = "use a smaller range, or a linear condition on the initial values"
             raise TooManyChoices((Diagnostic("D306", message, NOWHERE, "", help),))
@@ -60,50 +82,44 @@ class RandomisedMachine(SampledMachine):
 
     def keep_start(self, state: State) -> None:
         """Keep an initial state of the current run in all later runs."""
-        self._keep_needed(self._kept, partial(self._has_step, None, state))
+        self._offers.add(self._record_steps(None).targets.get(state, {}))
 
     def build_replayer(self, number: int, run: Run) -> PythonMachine:
         """Return a machine without random values for a part of the current run that decides a property."""
-        offers: Offers = {}
+        offers = Offers()
         for here, there in pairwise((None, *run.path)):
-            self._keep_needed(offers, partial(self._has_step, here, there))
-        last = run.path[-1] if run.path else None
-        if run.target is not None:
-            self._keep_needed(offers, partial(self._has_step, last, run.target))
-        elif run.in_step:
-            self._keep_needed(offers, partial(self._can_violate, last, number))
+            offers.add(self._record_steps(here).targets.get(there, {}))
+        if run.in_step and run.target is None:
+            last = run.path[-1] if run.path else None
+            offers.add(self._record_steps(last).violated.get(number, {}))
         return SampledMachine(self.system, offers)
 
-    def _has_step(self, here: State | None, there: State) -> bool:
-        return there in (self.initial()[0] if here is None else expand(self, here).successors)
+    def _record_steps(self, state: State | None) -> _Steps:
+        """Take the steps from a state, or the initialisation, and note their choices."""
+        targets, violated = _Recorder(self._copy_taken), _Recorder(self._copy_taken)
+        self._sampling = None
+        if state is None:
+            self._initial(targets, violated)
+        else:
+            self.expand(state, targets, violated)
+        return _Steps(targets.choices, violated.choices)
 
-    def _can_violate(self, here: State | None, number: int) -> bool:
-        return number in (self.initial()[1] if here is None else expand(self, here).violated)
+    def _copy_taken(self) -> Combination:
+        return dict(self._sampling.taken) if self._sampling else {}
 
-    def _keep_needed(self, offers: Offers, is_possible: Callable[[], bool]) -> None:
-        """Add the values without which a step is impossible. Larger values are dropped first."""
-        seen = self._seen = {}
-        try:
-            is_possible()
-            self._seen = None
-            for of, value in reversed(seen):
-                self._withheld.add((of, value))
-                if not is_possible():
-                    self._withheld.remove((of, value))
-                    offers.setdefault(of, set()).add(value)
-        finally:
-            self._seen, self._withheld = None, set()
+    def _begin_sampling(self, step: WideChoices, state: State | None) -> Sampling:
+        self._sampling = super()._begin_sampling(step, state)
+        return self._sampling
 
-    def _sample(self, of: Type, state: State | None, *ends: int) -> Iterable[Register]:
+    def _prepare_random(self, state: State | None, ends: Ends) -> Random:
         self._generator.seed(repr((self._seed, self._run, self._identify(state), ends)))
-        values = super()._sample(of, state, *ends)
-        if not isinstance(values, list):  # a range that is narrow in this state
-            return values
+        return self._generator
+
+    def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
+        values = super()._draw(state, count, of, ends)
         if ends and (near := [n for n in self._boundaries if ends[0] < n < ends[1]]):
-            values = sorted({*values, self._generator.choice(near)})
-        if self._seen is not None:
-            self._seen.update(dict.fromkeys((of, value) for value in values))
-        return [value for value in values if (of, value) not in self._withheld]
+            values.append(self._generator.choice(near))
+        return values
 
     def _identify(self, state: State | None) -> object:
         """Leave out the observers, whose states each process numbers in its own order."""

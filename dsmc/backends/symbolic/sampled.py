@@ -1,9 +1,10 @@
 """The reference engine for a system whose wide choices are too many to enumerate.
 
-Replay, minimisation, explanations and random runs need concrete steps. Here a wide choice takes only a few
-values: the ends of its range, those of the runs that the machine has been shown, and for each path through
-the step the smallest that take it, which Z3 finds. So every step is a step of the system. And whether an
-action is enabled, can change the state, or can fail is the same as with all values.
+Replay, minimisation, explanations and random runs need concrete steps. Here the wide choices of a step take
+only a few `combinations` of values: the ends of their ranges, those of the runs that the machine has been
+shown, and for each path through the step the smallest that take it, which Z3 finds. So every step is a step
+of the system. And whether an action is enabled, can change the state, or can fail is the same as with all
+values.
 
 The machine lacks most states, so a search of it proves nothing unless it `has_all_steps` in each state that
 it visits. The engines use `exact`.
@@ -16,12 +17,21 @@ from contextlib import suppress
 from functools import partial
 from itertools import pairwise
 from random import Random
-from typing import Any, TypeAlias
+from typing import Any
 
 from dsmc.backends.choices import check_count
 from dsmc.backends.codec import Register, encode, members
+from dsmc.backends.python.access import ValueLister
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic.combinations import (
+    Ends,
+    Offers,
+    Sampling,
+    combine,
+    draw_register,
+    find_most_listed,
+)
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.paths import (
     Condition,
@@ -38,18 +48,16 @@ from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.history import UNDECIDED
-from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import Fairness, System
 from dsmc.ir.types import Type, Value
-from dsmc.ir.width import NARROW, chooses_widely, has_wide_integer, is_wide_domain
+from dsmc.ir.width import WideChoices, has_wide_integer, is_wide_domain, summarise_wide_choices
 from dsmc.smt.linear.constraints import Linear, collect_intervals, estimate_interval, is_finite
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
-#: Some values for the choices of each type.
-Offers: TypeAlias = dict[Type, set[Register]]
-
 #: The random values of each choice in each state, and in the initialisation.
 _DRAWS, _INITIAL_DRAWS = 2, 6
+#: A step with too many choices for a grid takes so many random combinations for each of those values.
+_COMBINATIONS = 12
 #: Stands for the initialisation where the number of an action is expected.
 _INIT = -1
 #: The number of states whose values are remembered.
@@ -67,7 +75,7 @@ class SampledMachine(PythonMachine):
         self, system: System, offers: Offers | None = None, random: Random | None = None
     ) -> None:
         super().__init__(system, self._sample)
-        self._offers, self._random = {} if offers is None else offers, random
+        self._offers, self._random = Offers() if offers is None else offers, random
         #: The values for the paths from each state, and from None for those of the initialisation.
         self._witnesses: dict[State | None, Offers] = {}
         #: The states in which the symbolic engine cannot follow every path, with those actions' numbers.
@@ -84,9 +92,9 @@ class SampledMachine(PythonMachine):
         """See `PythonMachine`."""
         return SampledMachine(system, self._offers)
 
-    def offer(self, of: Type, value: Value) -> None:
+    def offer(self, chosen: Iterable[tuple[str, Value, Type]]) -> None:
         """See `PythonMachine`."""
-        self._offers.setdefault(of, set()).add(encode(of, value))
+        self._offers.add(combine((name, of, encode(of, value)) for name, value, of in chosen))
 
     def admit(self, path: Sequence[State]) -> None:
         """See `PythonMachine`."""
@@ -146,7 +154,7 @@ class SampledMachine(PythonMachine):
 
     def count_samples(self) -> int:
         """See `PythonMachine`."""
-        return sum(map(len, self._offers.values())) + len(self._enumerated)
+        return len(self._offers) + len(self._enumerated)
 
     def _list_successors(self, state: State | None) -> list[State]:
         return self.initial()[0] if state is None else expand(self, state).successors
@@ -162,19 +170,30 @@ class SampledMachine(PythonMachine):
 
     # ------------------------------------------------------------ the values of a choice
 
-    def _sample(self, of: Type, state: State | None, *ends: int) -> Iterable[Register]:
-        """Return the values of a wide choice in ascending order. Generated code calls this."""
-        low, high = ends or (0, (t.size(of) or 0) - 1)
-        if high - low < NARROW or state in self._enumerated:
-            check_count(high - low + 1, span=NOWHERE)
-            return polled(range(low, high + 1) if ends else members(of))
-        values = {*self._offers.get(of, ()), *self._find_witnesses(state).get(of, ())}
-        draws = range(0 if self._random is None else _INITIAL_DRAWS if state is None else _DRAWS)
-        if not ends:
-            values.update(encode(of, draw_value(of, self._random)) for _ in draws if self._random)
-            return sorted(values)
-        values.update(draw_between(low, high, self._random) for _ in draws if self._random)
-        return sorted({low, high, *(value for value in values if low <= value <= high)})
+    def _sample(self, step: WideChoices, state: State | None) -> ValueLister:
+        """Generated code calls this before it makes the choices of a step. This is a `Sampler`."""
+        if state in self._enumerated:
+            return _list_all
+        return self._begin_sampling(step, state).list_values
+
+    def _begin_sampling(self, step: WideChoices, state: State | None) -> Sampling:
+        draws = 0 if self._random is None else _INITIAL_DRAWS if state is None else _DRAWS
+        generators = self._make_generators(state, draws * _COMBINATIONS)
+        draw = partial(self._draw, state, draws)
+        return Sampling(step, self._find_witnesses(state), self._offers, draw, generators)
+
+    def _make_generators(self, state: State | None, count: int) -> Iterator[Random]:
+        if random := self._prepare_random(state, ()):
+            yield from (Random(random.getrandbits(64)) for _ in range(count))  # noqa: S311
+
+    def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
+        """Return some random values for a choice."""
+        random = self._prepare_random(state, ends)
+        return [draw_register(of, ends, random) for _ in range(count)] if random else []
+
+    def _prepare_random(self, state: State | None, ends: Ends) -> Random | None:
+        """Return the source of the random values for the choices from a range in a state."""
+        return self._random
 
     @cached_property
     def _symbolic(self) -> SymbolicMachine:
@@ -193,8 +212,9 @@ class SampledMachine(PythonMachine):
         return [n for n, v in enumerate(self.system.variables) if v.name not in observers]
 
     @cached_property
-    def _wide_actions(self) -> list[int]:
-        return [n for n, action in enumerate(self.system.actions) if chooses_widely(action)]
+    def _wide_actions(self) -> dict[int, WideChoices]:
+        steps = (summarise_wide_choices(one.params, one.body) for one in self.system.actions)
+        return {number: step for number, step in enumerate(steps) if step.names}
 
     def _decode_values(self, state: State) -> Values:
         values = self.decode(state)
@@ -211,14 +231,23 @@ class SampledMachine(PythonMachine):
         """Return the same paths by the number of their action."""
         machine = self._symbolic
         if state is None:
+            step = summarise_wide_choices((), self.system.init)
+            machine.chooser.most_listed = find_most_listed(step)
             groups = {_INIT: machine.list_initial()}
         else:
             values, start = self._decode_values(state), Condition()
-            groups = {n: machine.list_steps(n, values, start) for n in self._wide_actions}
+            groups = {n: self._explore(machine, n, values, start) for n in self._wide_actions}
         for number, paths in groups.items():
             if _has_unsupported(paths):
                 self._unsupported.setdefault(state, set()).add(number)
         return {n: [path for path in paths if path.chosen] for n, paths in groups.items()}
+
+    def _explore(
+        self, machine: SymbolicMachine, number: int, values: Values, start: Condition
+    ) -> list[Path]:
+        """Return the paths through an action. Ranges that are small in this state must not multiply them."""
+        machine.chooser.most_listed = find_most_listed(self._wide_actions[number])
+        return machine.list_steps(number, values, start)
 
     def _compare(self, path: Path, other: Values, variables: Sequence[int]) -> list[Path]:
         """Split a path by whether it leads to the `other` state."""
@@ -231,7 +260,7 @@ class SampledMachine(PythonMachine):
         if (witnesses := self._witnesses.get(state)) is None:
             if len(self._witnesses) >= _REMEMBERED:
                 self._witnesses.clear()
-            witnesses = self._witnesses[state] = {}
+            witnesses = self._witnesses[state] = Offers()
             for number, paths in self._group_paths(state).items():
                 parts = paths if state is None else self._split_by_change(state, number, paths)
                 if not self._add_choices(witnesses, parts) or _has_unsupported(parts):
@@ -260,7 +289,7 @@ class SampledMachine(PythonMachine):
         """Yield the paths through an action that fail, or change an observer and nothing else."""
         values = self._decode_values(state)
         self._observing.reported.continue_from(self.decode(state))
-        for path in self._observing.list_steps(number, values, Condition()):
+        for path in self._explore(self._observing, number, values, Condition()):
             for part in self._compare(path, values, self._visible):
                 is_observed = part.result is True and any(
                     path.result[0][n] != values[n]
@@ -332,9 +361,15 @@ class SampledMachine(PythonMachine):
 
 def _record(offers: Offers, path: Path, values: Iterator[int]) -> None:
     """Add the choices of a path, given a value for each of their terms."""
-    for of, value in path.chosen:
-        known = map_terms(value, partial(_take_next, values))
-        offers.setdefault(of, set()).add(encode(of, known))
+    fill = partial(_take_next, values)
+    chosen = ((name, of, encode(of, map_terms(value, fill))) for name, value, of in path.chosen)
+    offers.add(combine(chosen))
+
+
+def _list_all(_name: str, of: Type, *ends: int) -> Iterable[Register]:
+    """Return every value of a choice. This is a `ValueLister`."""
+    check_count(ends[1] - ends[0] + 1 if ends else t.size(of) or 0, span=NOWHERE)
+    return polled(range(ends[0], ends[1] + 1) if ends else members(of))
 
 
 def _has_unsupported(paths: Iterable[Path]) -> bool:

@@ -142,14 +142,15 @@ class Compiler:
 
     def _pick(self, pick: s.Pick) -> Iterator[str]:
         e, chooser = self._e, self._chooser
+        named = (self._e.refer(pick.name), self._e.refer(pick.type))
         if not is_wide_domain(pick.domain, e.narrow):
             yield f"elements = {e.list_elements(pick.domain, is_ordered=False)}"
             yield "if not elements: return None"
             value = e.call(chooser.pick, "elements")
         elif ends := ends_of(pick.domain):
-            value = e.call(chooser.choose_integer, e.refer(pick.type), *map(e.write, ends))
+            value = e.call(chooser.choose_integer, *named, *map(e.write, ends))
         else:
-            value = e.call(chooser.choose_value, e.refer(pick.type))
+            value = e.call(chooser.choose_value, *named)
         yield f"{e.name('local', pick.name)} = {value}"
         yield from self._statement(s.Require(pick.where))
 

@@ -90,11 +90,12 @@ def _offer_numbers(machine: PythonMachine, steps: Sequence[_Step]) -> None:
     """Offer the integer arguments of stored steps to the wide parameters."""
     params = {action.name: action.params for action in machine.system.actions}
     for step in steps if machine.is_sampled else ():
-        for param, value in zip(
-            params.get(step.action, ()), json.loads(step.arguments), strict=False
-        ):
-            if isinstance(param.type, t.Int) and isinstance(value, int):
-                machine.offer(param.type, value)
+        given = zip(params.get(step.action, ()), json.loads(step.arguments), strict=False)
+        machine.offer(
+            (param.name, value, param.type)
+            for param, value in given
+            if isinstance(param.type, t.Int) and isinstance(value, int)
+        )
 
 
 def _offer_choices(machine: PythonMachine, trace: Trace) -> None:

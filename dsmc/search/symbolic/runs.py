@@ -108,9 +108,12 @@ class RunBuilder:
         for node in nodes:
             undo.append(_compose_inverse(undo[-1], node.permutation))
         for path, back in zip((*(node.path for node in nodes), hit.path), undo, strict=True):
-            for of, value in path.chosen:
-                known = map_terms(value, lambda _: next(values))
-                self._concrete.offer(of, permuted(of, known, back))
+            self._concrete.offer(
+                [
+                    (name, permuted(of, map_terms(value, lambda _: next(values)), back), of)
+                    for name, value, of in path.chosen
+                ]
+            )
         for node, back in zip(nodes, undo[1:], strict=True):
             yield self._name(self._store.shapes.fill(node.shape, values), back)
         if hit.target is not None:
@@ -125,16 +128,26 @@ class RunBuilder:
 
     def _follow(self, states: Sequence[dict[str, Value]]) -> list[tuple[State, ...]]:
         """Return the paths of the concrete machine through some states, one for each last state."""
-        machine = self._concrete
         paths: list[tuple[State, ...]] = [()]
         for wanted in states:
-            reached: dict[State, tuple[State, ...]] = {}
-            for path in paths:
-                for state in expand(machine, path[-1]).successors if path else machine.initial()[0]:
-                    if state not in reached and wanted.items() <= machine.decode(state).items():
-                        reached[state] = (*path, state)
-            paths = list(reached.values())
+            longer = self._extend(paths, wanted)
+            if paths and not longer:  # a permutation has reordered the choices of a loop
+                self._concrete.aim(paths[0][-1] if paths[0] else None, wanted)
+                longer = self._extend(paths, wanted)
+            paths = longer
         return paths
+
+    def _extend(
+        self, paths: Sequence[tuple[State, ...]], wanted: dict[str, Value]
+    ) -> list[tuple[State, ...]]:
+        """Add one step to a state with some values."""
+        machine = self._concrete
+        reached: dict[State, tuple[State, ...]] = {}
+        for path in paths:
+            for state in expand(machine, path[-1]).successors if path else machine.initial()[0]:
+                if state not in reached and wanted.items() <= machine.decode(state).items():
+                    reached[state] = (*path, state)
+        return list(reached.values())
 
 
 def _shift(value: Linear, by: int) -> Linear:

@@ -36,11 +36,14 @@ def share_choices(machine: PythonMachine, path: Sequence[State]) -> None:
 def offer_arguments(machine: PythonMachine, step: TracedStep) -> None:
     """Offer the arguments of a step, which may be of another instance, to the action of the same name."""
     given = {name: (value, of) for name, value, of in step.labels}
-    actions = (one for one in machine.system.actions if one.name == step.action.name)
-    for param in (param for action in actions for param in action.params):
-        if param.name in given and is_wide_domain(param.domain):
-            with suppress(RangeError):
-                machine.offer(param.type, _translate(*given[param.name], param.type))
+    for action in (one for one in machine.system.actions if one.name == step.action.name):
+        chosen = []
+        for param in action.params:
+            if param.name in given and is_wide_domain(param.domain):
+                with suppress(RangeError):
+                    value = _translate(*given[param.name], param.type)
+                    chosen.append((param.name, value, param.type))
+        machine.offer(chosen)
 
 
 def translate_state(machine: PythonMachine, trace: TraceData, number: int) -> dict[str, Value]:

@@ -112,10 +112,12 @@ def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int]
     for line in scenario.steps:
         if isinstance(line, y.Take) and line.sort == "action":
             given = {name: v for name, v in line.labels if not isinstance(v, PartialValue)}
-            actions = list_beginning_actions(system, line)
-            for param in (param for action in actions for param in action.params):
-                if param.name in given and is_wide_domain(param.domain):
-                    machine.offer(param.type, given[param.name])
+            for action in list_beginning_actions(system, line):
+                machine.offer(
+                    (param.name, given[param.name], param.type)
+                    for param in action.params
+                    if param.name in given and is_wide_domain(param.domain)
+                )
     guidance = find_guidance(machine, scenario)
     found = _Play(machine, within, guidance.states).enact(scenario)
     if found.stuck is not None and guidance.doubt:
