@@ -49,10 +49,10 @@ def thin_out(system: System) -> PythonMachine:
     if all(count_elements(choice.domain) <= t.MAX_DENSE for choice in list_wide_choices(system)):
         return PythonMachine(system)
     # Narrowing would move the ends of a range, and differently in the two systems.
-    return PythonMachine(replace(system, tries_all=True), _list_some_values)
+    return PythonMachine(replace(system, tries_all=True), lambda _step, _state: _list_some_values)
 
 
-def _list_some_values(of: t.Type, _state: object, *ends: int) -> Iterable[Register]:
+def _list_some_values(_name: str, of: t.Type, *ends: int) -> Iterable[Register]:
     random = Random(0)  # noqa: S311
     if not ends:
         if (t.size(of) or 0) <= t.MAX_DENSE:
