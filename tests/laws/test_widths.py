@@ -28,12 +28,23 @@ invariant below_top {{ x < HIGH }}
 def test_a_false_proof_is_found():
     spec = Spec("widths", TEXT)
     trial = run_trial(spec, [LAW])
-    assert [outcome.agrees for outcome in trial.outcomes[LAW.name]] == [True]
+    assert [outcome.agrees for outcome in trial.outcomes[LAW.name]] == [True, True]
     hides_hits = Edit("search.symbolic.properties", "for path in paths:", "for path in ():")
     skips_audit = Edit("search.symbolic.audit", "if number in claims", "if False")
     with plant([hides_hits, skips_audit]):
         ((_, difference),) = run_trial(spec, [LAW]).list_failures()
     assert difference.kind == "a sampled run decides a proved Invariant"
+
+
+def test_a_scenario_that_does_not_replay_is_found():
+    forgets_steps = Edit(
+        "traces.scenarios.export",
+        "for line in script if line in valid",
+        "for line in script[1:] if line in valid",
+    )
+    with plant([forgets_steps]):
+        ((_, difference),) = run_trial(Spec("widths", TEXT), [LAW]).list_failures()
+    assert difference.kind == "a saved scenario does not replay"
 
 
 def test_rest_for_lack_of_a_sampled_value_is_no_violation():

@@ -35,6 +35,8 @@ from dsmc.traces.scenarios.matching import (
 CUT_SHORT = "a range error ends some runs that might follow the scenario"
 #: The most states that one `...` adds if wide choices are sampled.
 _SAMPLED_STATES = 1_000
+#: With a route, a line is followed from its states and from so many others.
+_OFF_ROUTE = 100
 
 
 class Enacted(Frozen):
@@ -192,6 +194,7 @@ class _Play:
             case y.Expectation():
                 return self._expect(positions, line)
             case y.Take():
+                positions = self._thin_out(positions)
                 return self._take(positions, line, after_gap=stage.is_open, loosely=loosely)
 
     def _take(
@@ -255,6 +258,11 @@ class _Play:
                         reached.append(target)
             level = reached
         return found
+
+    def _thin_out(self, positions: list[_Position]) -> list[_Position]:
+        """Each line would multiply the positions by the values that its step samples."""
+        others = positions[_OFF_ROUTE:]
+        return [*positions[:_OFF_ROUTE], *(one for one in others if self._is_on_route(one.state))]
 
     def _is_on_route(self, state: State) -> bool:
         if self._route is None:

@@ -6,7 +6,10 @@ has every run that follows the script and may have more, so its runs are only su
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import math
+from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import pairwise, takewhile
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
@@ -17,18 +20,21 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, internal, read
-from dsmc.ir.faults import STOPPING
-from dsmc.ir.joining import ends_of
-from dsmc.ir.names import own
+from dsmc.ir.build import apply, assign, conj, disj, internal, read
+from dsmc.ir.faults import STOPPING, THROWING
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.selections import PartialValue, build_fit
+from dsmc.ir.selections import build_fit
 from dsmc.ir.types import Value
-from dsmc.ir.width import is_wide_domain
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.result import Exhausted
-from dsmc.traces.scenarios.matching import list_beginning_actions
+from dsmc.traces.scenarios.conditions import (
+    build_fault_condition,
+    build_flight_condition,
+    build_part_condition,
+)
+from dsmc.traces.scenarios.matching import has_free_copies, list_beginning_actions, may_fit
 
 #: The symbolic states of one search.
 _MOST_STATES = 20_000
@@ -76,6 +82,7 @@ class _Script:
 
     def __init__(self, system: y.System, scenario: y.Scenario) -> None:
         self._system, self._lines = system, scenario.steps
+        self._takes = {n: line for n, line in enumerate(self._lines) if isinstance(line, y.Take)}
         self._counter = internal(own("script line"), t.Int(0, len(scenario.steps)))
         self._observers = {observer.variable for observer in system.observers}
 
@@ -83,9 +90,9 @@ class _Script:
         """Return the system."""
         system = self._system
         actions = [
-            replace(action, name=f"{action.name} (line {number})")
+            replace(action, name=f"{action.name} (line {number}, {form})")
             for number, line in enumerate(self._lines)
-            for action in self._list_actions(number, line)
+            for form, action in enumerate(self._list_actions(number, line))
         ]
         reached = (y.Reachable(f"line {n}", self._is_at(n)) for n in range(len(self._lines) + 1))
         return replace(
@@ -103,40 +110,94 @@ class _Script:
     def _is_at(self, number: int) -> x.Expr:
         return x.equal(read(self._counter), x.Lit(number, self._counter.type))
 
-    def _list_actions(self, number: int, line: y.ScriptStep) -> Iterator[y.Action]:
-        here = self._is_at(number)
-        advance = assign(self._counter, x.Lit(number + 1, self._counter.type))
+    def _move_to(self, number: int) -> s.Statement:
+        return assign(self._counter, x.Lit(number, self._counter.type))
 
-        def place(action: y.Action, *first: s.Statement) -> y.Action:
-            body = (*first, *self._strip(action.body))
-            return replace(action, guard=conj(here, action.guard), body=body)
+    def _has_passed(self, number: int) -> x.Expr:
+        return apply(Op.GT, read(self._counter), x.Lit(number, self._counter.type))
+
+    def _list_actions(self, number: int, line: y.ScriptStep) -> Iterator[y.Action]:
+        system, here = self._system, self._is_at(number)
+
+        def place(action: y.Action) -> y.Action:
+            return replace(action, guard=conj(here, action.guard), body=self._strip(action.body))
 
         def skip(condition: x.Expr) -> y.Action:
             origin = y.Origin(y.Kind.ACTION, "skip")
-            guard = conj(here, condition)
-            return y.Action(own("skip"), (), (), guard, (advance,), y.Fairness.NONE, origin)
+            guard, body = conj(here, condition), (self._move_to(number + 1),)
+            return y.Action(own("skip"), (), (), guard, body, y.Fairness.NONE, origin)
 
         match line:
             case y.AnySteps():
-                yield from map(place, self._system.actions)
+                yield from map(place, system.actions)
                 yield skip(x.TRUE)
             case y.Expectation():
                 yield skip(line.expr)
             case y.Take():
-                for action in list_beginning_actions(self._system, line):
-                    yield place(_restrict(action, line), advance)
-                if self._may_take_no_step(line):
-                    yield skip(x.TRUE)
+                for action in list_beginning_actions(system, line):
+                    yield from map(place, self._restrict(action, number, line))
+                is_about_copy = line.sort == "fault" and line.name in ("duplicate", "lose")
+                if is_about_copy and has_free_copies(system, line):
+                    yield skip(build_flight_condition(system, line))
 
-    def _may_take_no_step(self, line: y.Take) -> bool:
-        """May a line match a later part of a step, or a copy of a message that the state does not show?"""
-        if line.sort == "message":
-            return any(map(_has_later_receipt, self._system.actions))
-        if line.sort != "fault":
-            return False
-        if line.name in ("duplicate", "lose"):
-            return any(action.origin.fault == "duplicate" for action in self._system.actions)
-        return line.name in ("crash", "outage", "fault")
+    def _restrict(self, action: y.Action, number: int, line: y.Take) -> Iterator[y.Action]:
+        """Yield the forms of an action whose steps take a line."""
+        wanted, system = dict(line.labels), self._system
+        is_after_gap = number > 0 and isinstance(self._lines[number - 1], y.AnySteps)
+        if line.sort == "message" or (is_after_gap and _is_part(line)):
+            yield self._match(action, number, partial(build_part_condition, system, line=line))
+        if (line.sort, line.name) == ("fault", "fault"):
+            if _may_be_fault(action):
+                yield self._match(action, number)
+        elif line.sort == "fault" and "message" in wanted:
+            yield self._match(action, number, partial(build_fault_condition, line=line))
+        elif line.sort != "message" and may_fit(line, action):
+            given = {n: value for n, value in wanted.items() if line.sort != "fault" or n == SELF}
+            params = tuple(_fix(param, given) for param in action.params)
+            yield self._match(replace(action, params=params), number)
+
+    def _match(
+        self, action: y.Action, number: int, fits: Callable[[s.Mark], x.Expr] | None = None
+    ) -> y.Action:
+        """Take a line at a mark that `fits`, or else at the start. Later marks may take later lines."""
+        later = self._list_later_lines(action, number)
+
+        def list_ways(mark: s.Mark) -> Iterator[s.Block]:
+            if fits and (test := fits(mark)) != x.FALSE:
+                yield s.Require(conj(self._is_at(number), test)), self._move_to(number + 1)
+            for previous, own_number in pairwise((number, *later)):
+                line = self._takes[own_number]
+                if (test := build_part_condition(self._system, mark, line)) != x.FALSE:
+                    is_next = self._is_at(previous + 1)
+                    yield s.Require(conj(is_next, test)), self._move_to(own_number + 1)
+
+        # An `expect` between two parts of a step is about the state after the whole step.
+        passed = enumerate(self._lines[: max(later, default=0)])
+        end = [s.Require(self._has_passed(number))] if fits else []
+        end += (
+            s.Require(disj(x.negation(self._has_passed(n)), line.expr))
+            for n, line in passed
+            if n > number and isinstance(line, y.Expectation)
+        )
+
+        def rewrite(block: s.Block) -> Iterator[s.Statement]:
+            for one in block:
+                if isinstance(one, s.Mark) and (ways := tuple(list_ways(one))):
+                    yield s.Choose((*ways, ()))
+                if one == s.Leave():
+                    yield from end
+                yield s.map_parts(one, lambda e: e, lambda inner: tuple(rewrite(inner)))
+
+        start = () if fits else (self._move_to(number + 1),)
+        return replace(action, body=(*start, *rewrite(action.body), *end))
+
+    def _list_later_lines(self, action: y.Action, number: int) -> list[int]:
+        """Return the numbers of the lines after one that further parts of its step may take."""
+        most = _count_parts(action.body)
+        most -= self._takes[number].sort == "message" or _begins_with_receipt(action)
+        following = (n for n in self._takes if n > number)
+        parts = takewhile(lambda n: _is_part(self._takes[n]), following)
+        return [n for count, n in enumerate(parts) if count < most]
 
     def _strip(self, block: s.Block) -> s.Block:
         """Remove the assertions and the updates of observers. Neither blocks a step."""
@@ -148,49 +209,44 @@ class _Script:
         )
 
 
-def _list_message_marks(action: y.Action) -> list[s.Mark]:
-    marks = (one for one in s.walk(action.body) if isinstance(one, s.Mark))
-    return [mark for mark in marks if mark.kind in ("send", "receive", *STOPPING)]
+def _is_part(line: y.Take) -> bool:
+    """May a line match a later part of a step: a receipt, or a crash within it?"""
+    is_crash = line.sort == "fault" and line.name in ("crash", "outage", "fault")
+    return is_crash or line.sort == "message"
 
 
-def _has_later_receipt(action: y.Action) -> bool:
-    marks = _list_message_marks(action)
-    is_first = bool(marks) and marks[0] in action.body  # neither optional nor in a loop
-    return any(mark.kind == "receive" for mark in marks[is_first:])
+def _list_marks(action: y.Action, *kinds: str) -> list[s.Mark]:
+    return [one for one in s.walk(action.body) if isinstance(one, s.Mark) and one.kind in kinds]
 
 
-def _restrict(action: y.Action, line: y.Take) -> y.Action:
-    """Keep the steps with the arguments of a line, or with the message that it receives."""
-    wanted = dict(line.labels)
-    if line.sort in ("action", "process"):
-        return replace(action, params=tuple(_fix(param, wanted) for param in action.params))
-    marks = _list_message_marks(action)
-    if line.sort != "message" or _has_later_receipt(action) or marks[0].kind != "receive":
-        return action
-    sender, receiver, message = marks[0].args
-    assert isinstance(message.type, t.Message)
-    kinds = [kind.name for kind in message.type.kinds]
-    if line.name not in kinds:
-        return replace(action, guard=x.FALSE)
-    case = kinds.index(line.name)
-    parts = {"from": sender, "to": receiver} | {
-        f".{name}": x.Field(message, case, index, of)
-        for index, (name, of) in enumerate(message.type.kinds[case].fields)
-    }
-    equal = (build_fit(e, wanted[name]) for name, e in parts.items() if name in wanted)
-    place = action.body.index(marks[0])
-    test = s.Require(conj(x.IsCase(message, case), *equal))
-    return replace(action, body=(*action.body[:place], test, *action.body[place:]))
+def _may_be_fault(action: y.Action) -> bool:
+    origin = action.origin
+    return bool(origin.fault or origin.component_fault or _list_marks(action, *STOPPING, *THROWING))
+
+
+def _begins_with_receipt(action: y.Action) -> bool:
+    """Is the first part of each step the receipt that begins it? No further line can match that."""
+    marks = _list_marks(action, "send", "receive")
+    is_first = bool(marks) and marks[0].kind == "receive" and marks[0] in action.body
+    return is_first or action.origin.is_forgery
+
+
+def _count_parts(block: s.Block) -> float:
+    """Return the most receipts and crashes on one path through some code."""
+    count = 0.0
+    for one in block:
+        inner = max(map(_count_parts, s.blocks_of(one)), default=0)
+        count += math.inf if inner and isinstance(one, s.For | s.While) else inner
+        count += isinstance(one, s.Mark) and one.kind in ("receive", *STOPPING)
+    return count
 
 
 def _fix(param: y.Param, wanted: dict[str, Value]) -> y.Param:
-    """Give a parameter the value of its label. A wide one then needs no unknown."""
+    """Give a parameter the value of its label.
+
+    A wide one stays a choice, so that the machine is offered its value together with those of the picks.
+    """
     if param.name not in wanted:
         return param
-    local, given = x.Local(param.name, param.type), wanted[param.name]
-    if isinstance(given, PartialValue) or not is_wide_domain(param.domain):
-        return replace(param, where=conj(param.where, build_fit(local, given)))
-    low, high = ends_of(param.domain) or (None, None)
-    bounds = (apply(Op.LE, low, local), apply(Op.LE, local, high)) if low and high else ()
-    only = x.Make(t.Seq(param.type, 1), (x.Lit(given, param.type),))
-    return replace(param, domain=only, where=conj(*bounds, param.where))
+    fit = build_fit(x.Local(param.name, param.type), wanted[param.name])
+    return replace(param, where=conj(fit, param.where))

@@ -43,7 +43,7 @@ _CALLED = {
     **dict.fromkeys(OMISSIONS, "lose"),
 }
 #: The events that a line about a message can refer to.
-_OF_MESSAGES = ("receive", "lose", "duplicate", "reorder", "delay")
+OF_MESSAGES = ("receive", "lose", "duplicate", "reorder", "delay")
 
 
 class Remainder(NamedTuple):
@@ -70,7 +70,7 @@ def find_matches(
     is_any_fault = (line.sort, line.name) == ("fault", "fault") and line.role
     # A crash line alone means a crash between steps: it must not stand for the code before the crash.
     can_be_inner = line.sort == "message" or (after_gap and line.name in ("crash", "outage"))
-    actions = [a for a in system.actions if can_be_inner or is_any_fault or _may_fit(line, a)]
+    actions = [a for a in system.actions if can_be_inner or is_any_fault or may_fit(line, a)]
     for step in machine.steps_from(state, actions):
         if step.target is None:
             yield step, Remainder()
@@ -82,7 +82,7 @@ def find_matches(
         elif line.sort == "message":
             if receipt and _is_part(system, receipt, line):
                 yield step, remainder
-        elif _may_fit(line, step.action) and _fits(line, step, loosely):
+        elif may_fit(line, step.action) and _fits(line, step, loosely):
             yield step, remainder
         if can_be_inner:
             yield from ((step, rest) for rest in continue_step(system, remainder, line))
@@ -99,7 +99,7 @@ def list_beginning_actions(system: y.System, line: y.Take) -> list[y.Action]:
     if (line.sort, line.name) == ("fault", "fault"):
         return list(system.actions)
     inner = STOPPING if line.sort == "fault" and line.name in ("crash", "outage") else ()
-    return [a for a in system.actions if _may_fit(line, a) or has_mark(a, *inner)]
+    return [a for a in system.actions if may_fit(line, a) or has_mark(a, *inner)]
 
 
 def continue_step(system: y.System, remainder: Remainder, line: y.Take) -> Iterator[Remainder]:
@@ -117,8 +117,7 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
     It then stands for any number of copies: that fault makes them only as they are received.
     """
     system = machine.system
-    copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
-    if not any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying):
+    if not has_free_copies(system, line):
         return False
     values = machine.decode(state)
     events = (
@@ -127,6 +126,12 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
         for event in _list_in_flight(system.variable(name), values[name])
     )
     return any(_has_labels(_message_labels(event), line) for event in events)
+
+
+def has_free_copies(system: y.System, line: y.Take) -> bool:
+    """Is the message that a line names subject to `duplicate` without a budget?"""
+    copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
+    return any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying)
 
 
 def _list_in_flight(variable: y.Variable, channel: Value) -> Iterator[Event]:
@@ -155,17 +160,17 @@ def _may_commit(system: y.System, line: y.Take, action: y.Action) -> bool:
     marks = [st for st in s.walk(action.body) if isinstance(st, s.Mark)]
     wanted, origin = dict(line.labels), action.origin
     if line.name == "fault":
-        role, kinds = _find_role(system, line), {mark.kind for mark in marks}
+        role, kinds = find_role(system, line), {mark.kind for mark in marks}
         receivers = (mark.args[1] for mark in marks if mark.kind == "receive")
         is_reached = any(_may_be(action, node, role.first + wanted[SELF]) for node in receivers)
         is_near = origin.role in ("", line.role) or origin.fault == OMIT_SEND or "outage" in kinds
         return bool(origin.fault or kinds.intersection(THROWING)) and (is_near or is_reached)
-    if not _may_fit(line, action):
+    if not may_fit(line, action):
         return False
     if SELF in wanted:
-        node = x.Lit(wanted[SELF], _find_role(system, line))
+        node = x.Lit(wanted[SELF], find_role(system, line))
         return simplify(x.substitute(action.guard, {SELF: node})) != x.FALSE
-    messages = [mark.args for mark in marks if mark.kind in _OF_MESSAGES]
+    messages = [mark.args for mark in marks if mark.kind in OF_MESSAGES]
     return not ("message" in wanted and messages) or any(
         _find_kind(message) in ("", wanted["message"])
         and _may_be(action, sender, wanted.get("from"))
@@ -213,24 +218,25 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
         if line.sort != "message":
             return False
         known = _message_labels(event)
-        known[SELF] = known["to"] - _find_role(system, line).first
+        known[SELF] = known["to"] - find_role(system, line).first
         return known["message"] == line.name and _has_labels(known, line)
     word = "outage" if event.kind == "outage" else "crash"
     if line.sort != "fault" or line.name not in (word, "fault") or not line.role:
         return False
     node = event.values[0]
     is_struck = word == "outage" or wanted.get(SELF, node) == node
-    return event.types[0] == _find_role(system, line) and is_struck
+    return event.types[0] == find_role(system, line) and is_struck
 
 
-def _find_role(system: y.System, line: y.Take) -> t.Role:
+def find_role(system: y.System, line: y.Take) -> t.Role:
+    """Return the role that a line is about."""
     return next(role for role in system.roles if role.name == line.role)
 
 
 def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
     """Is the fault in the node's own step or handler, in its role, or on a link or message to it?"""
     origin, labels = step.action.origin, _labels(step)
-    role, node = _find_role(system, line), dict(line.labels)[SELF]
+    role, node = find_role(system, line), dict(line.labels)[SELF]
     if any(event.kind in STOPPING and _is_part(system, event, line) for event in step.events):
         return True
     throws = [n for n, event in enumerate(step.events) if event.kind in THROWING]
@@ -250,7 +256,7 @@ def _is_global_tick(line: y.Take, origin: y.Origin) -> bool:
     return line.sort == "fault" and line.name == called in ("tick", "stabilise") and not origin.role
 
 
-def _may_fit(line: y.Take, action: y.Action) -> bool:
+def may_fit(line: y.Take, action: y.Action) -> bool:
     """Can a step of the action begin with what a line about an action, process or fault asks for?"""
     origin = action.origin
     if line.role and origin.role != line.role:
@@ -296,7 +302,7 @@ def _labels(step: TracedStep) -> dict[str, Value]:
     """Everything that a line about a fault can say of a step. Its later receipts are parts of their own."""
     found: dict[str, Value] = {}
     for event in reversed(step.events):
-        if event.kind in _OF_MESSAGES:
+        if event.kind in OF_MESSAGES:
             found = _message_labels(event)
         elif event.kind == "partition":
             found = {"cut": event.values[0]}

@@ -1,4 +1,6 @@
-"""The law that a proof for all values of the wide choices also holds for a few sampled ones."""
+"""The law that a proof for all values of the wide choices also holds for a few sampled ones, and that a run
+with wide values can be saved as a scenario.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +19,7 @@ from dsmc.ir.width import is_wide_domain
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.traces.runs.validate import decides
+from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.generator.shapes.amounts import AMOUNT
 from tests.support.laws.law import AGREES, Law, differ, skip
 from tests.support.laws.subject import ORDINARY, PLAIN, RANGE_ERROR, list_verdicts, strip_model
@@ -62,7 +65,9 @@ def _draw_values(of, rng):
 
 
 def check_real_width(subject, rng):
-    """What an ordinary check proves at a real width, no run with sampled values contradicts."""
+    """What an ordinary check proves at a real width, no run with sampled values contradicts. Each run that
+    it shows is saved as a scenario that replays.
+    """
     if AMOUNT not in subject.text:
         return
     if _reports_sets(subject.report.system):
@@ -71,6 +76,7 @@ def check_real_width(subject, rng):
     low, high = rng.choice(_WIDTHS)
     job = subject.load(constants=(f"LOW={low}", f"HIGH={high}"))
     report = check(strip_model(job), _OPTIONS, on_smaller=None)
+    yield from _replay_saved(report)
     system, machine = report.system, PythonMachine(cut_choices(report.system, rng))
     numbers = {p.name: n for n, p in enumerate(system.properties) if not isinstance(p, APART)}
     goal = Goal(frozenset(numbers.values()))
@@ -89,6 +95,14 @@ def check_real_width(subject, rng):
             yield differ(f"a sampled run decides a proved {type(result.prop).__name__}", detail)
         else:
             yield AGREES
+
+
+def _replay_saved(report):
+    for result in report.results:
+        if result.trace and result.trace.execution:
+            saved = export_scenario(report.job, result.trace, "spec.dsm")
+            is_replayed = reproduces(report.job, saved)
+            yield AGREES if is_replayed else differ("a saved scenario does not replay", saved)
 
 
 def _reports_sets(system):
