@@ -17,11 +17,9 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.limits import polled
 from dsmc.base.source import NOWHERE
 from dsmc.ir import types as t
-from dsmc.ir.types import Type, Value
+from dsmc.ir.types import MAX_WIDTH, Type, Value
 
 Register: TypeAlias = "int | tuple[Register, ...]"
-#: The largest fixed-width value, in bits.
-MAX_WIDTH = 1 << 18
 
 
 def bits(count: int) -> int:

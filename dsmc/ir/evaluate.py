@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import islice
-from typing import Protocol, assert_never
+from typing import TypeAlias, assert_never
 
 from dsmc.base.budget import ELEMENT, OPERATION, spend
 from dsmc.base.limits import polled
 from dsmc.ir import types as t
+from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.expr import (
     Apply,
     Binder,
@@ -22,6 +23,7 @@ from dsmc.ir.expr import (
     Expr,
     Field,
     Fold,
+    Function,
     Global,
     IsCase,
     Let,
@@ -36,18 +38,7 @@ from dsmc.ir.types import Type, Value, rank
 
 #: How deep functions may call each other.
 MAX_DEPTH = 1000
-
-
-class FunctionLike(Protocol):
-    """What `evaluate` needs to know of a function."""
-
-    @property
-    def parameters(self) -> tuple[tuple[str, Type], ...]:
-        """Names and types."""
-
-    @property
-    def body(self) -> Expr:
-        """What it gives."""
+FunctionLike: TypeAlias = Function
 
 
 class World:
@@ -208,6 +199,8 @@ def _bindings(
 
 
 def _fold(e: Fold, world: World, names: Mapping[str, Value]) -> Value:
+    if world.state:  # the cost of a constant condition decides whether it is folded
+        e = restrict_quantifier(e, world.functions)
     bindings = _bindings(e.binders, world, names)
     if e.quantifier in (Quantifier.THE, Quantifier.CHOOSE):
         fits = (b[e.binders[0].name] for b in bindings if _value(e.body, world, b))

@@ -155,6 +155,8 @@ SCALARS = (Bool, Int, *NAMES)
 
 #: The most values in the key type of a map, or in the element type of a set stored as a bit vector.
 MAX_DENSE = 4096
+#: The most bits of one value of a fixed type.
+MAX_WIDTH = 1 << 18
 #: More values than this are not gone through one by one.
 MAX_DOMAIN = 1 << 20
 

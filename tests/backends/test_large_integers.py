@@ -1,16 +1,29 @@
 """The engines agree on integers around each power of two from 2^31 to 2^64, or C declines."""
 
+from random import Random
+
 import pytest
 from click.testing import CliRunner
 
 from dsmc.analyses.prove import prove
-from dsmc.backends.c.codegen.support import find_obstacle
-from dsmc.checker.api import load
+from dsmc.backends.c.codegen.emitter import Emitter
+from dsmc.backends.c.codegen.layout import Layout
+from dsmc.backends.c.codegen.pool import Pool
+from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
+from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import compile_job, load
+from dsmc.checker.run.corrections import list_corrections
 from dsmc.cli import main
 from dsmc.frontend.project import Overrides
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.ops import Op
 from tests.support import agreement, encoding
-from tests.support.common import system_of, words
+from tests.support.common import is_evening, system_of, words
 from tests.support.engines import FINDERS, PROVERS, get_engine, list_found, run_engine
+from tests.support.generator.shapes.amounts import write_words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
 
 
 def mark_slow(powers):
@@ -218,3 +231,88 @@ def test_lower_says_why_there_is_no_c(spec):
     done = CliRunner().invoke(main, ["lower", str(path), "--to", "c"])
     assert done.exit_code == 2
     assert "D721" in done.output
+
+
+#: The types and literals fit the C engine. In 64 bits, `TOP * TOP` would be 0 and `ok` would hold.
+INTERMEDIATE = {
+    "guard": "action up when x * x div TOP == TOP { n := 1 }",
+    "assignment": "action up { n := x * x div TOP div TOP }",
+    "function": "fun f(v: 0..TOP): bool = v * v > v\naction up when f(x) { n := 1 }",
+    "domain": "action up(v in 0..min(x * x, 1)) { n := v }",
+    "term of a sum": "action up when sum(e * e for e in [x]) > 0 { n := 1 }",
+}
+
+
+@pytest.mark.parametrize("way", PROVERS + FINDERS)
+@pytest.mark.parametrize("place", INTERMEDIATE)
+def test_an_intermediate_result_is_exact(spec, place, way):
+    (job,) = load(
+        spec(f"""const TOP = {1 << 32}
+        var x: 0..TOP = TOP
+        var n: 0..1 = 0
+        action down when n == 1 {{ x := 0 }}
+        {INTERMEDIATE[place]}
+        invariant ok {{ n == 0 }}""")
+    )
+    report = run_engine(job, way)
+    assert list_found(report) == {"ok"}
+    if way in ("c", "simulate c"):
+        assert f"intermediate result may be {1 << 64}" in get_engine(report).note
+
+
+@pytest.mark.parametrize("way", PROVERS + FINDERS)
+def test_an_overflow_is_a_range_error_unless_it_is_wrapped(spec, way):
+    (job,) = load(
+        spec("""type UInt64 = 0..2**64 - 1
+        var plain: UInt64 = 2**64 - 1
+        var wrapped: UInt64 = 2**64 - 1
+        action square when wrapped > 1 { wrapped := wrapped * wrapped mod 2**64 }
+        action count when wrapped == 1 { plain += 1 }
+        invariant odd { wrapped mod 2 == 1 }""")
+    )
+    assert list_found(run_engine(job, way)) == {"no_range_error"}
+
+
+@pytest.mark.parametrize(("power", "is_affected"), [(61, False), (62, True)])
+def test_the_bound_that_a_guard_gives_a_choice_does_not_overflow(spec, power, is_affected):
+    """The guard says that `k` is at most `(a - b) div 4`."""
+    (job,) = load(
+        spec(f"""const TOP = {1 << power}
+        var a: 0..TOP = TOP
+        var b: -TOP..0 = -TOP
+        var taken: 0..2000 = 0
+        action reset when taken == 2000 {{ a := 0; b := 0 }}
+        action take(k in 0..2000) when k * 4 + b <= a {{ taken := k }}
+        invariant ok {{ taken == 0 }}""")
+    )
+    report = run_engine(job, "c")
+    assert (list_found(report), get_engine(report).name) == ({"ok"}, "c")
+    names = [one.name for one in list_corrections(job, compile_job(job))]
+    assert ("bound-overflow" in names) == is_affected
+
+
+def test_c_declines_an_operation_whose_type_hides_its_overflow():
+    emit = Emitter(Pool([]), Layout(system_of("var n: bool")))
+    with pytest.raises(UnrepresentableError):
+        emit.value(x.Apply(Op.MUL, (x.number(1 << 32),) * 2, t.Int(0, 1)))
+
+
+def test_a_result_has_a_limit(lowered):
+    head = "var x: 0..2**500 = 0\n"
+    assert lowered(head + "invariant ok { x * x >= 0 }").properties
+    with pytest.raises(Mistakes, match="D308"):
+        lowered(head + "invariant ok { x * x + 1 >= 0 }")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(300 if is_evening() else 12))
+def test_generated_arithmetic_on_machine_words(seed):
+    text = write_words(Random(seed))
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, f"{outcome}\n{text}"
+    system = system_of(text)
+    agreement.assert_agree(system)
+    encoding.assert_same_steps(system)
+    if not find_obstacle(system):
+        agreement.assert_c_agrees(system)

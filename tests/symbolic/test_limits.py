@@ -70,7 +70,7 @@ def test_a_condition_on_the_first_choice_can_leave_few_combinations(run, to_the_
 UNSUPPORTED = {
     "a product of unknowns": "action put(v in 0..TOP, w in 0..TOP) when v * w <= 7 { x := v }",
     "a loop or quantifier over": (
-        "action put(v in 0..TOP) when (exists w in 0..TOP: w == 2 * v) { x := v }"
+        "action put(v in 0..TOP) when (exists w in 0..TOP: w * w == v) { x := v }"
     ),
     "as a divisor": "action put(v in 1..TOP) { x := 7 div v }",
     "does not close": (

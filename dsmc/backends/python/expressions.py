@@ -20,6 +20,7 @@ from dsmc.backends.python.access import Access, Pool
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
+from dsmc.ir.system import System
 from dsmc.ir.types import Type
 
 
@@ -29,8 +30,11 @@ class Expressions(ABC):
     A place is an offset in the packed word, or a Python variable or list item that holds a tuple.
     """
 
-    def __init__(self, pool: Pool, places: dict[str, int | str]) -> None:
+    def __init__(
+        self, pool: Pool, places: dict[str, int | str], system: System | None = None
+    ) -> None:
         self.pool = pool
+        self.system = system
         self.places = dict(places)
         self.word = "p"
         self.old_word = "old_p"

@@ -11,6 +11,7 @@ from typing import Any, assert_never
 from dsmc.backends.symbolic import operations as run
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import evaluate, field, members
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
@@ -45,6 +46,8 @@ _COMMUTATIVE = {
     x.Quantifier.SET,
     x.Quantifier.BAG,
 }
+#: What goes through a domain, for a report: the spec's own code, or a condition that lowering has derived.
+_LOOP, _ENABLED = "a loop or quantifier", "a test whether a step is enabled, with a choice"
 
 
 class Expressions:
@@ -110,7 +113,7 @@ class Expressions:
                 local = self.name("local", name)
                 return f"(lambda {local}: {self.write(body)})({self.write(value)})"
             case x.Fold():
-                return self._fold(e)
+                return self._fold(restrict_quantifier(e, self._functions, self.narrow))
             case x.Call(function, args):
                 return f"{self.name('function', function)}({', '.join(map(self.write, args))})"
             case x.Convert(of, target):
@@ -129,17 +132,16 @@ class Expressions:
             return f"{known} - {self.refer(of.low)}" if isinstance(of, t.Int) else known
         return f"{self.refer(t.rank_values(of))}[{known}]"
 
-    def list_elements(self, domain: x.Expr, *, is_ordered: bool) -> str:
+    def list_elements(self, domain: x.Expr, *, is_ordered: bool, use: str = _LOOP) -> str:
         """Return the code for the elements of a domain as a sequence, in type order if `is_ordered`."""
         if isinstance(domain, x.Apply | x.Lit) and _is_small_constant(domain):
             return self.refer(tuple(members(domain.type, evaluate(domain))))
+        place = self.refer(use), self.refer(domain.span)
         if ends := ends_of(domain):
-            return self.call(run.list_range, *map(self.write, ends), self.refer(domain.span))
+            return self.call(run.list_range, *map(self.write, ends), *place)
         match domain, domain.type:
             case x.Apply(Op.ALL), _:
-                return self.call(
-                    run.refuse_loop, str(count_elements(domain)), self.refer(domain.span)
-                )
+                return self.call(run.refuse_loop, str(count_elements(domain)), *place)
             case _, t.Set(of):
                 return self.call(run.sort_set, self.refer(of), self.write(domain))
             case _, t.Bag() if is_ordered:
@@ -201,6 +203,8 @@ class Expressions:
 
     def _test_membership(self, element: x.Expr, among: x.Expr) -> str:
         value = self.write(element)
+        if isinstance(element, x.Local) and among == x.whole(element.type):
+            return "True"
         if ends := ends_of(among):
             return self.call(run.is_between, value, *map(self.write, ends))
         if not has_wide_integer(element.type, self.narrow):
@@ -230,9 +234,11 @@ class Expressions:
     def _fold(self, e: x.Fold) -> str:
         is_search = e.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS)
         is_ordered = not (e.quantifier in _COMMUTATIVE or (is_search and total(e, self._functions)))
+        is_generated = e.quantifier is x.Quantifier.EXISTS and not e.binders[0].span.text
+        use = _ENABLED if is_generated else _LOOP
         loops = "".join(
             f" for {self.name('local', binder.name)}"
-            f" in {self.list_elements(binder.domain, is_ordered=is_ordered)}"
+            f" in {self.list_elements(binder.domain, is_ordered=is_ordered, use=use)}"
             f" if {self.write(binder.where)}"
             for binder in e.binders
         )

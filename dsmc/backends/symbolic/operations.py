@@ -76,19 +76,19 @@ def is_between(value: Number, low: Number, high: Number) -> bool:
     return low <= value <= high
 
 
-def list_range(low: Number, high: Number, span: Span) -> Sequence[int]:
+def list_range(low: Number, high: Number, use: str, span: Span) -> Sequence[int]:
     """Return the integers of a range that code goes through."""
     if low > high:
         return ()
     first, last = settle((low, high), "the end of a range to go through", span)
     if last - first >= t.MAX_DENSE:
-        refuse_loop(last - first + 1, span)
+        refuse_loop(last - first + 1, use, span)
     return range(first, last + 1)
 
 
-def refuse_loop(count: int, span: Span) -> NoReturn:
-    """Give up on code that goes through too many values."""
-    raise UnsupportedError(f"a loop or quantifier over {count:,} values", span)
+def refuse_loop(count: int, use: str, span: Span) -> NoReturn:
+    """Give up on code that goes through too many values. `use` says what that code is."""
+    raise UnsupportedError(f"{use} over {count:,} values", span)
 
 
 def index_sequence(edit: Callable[..., Value], count: int, span: Span, *args: Value) -> Value:

@@ -20,6 +20,7 @@ from dsmc.checker.verdicts import Evidence, build_results, judge_unexplained
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
+from dsmc.ir.elimination.quantifiers import restrict_system
 from dsmc.ir.types import MAX_DOMAIN
 from dsmc.ir.width import count_widest_fold
 from dsmc.traces.minimal import minimal
@@ -84,7 +85,9 @@ class ConfirmedRuns:
         if self._known.system is None:
             return False
         machine = self._target.machine
-        return not (machine.is_sampled and count_widest_fold(machine.system) > MAX_DOMAIN)
+        if not machine.is_sampled:
+            return True
+        return count_widest_fold(restrict_system(machine.system)) <= MAX_DOMAIN
 
     @cached_property
     def _target(self) -> Subject:

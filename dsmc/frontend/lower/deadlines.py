@@ -25,12 +25,14 @@ from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, conj, disj, exists, me, read
 from dsmc.ir.faults import FAULTS
+from dsmc.ir.joining import ends_of, is_in
 from dsmc.ir.names import FROM, MESSAGE, ON_START, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import Action, Origin, Param, Storage
 from dsmc.ir.total import NO_FACTS, facts_of, total
+from dsmc.ir.width import count_elements
 
 
 def deadlines(program: Program) -> Program:
@@ -49,8 +51,14 @@ def deadlines(program: Program) -> Program:
 
 def _is_chosen(param: Param) -> x.Expr:
     """Is the parameter's value still in its domain, and accepted by its `where`?"""
+    value = x.Local(param.name, param.type)
+    if count_elements(param.domain) > t.MAX_WIDTH:  # no engine can build it as a set
+        if ends_of(param.domain):
+            return conj(is_in(value, param.domain), param.where)
+        if param.domain == x.whole(param.type):
+            return param.where
     has = {t.Seq: Op.CONTAINS, t.Bag: Op.BAG_HAS}.get(type(param.domain.type), Op.IN)
-    return conj(apply(has, x.Local(param.name, param.type), param.domain), param.where)
+    return conj(apply(has, value, param.domain), param.where)
 
 
 def describe_deadline(origin: Origin) -> str:

@@ -17,6 +17,7 @@ from dsmc.frontend.syntax.spans import find_expression
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
+from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import written
 from dsmc.ir.ops import OPS, Form, Op, RangeError
@@ -222,8 +223,9 @@ class Computation:
             case x.Let(name):
                 bound, body = self.operands
                 yield from (bound, body._bind(name, bound.value)) if bound.value else ()
-            case x.Fold(_, binders, body):
-                yield from self._enumerate(binders, body)
+            case x.Fold():
+                fold = restrict_quantifier(self.expr, self._point.world.functions)
+                yield from self._enumerate(fold.binders, fold.body)
             case _:
                 yield from self.operands
                 yield from filter(None, [self._enter_function()])

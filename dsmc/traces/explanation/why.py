@@ -8,6 +8,7 @@ from typing import NamedTuple, TypeAlias, TypeGuard
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression, list_syntax
 from dsmc.ir import expr as x
+from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op, RangeError
@@ -64,9 +65,9 @@ class Binding(NamedTuple):
 
 
 class Likewise(NamedTuple):
-    """The number of further values for which the body of an `exists` is false."""
+    """The number of further values for which the body of an `exists` is false, if they were counted."""
 
-    others: int
+    others: int | None
 
 
 Fact: TypeAlias = Condition | Binding | Likewise
@@ -160,9 +161,13 @@ class Why:
         return self._state(e, names) if holds is None else self.explain(e, names, holds)
 
     def _refute_each(self, e: x.Fold, names: Names) -> list[Fact]:
-        every = list(self._bind(e.binders, names))
-        facts: list[Fact] = [self._explain_body(e, one, wanted=False) for one in every[:_MOST]]
-        if len(every) > _MOST:
+        restricted = restrict_quantifier(e, self._world.functions)
+        every = list(self._bind(restricted.binders, names))
+        shown = every[: _MOST if restricted is e else 1]
+        facts: list[Fact] = [self._explain_body(e, one, wanted=False) for one in shown]
+        if restricted is not e:
+            facts += [Likewise(None)] if shown else []
+        elif len(every) > _MOST:
             facts.append(Likewise(len(every) - _MOST))
         return facts
 
@@ -198,7 +203,7 @@ class Why:
 
     def _find_example(self, e: x.Fold, names: Names, wanted: bool) -> list[Fact]:
         """Explain the body for the first values of the binders that give it the wanted value."""
-        for found in self._bind(e.binders, names):
+        for found in self._bind(restrict_quantifier(e, self._world.functions).binders, names):
             if self._test(e.body, found) is wanted:
                 for domain in (binder.domain for binder in e.binders):
                     if not (isinstance(domain, x.Apply) and domain.op is Op.RANGE):

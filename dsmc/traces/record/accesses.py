@@ -13,6 +13,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
+from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import FunctionLike, World, evaluate, members
 from dsmc.ir.execute import Ends, Interpreter, update_variable
 from dsmc.ir.joining import ends_of
@@ -120,7 +121,7 @@ def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
                 function.body, world, {p: evaluate(a, world, names) for (p, _), a in pairs}
             )
         case x.Fold():
-            yield from _read_fold(e, world, names)
+            yield from _read_fold(restrict_quantifier(e, world.functions), world, names)
         case _:
             for child in x.children(e):
                 yield from _read(child, world, names)

@@ -66,6 +66,8 @@ def describe_fact(fact: Fact | str) -> str:
             return fact
         case Binding():
             return Phrase(describe_binding(fact), ":")
+        case Likewise(None):
+            return "and it is false for any other values too"
         case Likewise(others):
             return f"and likewise for {others} other{'' if others == 1 else 's'}"
         case Condition():

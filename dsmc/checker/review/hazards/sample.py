@@ -17,7 +17,8 @@ from dsmc.engine.machine import State
 from dsmc.engine.sampling import walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir import system as y
-from dsmc.ir.width import most_choices
+from dsmc.ir.elimination.quantifiers import restrict_system
+from dsmc.ir.width import count_widest_fold, most_choices
 
 #: A sample generates at most this many successors.
 SAMPLE_STEPS = 40_000
@@ -61,7 +62,8 @@ class Sample:
         self._steps_left = SAMPLE_STEPS
         self._least_charge = max(_EXPANSION_STEPS, most_choices(system) // _CHOICES_PER_STEP)
         if self.machine.is_sampled:
-            self._least_charge = _SAMPLED_EXPANSION_STEPS
+            tried = count_widest_fold(restrict_system(self.machine.system))
+            self._least_charge = max(_SAMPLED_EXPANSION_STEPS, tried // _CHOICES_PER_STEP)
         self._is_truncated = False
         self._parents: dict[State, State | None] = {}
         self._successors: dict[State, tuple[list[State], int]] = {}

@@ -284,6 +284,110 @@ faults {{ {fault} }}
     return text + (_write_properties(rng, outside) if has_properties else "")
 
 
+# ---------------------------------------------------------------- time
+
+#: Conditions on a choice `v` that have test points.
+_TESTS_OF_CHOICES = {
+    "term": (
+        *("v", "v", "(v + $state)", "($state - v)", "($divisor * v + $constant)"),
+        *("(v div $divisor)", "(v + (3 * v + $state) div $divisor)", "((v - $state) mod $divisor)"),
+        *("min(v, $state)", "max($constant, $state - v)", "(if flag then v else -v)"),
+        *("fee(v)", "(v * (1 + $state mod 2))", "(let w = v + 1: w - $constant)"),
+    ),
+    "limit": (*("$state", "$constant") * 3, "($state - $state)", "fee($state)"),
+    "test": (
+        *("$term $compare $limit",) * 8,
+        *("($test and $test)", "($test or $test)", "not ($test)", "(flag implies $test)"),
+        *("v in $limit..$limit", "v in {LOW, $state}", "(v, flag) == ($state, true)"),
+        *("(cap != none and v $compare cap?)", "cap == some(v)", "v in log"),
+        *("(forall e in log: e $compare v)", "(exists u in Amount: u > $state and u + v == 1)"),
+        "fee(v + 1) $compare $limit",
+    ),
+}
+TESTED_STATE = """var x: Amount in Amount
+var y: Amount = HIGH
+var flag: bool = false
+var cap: option<Amount> = none
+var log: seq<Amount, 1> = []
+fun fee(n: Amount): Amount = n div 2
+"""
+
+
+def write_test_of_choice(rng):
+    """Return a condition on `v` and the variables of `TESTED_STATE`."""
+    return _Writer(rng, ("x", "y"), **_TESTS_OF_CHOICES).expand("$test", 9)
+
+
+def write_timed_amounts(rng):
+    """Time, or a property with `enabled`, depends on whether some amount lets a step run."""
+    test, other = write_test_of_choice(rng), write_test_of_choice(rng)
+    step = rng.choice(
+        (
+            f"deadline take(v in $domain) when not done and {test} {{ done := true; y := v }}",
+            f"deadline take(v in Amount where {test}) when not done {{ done := true; y := v }}",
+            f"process {{ sleep 1; pick v in $domain where {test}; done := true; y := v }}",
+            f"process {{ pick v in $domain; sleep 1; await {test}; done := true }}",
+            f"action take(v in $domain) when not done {{ require {test}; done := true; y := v }}",
+            f"action take {{ pick v in $domain; y := v; require {test}; done := true }}",
+        )
+    )
+    domains = ("Amount", "Amount", "LOW..$state", "$state..HIGH", "$state + 1..$state")
+    text = f"""{TESTED_STATE}role Till {{
+  var done: bool = false
+  timer day: 0..2 = 2
+  {step}
+}}
+action prepare(v in Amount) when cap == none and {other} {{ cap := some(v); log += v; flag := v > x }}
+invariant in_time {{ Till.1.day > 0 or Till.1.done or $state $compare $constant }}
+"""
+    if "action take" in step:
+        arguments = rng.choice(("", "($constant)", "($state)")) * ("take(" in step)
+        text += (
+            f"invariant able {{ enabled(Till.1.take{arguments}) or $state $compare $constant }}\n"
+        )
+    writer = _Writer(rng, ("x", "y"), domain=domains, constant=("0", "LOW", "HIGH"))
+    return _write_head(rng, "timed", 5) + writer.expand(text)
+
+
+# ---------------------------------------------------------------- machine words
+
+#: The ends of `Word`. The C engine declines the first two, and arithmetic soon leaves the others.
+_WORDS = ((0, 2**64 - 1), (-(2**63), 2**63 - 1), (-(2**60), 2**60 - 1), (0, 2**32 - 1))
+
+
+def write_words(rng):
+    """A few amounts select values near the ends of a machine word, which sums and products overflow."""
+    first, last = rng.choice(_WORDS)
+    tables = {
+        "operand": ("a", "b", "a", "b", "FIRST", "LAST", "(LAST div 3)", "(LAST - v mod 3)", "v"),
+        "result": (
+            *("($operand + $operand)", "($operand - $operand)", "(-$operand)"),
+            *("(a * b)", "($operand * $divisor)", "($operand * 6364136223846793005 + 1)"),
+            *("($result div $divisor)", "($result div SIZE)", "min($result, $operand)"),
+        ),
+        "word": (*("($result - FIRST) mod SIZE + FIRST",) * 5, "max(FIRST, min(LAST, $result))"),
+        "update": (
+            *("$target := $word",) * 8,
+            "if $result $compare $operand { $target := $word }",
+            "$target := $result",
+        ),
+        "claim": ("a + b $compare a or steps < 2", "a * b $compare LAST or a - b $compare FIRST"),
+        "bound": ("steps < 2",),
+    }
+    writer = _Writer(rng, ("a", "b"), **tables)
+    text = f"""const FIRST = {first}
+const LAST = {last}
+const SIZE = LAST - FIRST + 1
+type Word = FIRST..LAST
+var steps: 0..2 = 0
+var a: Word = {rng.choice(("FIRST", "LAST", "1"))}
+var b: Word = {rng.choice(("LAST - 1", "LAST div 2 + 1"))}
+action mix(v in 0..2) when steps < 2 {{ steps += 1; $update }}
+action flip(v in Amount) when steps < 2 and v != 0 {{ steps += 1; $update }}
+"""
+    return _write_head(rng, "words", 4) + writer.expand(text, 9) + _write_properties(rng, writer)
+
+
 # ---------------------------------------------------------------- histories
 
 _REGISTER = (
@@ -407,8 +511,10 @@ guarantee {guarantee}(h)
 
 
 def write_spec(rng):
-    """Return a spec of any of these shapes, with random properties."""
-    if rng.random() < 0.2:
+    """Return a spec with random properties, of any shape whose regions are small enough to list."""
+    if (share := rng.random()) < 0.2:
         return write_valued_history(rng)
+    if share > 0.88:
+        return write_timed_amounts(rng)
     write = write_transfers if rng.random() < 0.25 else write_amounts
     return write(rng, has_properties=True)
