@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from dsmc.base.frozen import Frozen
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.ops import Op
 
 
 class Selection(Frozen):
@@ -37,15 +38,21 @@ def has_cases(paths: Iterable[tuple[x.Expr, Sequence[Selection]]]) -> x.Expr:
 
 
 class PartialValue(Frozen):
-    """A constant with `_` inside: each part at the end of a path, or None where any value fits."""
+    """A constant with `_` inside: each part at the end of a path, or None where any value fits.
+
+    A value that fits one of the `alternatives` fits too.
+    """
 
     parts: tuple[tuple[tuple[Selection, ...], t.Value | None], ...]
+    alternatives: tuple[PartialValue, ...] = ()
 
 
 def fits(value: t.Value, wanted: t.Value | PartialValue) -> bool:
     """Does a value equal a constant, apart from the `_` in it?"""
     if not isinstance(wanted, PartialValue):
         return bool(value == wanted)
+    if any(fits(value, other) for other in wanted.alternatives):
+        return True
     for path, expected in wanted.parts:
         part = value
         for step in path:
@@ -62,4 +69,7 @@ def build_fit(e: x.Expr, wanted: t.Value | PartialValue) -> x.Expr:
     parts = wanted.parts if isinstance(wanted, PartialValue) else (((), wanted),)
     given = ((select_part(e, path), value) for path, value in parts if value is not None)
     equal = (x.equal(part, x.Lit(value, part.type)) for part, value in given)
-    return x.conjunction([has_cases((e, path) for path, _ in parts), *equal])
+    fit = x.conjunction([has_cases((e, path) for path, _ in parts), *equal])
+    for other in wanted.alternatives if isinstance(wanted, PartialValue) else ():
+        fit = x.Apply(Op.OR, (fit, build_fit(e, other)), t.BOOL)
+    return fit

@@ -381,7 +381,8 @@ class Pattern(Node):
     The messages of a quorum must agree in the bound fields at the positions `same`.
 
     After the fields, `bound` and `equal` have an entry for each `nested` part, such as `v` in
-    `M(some(v))`. A message that lacks one of these parts does not match.
+    `M(some(v))`. A message that lacks one of these parts does not match. Neither does one for which
+    one of the `tests` on the bound names is false; they come from alternatives such as `M(a | b)`.
     """
 
     kind: str
@@ -392,6 +393,12 @@ class Pattern(Node):
     senders: Expr = TRUE
     same: tuple[int, ...] = ()
     nested: tuple[NestedPart, ...] = ()
+    tests: tuple[Expr, ...] = ()
+
+    @property
+    def expressions(self) -> tuple[Expr, ...]:
+        """All expressions in the pattern."""
+        return (*filter(None, self.equal), self.senders, *self.tests)
 
     @property
     def same_fields(self) -> tuple[expr.Local, ...]:
@@ -610,7 +617,7 @@ def _find_usage(statement: Statement) -> expr.Usage:
 
 def enclose_in_pattern(usage: expr.Usage, pattern: Pattern) -> expr.Usage:
     """Return the usage of a pattern together with the code in its scope."""
-    for e in filter(None, (*pattern.equal, pattern.senders)):
+    for e in pattern.expressions:
         usage = usage.join(expr.find_usage(e))
     return usage.bind(*pattern_binds(pattern))
 

@@ -408,7 +408,10 @@ def test_the_symbolic_engine_follows_nested_patterns(checked):
         ("let n = match o { some((a, b)) if a => 1, else => 0 }", "an arm has no guard"),
         ("match o { some((K + 1, b)) => { skip } }", "a pattern has no operators"),
         ("match o { some((0..1, b)) => { skip } }", "a pattern has no operators"),
-        ("match o { some((a, yes | nope)) => { skip } }", "a pattern has no operators"),
+        ("match o { yes, nope => { skip } }", "with `|`"),
+        ("match o { some(yes) || none => { skip } }", "with `|`"),
+        ("match o { yes or nope => { skip } }", "did you mean `|`?"),
+        ("receive { Ack | Nack(_) { skip } }", "one arm for each message"),
     ],
 )
 def test_a_form_that_patterns_lack_gets_a_hint(code, help):

@@ -387,7 +387,12 @@ def is_like(message, pattern, context):
 
 
 def fits(names, values, arguments, context):
-    """Do the values equal the given arguments, apart from `_`?"""
+    """Do the values equal one of the alternatives of the given arguments, apart from `_`?"""
+    plain = patterns.list_alternatives(tuple(arguments))
+    return any(fits_plain(names, values, one, context) for one in plain)
+
+
+def fits_plain(names, values, arguments, context):
     pairs = patterns.pair_arguments(names, values, arguments)
     parts = patterns.take_apart(pairs, "_".__eq__, context)
     return parts is not None and all(
@@ -442,8 +447,9 @@ def evaluate_with_locals(node, context):
 def select_arm(arms, subject, context):
     """Return the first arm of a `match` that fits, and the names that it binds."""
     for arm in arms:
-        if patterns.fits_arm(arm.pattern, subject, bound := {}, context):
-            return arm, bound
+        for pattern in patterns.list_alternatives(arm.pattern):
+            if patterns.fits_arm(pattern, subject, bound := {}, context):
+                return arm, bound
     raise RangeError("no arm matches")
 
 

@@ -182,12 +182,25 @@ def take_apart(pairs, context):
 
 
 def match(arm, sender, message, context):
-    """Return the names that a pattern and its `from` bind, or None if the message does not match."""
+    """Return the names that a pattern and its `from` bind, or None if the message does not match.
+
+    The names are in the order of the first alternative, whichever one matches.
+    """
+    for arguments in patterns.list_alternatives(arm.pattern.arguments):
+        if (bound := match_plain(arm, arguments, sender, message, context)) is not None:
+            if arguments == arm.pattern.arguments:
+                return bound
+            names = (p.ident.text for p in walk(arm.pattern) if isinstance(p, ast.Name))
+            return {name: bound[name] for name in names if name in bound} | bound
+    return None
+
+
+def match_plain(arm, arguments, sender, message, context):
     form = find_form(arm, context.scope)
     if message.form is not form:
         return None
     name = find_sender_name(arm, context)
-    given = form.fields.name_arguments(arm.pattern.arguments).items()
+    given = form.fields.name_arguments(arguments).items()
     pairs = [(argument, message[1 + form.fields.names.index(field)]) for field, argument in given]
     parts = take_apart(pairs, context)
     if parts is None:

@@ -1,5 +1,7 @@
 """Patterns (language.md, "Patterns"): what they bind, and which values they match."""
 
+from itertools import product
+
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, expressions, scopes
@@ -33,6 +35,22 @@ def has_form(value, name, context):
     return name.rpartition(".")[2] == value[0]
 
 
+def list_alternatives(pattern):
+    """Return the patterns without `|` that a pattern, or a tuple of patterns, stands for, in order."""
+    match pattern:
+        case tuple():
+            return list(product(*map(list_alternatives, pattern)))
+        case ast.OrPattern(items) | ast.Alternatives(items):
+            return [plain for item in items for plain in list_alternatives(item)]
+        case ast.SomethingPattern(part) | ast.Something(part):
+            return [type(pattern)(plain) for plain in list_alternatives(part)]
+        case ast.TuplePattern(parts) | ast.TupleValue(parts):
+            return [type(pattern)(plain) for plain in list_alternatives(parts)]
+        case ast.NamePattern(head, parts) | ast.NamedArgument(head, parts) | ast.Call(head, parts):
+            return [type(pattern)(head, plain) for plain in list_alternatives(parts)]
+    return [pattern]
+
+
 # ---------------------------------------------------------------- `match` and `let`
 
 
@@ -41,7 +59,7 @@ def list_names(pattern):
     match pattern:
         case ast.Ident(name):
             return [name]
-        case ast.NamedArgument(_, inner):
+        case ast.NamedArgument(_, inner) | ast.OrPattern(inner):
             return list_names(inner)
         case tuple() | ast.SomethingPattern() | ast.NamePattern() | ast.TuplePattern():
             return [name for part in list_children(pattern) for name in list_names(part)]

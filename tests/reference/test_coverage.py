@@ -49,7 +49,8 @@ def test_every_construct_has_a_function():
         dispatch.DECLARATIONS
     )
     assert list_classes(ast.Statement) == set(dispatch.STATEMENTS)
-    assert list_classes(ast.Expr) - {ast.Temporal} == set(dispatch.EXPRESSIONS)  # see `liveness`
+    elsewhere = {ast.Temporal, ast.Alternatives}  # in `liveness` and `patterns`
+    assert list_classes(ast.Expr) - elsewhere == set(dispatch.EXPRESSIONS)
     assert list_classes(ast.Type) <= set(dispatch.TYPES)
     assert list_classes(ast.ScenarioStep) == set(dispatch.SCENARIO_STEPS)
 

@@ -17,6 +17,7 @@ class Page(Frozen):
     right: str = ""
 
 
+_QUORUM = "message M(v: 0..2)\nrole R[2] { var n: 0..2 = 1\n  on start { send M(n) to R.1 }\n  "
 _VAR = "var x: 0..3 = 0\n"
 _MONEY = "type Money = 0..1000000000\nvar paid: Money = 0\naction pay(m in Money) { paid := m mod 500 }\n"
 _DATABASE = 'import "std/database.dsm"\nuse db: Database<0..0, bool>\n'
@@ -77,6 +78,13 @@ CODES: dict[str, Page] = {
         " Java, Python and Rust, but `(1 << n) - 1` in Go and Swift. Write the one that you mean.",
         "const MASK = 1 << 12 - 1",
         "const MASK = (1 << 12) - 1",
+    ),
+    "D109": Page(
+        "`|` outside a pattern",
+        "`|` separates the alternatives of a pattern, in the arm of a `match` or the field of a"
+        " message. It is not an operator on values.",
+        _VAR + "invariant small { x == (0 | 1) }",
+        _VAR + "invariant small { x in {0, 1} }",
     ),
     # ------------------------------------------------------------ names
     "D201": Page(
@@ -371,6 +379,20 @@ CODES: dict[str, Page] = {
         " negative only in some states is a range error there.",
         _VAR + "action halve { x := x * 2 ** -1 }",
         _VAR + "action halve { x := x div 2 }",
+    ),
+    "D327": Page(
+        "alternatives bind different names",
+        "The code after a pattern runs for each of its alternatives, so all of them must bind the"
+        " same names, to values of a common type. A misspelt enum member is a new name too.",
+        "enum R { ok(v: 0..3), busy }\nfun f(r: R) = match r { ok(v) | busy => v }",
+        "enum R { ok(v: 0..3), busy }\nfun f(r: R) = match r { ok(v) => v, busy => 0 }",
+    ),
+    "D328": Page(
+        "alternatives that a quorum cannot count",
+        "A quorum tests the alternatives in its pattern once, when a message arrives. So they cannot"
+        " depend on a variable, and the messages cannot be made to agree on a name that they bind.",
+        _QUORUM + "on 2 of M(0 | self.n) { n := 0 } }",
+        _QUORUM + "on 2 of M(0 | 1) { n := 0 } }",
     ),
     # ------------------------------------------------------------ constants, models
     "D401": Page(

@@ -20,7 +20,7 @@ from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 
-_PATTERNS = ast.Pattern | ast.Sender | ast.ConstructorPattern
+_PATTERNS = ast.Pattern | ast.Sender | ast.ConstructorPattern | ast.OrPattern
 
 
 class Document:

@@ -86,7 +86,8 @@ def list_labels(parsed: Parsed) -> Iterator[Symbol]:
 
 
 #: The nodes that list the names of the patterns inside them.
-_DESTRUCTURING = ast.Let | ast.ConstructorPattern | ast.NamedArgument
+_ARM_PATTERN = ast.ConstructorPattern | ast.OrPattern
+_DESTRUCTURING = ast.Let | _ARM_PATTERN | ast.NamedArgument
 
 
 def list_locals(node: Node, around: Span) -> Iterator[Symbol]:
@@ -96,7 +97,7 @@ def list_locals(node: Node, around: Span) -> Iterator[Symbol]:
     if not isinstance(node, ast.Comprehension | ast.Labelled):
         around = node.span
     for child in children(node):
-        is_listed = isinstance(child, ast.ConstructorPattern) and isinstance(node, _DESTRUCTURING)
+        is_listed = isinstance(child, _ARM_PATTERN) and isinstance(node, _DESTRUCTURING)
         if not is_listed and child not in getattr(node, "fields", ()):
             yield from list_locals(child, around)
 
@@ -113,7 +114,7 @@ def _find_bindings(node: Node, around: Span) -> tuple[tuple[ast.Ident, ...], Spa
             return names, around
         case ast.Param() | ast.Answer() | ast.Sender():
             return (node.name,) if node.name else (), around
-        case ast.Pattern() | ast.NamePattern() | ast.SomethingPattern() | ast.TuplePattern():
+        case _ if isinstance(node, ast.Pattern | _ARM_PATTERN):
             return tuple(list_pattern_names(node)), around
         case ast.ForStatement(name=name):
             return (name,), node.span

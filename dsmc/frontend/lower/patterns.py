@@ -52,7 +52,8 @@ def accepts(pattern: s.Pattern, message: s.Pattern, guard: x.Expr = x.TRUE) -> x
     fields = _list_fields(message)
     pairs = zip(pattern.equal, list_parts(pattern, fields), strict=True)
     equal = (compare(part, rebind(value, pattern, message)) for value, part in pairs if value)
-    tests = conj(rebind(pattern.senders, pattern, message), *equal)
+    others = (rebind(test, pattern, message) for test in pattern.tests)
+    tests = conj(rebind(pattern.senders, pattern, message), *equal, *others)
     guard, cases = rebind(guard, pattern, message), has_parts(pattern, fields)
     if total(tests, {}, facts_of(cases, True)):
         return conj(cases, tests, guard)

@@ -468,4 +468,5 @@ def _threads(program: Program) -> int:
 
 def _reading(pattern: s.Pattern, reads: dict[str, x.Expr]) -> s.Pattern:
     equal = tuple(e and x.substitute(e, reads) for e in pattern.equal)
-    return replace(pattern, equal=equal, senders=x.substitute(pattern.senders, reads))
+    tests = tuple(x.substitute(e, reads) for e in pattern.tests)
+    return replace(pattern, equal=equal, senders=x.substitute(pattern.senders, reads), tests=tests)

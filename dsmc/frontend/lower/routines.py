@@ -140,7 +140,7 @@ def _list_routines(code: RoleCode) -> Iterator[Routine]:
     handlers: tuple[Handler | QuorumHandler, ...] = (*code.handlers, *code.quorum_handlers)
     for handler in handlers:
         pattern = handler.pattern
-        guards = (handler.when, pattern.senders, *filter(None, pattern.equal))
+        guards = (handler.when, *pattern.expressions)
         yield Routine(role, handler.body, guards, pattern)
     for action in code.actions:
         domains = [e for param in action.params for e in (param.domain, param.where)]

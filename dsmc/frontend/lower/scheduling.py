@@ -79,11 +79,14 @@ def _make_fair(step: Step, program: Program) -> Step:
         tuple(e and rebind(e, old, new) for e in old.equal),
         rebind(old.senders, old, new),
     )
+    tests = tuple(rebind(e, old, new) for e in old.tests)
     bound = (*new.bound, *(None for _ in old.nested))
     unordered = decl.network is NetworkKind.UNORDERED  # a queue offers only its head
     return replace(
         step,
-        receive=replace(old, bound=bound, equal=equal, sender=new.sender, senders=senders),
+        receive=replace(
+            old, bound=bound, equal=equal, sender=new.sender, senders=senders, tests=tests
+        ),
         guard=rebind(step.guard, old, new),
         body=s.map_exprs(step.body, lambda e: rebind(e, old, new)),
         key=(SELF, *s.pattern_binds(new)) if unordered else (SELF, new.sender),

@@ -291,14 +291,26 @@ class TuplePattern(Node):
     items: tuple[InnerPattern, ...]
 
 
+class OrPattern(Node):
+    """`a | b` in the pattern of an arm."""
+
+    items: tuple[InnerPattern, ...]
+
+
+class Alternatives(Node):
+    """`a | b` in a pattern that is parsed as an expression, such as the field of a message."""
+
+    items: tuple[Expr, ...]
+
+
 class ElsePattern(Node):
     pass
 
 
 ConstructorPattern: TypeAlias = NothingPattern | SomethingPattern | NamePattern | TuplePattern
-MatchPattern: TypeAlias = "ConstructorPattern | ElsePattern"
+MatchPattern: TypeAlias = "ConstructorPattern | OrPattern | ElsePattern"
 #: An expression in a pattern is a literal or a qualified name.
-InnerPattern: TypeAlias = "ConstructorPattern | Ident | Expr"
+InnerPattern: TypeAlias = "ConstructorPattern | OrPattern | Ident | Expr"
 
 
 class Arm(Node):
@@ -328,7 +340,7 @@ Expr: TypeAlias = (
     " | SeqValue | MapValue | SetComprehension | SeqComprehension | MapComprehension | Fold"
     " | Quantified | Conditional | Binary | Negated | Negative | Temporal | Interval | Member"
     " | Numbered | Index | Call | Opened | RecordUpdate | MapUpdate | OldValue | MatchValue"
-    " | ValueWithLocals | GenericType | OpenSlice"
+    " | ValueWithLocals | GenericType | OpenSlice | Alternatives"
 )
 
 

@@ -398,6 +398,8 @@ _MAKERS: dict[str, Maker] = {
     "something_pattern": ast.SomethingPattern,
     "name_pattern": lambda path, *bound: ast.NamePattern(_spell(path), bound),
     "tuple_pattern": _listing(ast.TuplePattern),
+    "or_pattern": _listing(ast.OrPattern),
+    "alternatives": _listing(ast.Alternatives),
     "path_pattern": lambda path: path.ident if isinstance(path, ast.Name) else path,
     "else_pattern": ast.ElsePattern,
     "arguments": _many,

@@ -90,14 +90,22 @@ _HABITS = (
         "write one handler for each message; a `proc` can hold their common code",
     ),
     (
+        r"(?:^|\breceive *\{|\}) *[A-Z][\w.]*(?:\([^()]*\))? *(\|) *[A-Z][^=]*?\{",
+        "write one arm for each message; a `proc` can hold their common code",
+    ),
+    (
         r"(=>) *(?:skip|send|reply|broadcast|return|break|[\w.\[\]]+ *[-+:]=)",
         "put the statements of each arm in braces: `a => { … }`",
     ),
     (r"[\w)]\) +(if)\b[^{}:]*=> *\{", "an arm has no guard; put the `if` inside its block"),
     (r"[\w)]\) +(if)\b[^{}:]*=>", "an arm has no guard; write `if c then a else b` after `=>`"),
     (
-        r"\([\w, ().]*?\w *(\|(?= *\w)|\.\.|[-+*<>])[\w, ().|+*-]*\) *=>",
-        "a pattern has no operators; write an arm for each case, or bind a name and test it with `if`",
+        r"\([\w, ().]*?\w *(\.\.|[-+*<>])[\w, ().|+*-]*\) *=>",
+        "a pattern has no operators; list the cases with `|`, or bind a name and test it with `if`",
+    ),
+    (
+        r"(?:^|\bmatch\b[^{]*\{|\}) *[\w.]+(?:\([\w., ]*\))? *(,|\|\|)[\w.(), |]+=>(?: *\{|.*,|$)",
+        "separate the alternatives of a pattern with `|`",
     ),
     (
         r"\blet +(?:\([\w, (]*?)?(\w+) *\([^=]*\) *=(?!=)",

@@ -20,6 +20,8 @@ def list_pattern_names(node: Node) -> list[ast.Ident]:
             return list_pattern_names(part)
         case ast.Let(parts) | ast.TuplePattern(parts) | ast.TupleValue(parts):
             return [name for part in parts for name in list_pattern_names(part)]
+        case ast.OrPattern(parts) | ast.Alternatives(parts):
+            return [name for part in parts for name in list_pattern_names(part)]
         case ast.NamePattern(_, parts) | ast.Pattern(_, parts) | ast.Call(_, parts):
             return [name for part in parts for name in list_pattern_names(part)]
     return []

@@ -152,6 +152,7 @@ _ALTERNATIVES = {
     "_ARROW": ("_GIVES", "IMPLIES", "TO"), "_GIVES": ("_ARROW", "IMPLIES"), "IN": ("COLON",),
     "COLON": ("BECOMES", "IN", "_LBRACE"), "_LBRACE": ("COLON",), "_LSET": ("COLON",), "_SEP": ("AND",),
     "IF": ("WHEN", "WHERE"), "WHERE": ("WHEN", "IF"), "WHEN": ("WHERE", "IF"), "SHIFT_RIGHT": ("MORETHAN",),
+    "OR": ("VBAR",),
 }  # fmt: skip
 #: What the layout makes of signs and line ends.
 _BY_LAYOUT = {"_LBRACE": "{", "_SEP": ";"}

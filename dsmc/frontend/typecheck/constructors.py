@@ -1,7 +1,7 @@
 """Takes values apart by the constructors in a pattern: options, tuples, variants, messages and records.
 
 The arms of `match` have a syntax of their own. All other patterns are parsed as expressions, in which
-a constructor is an ordinary value unless it contains `_` or a name that binds.
+a constructor is an ordinary value unless it contains `_`, `|` or a name that binds.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Case(Frozen):
 
 
 class Leaf(Frozen):
-    """A name or a value in a pattern, with the type of the part that it matches and the way to it."""
+    """A name, a value or alternatives in a pattern, with the type of its part and the way to it."""
 
     written: ast.Expr
     type: Type
@@ -165,16 +165,18 @@ def _is_wildcard(name: ast.Ident, _: Type) -> bool:
 
 
 def list_leaves(
-    scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: IsOpen = _is_wildcard
+    scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: IsOpen | None = None
 ) -> Iterator[Leaf]:
-    """Yield the open names of a pattern and the largest values around them, from left to right.
+    """Yield the open names and the `|` of a pattern, and the largest values around them, from left to right.
 
     After an error, the leaves of the wrong constructor have an unknown type.
     """
 
     def has_open_name(part: Node, of: Type) -> bool:
         if isinstance(part, ast.Name):
-            return is_open(part.ident, of)
+            return (is_open or _is_wildcard)(part.ident, of)
+        if isinstance(part, ast.Alternatives):
+            return True
         found = _read_expression(scope, part, of, env)
         return found is not None and any(has_open_name(*one) for one in _pair(found, of))
 

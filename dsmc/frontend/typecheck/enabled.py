@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import calls, expressions, messages, names, roles
+from dsmc.frontend.typecheck import calls, expressions, field_patterns, names, roles
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
@@ -97,7 +97,7 @@ def _ask(
     choice = x.Local(scope.fresh("choice"), t.Tuple(tuple(types.values())))
     parts = {name: x.Field(choice, 0, n, of) for n, (name, of) in enumerate(types.items())}
     tests = [
-        messages.check_test(scope, value, parts[name], env, f"`{name}`")
+        field_patterns.check_test(scope, value, parts[name], env, f"`{name}`")
         for name, value in (given or {}).items()
     ]
     if nodes is not None:

@@ -12,6 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
+    alternatives,
     calls,
     collections,
     folds,
@@ -114,6 +115,8 @@ def _infer(scope: Scope, written: ast.Expr, env: Env, hint: Type | None) -> x.Ex
             return _old(scope, value, env, hint, written.span)
         case ast.MatchValue():
             return matching.match(scope, written, env, hint)
+        case ast.Alternatives():
+            return alternatives.report_misplaced(scope, written)
         case ast.ValueWithLocals():
             return _with_locals(scope, written, env, hint)
         case ast.GenericType():

@@ -5,7 +5,15 @@ from __future__ import annotations
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import calls, expressions, functions, messages, names, types
+from dsmc.frontend.typecheck import (
+    calls,
+    expressions,
+    field_patterns,
+    functions,
+    messages,
+    names,
+    types,
+)
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
@@ -59,7 +67,7 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     for index, (written, (_, of)) in enumerate(zip(given, kind.fields, strict=True)):
         if written is not None:
             field = x.Field(message, case, index, of)
-            tests.append(messages.check_test(scope, written, field, env))
+            tests.append(field_patterns.check_test(scope, written, field, env))
     binder = x.Binder(message.name, message.type, bag, x.conjunction(tests))
     return x.Fold(x.Quantifier.EXISTS, (binder,), x.TRUE, t.BOOL).at(e.span)
 

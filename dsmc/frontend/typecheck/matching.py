@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import product
+from typing import Any, NamedTuple
 
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
+    alternatives,
     constructors,
     exhaustiveness,
     expressions,
@@ -88,28 +90,94 @@ def arms_of(
     found, covered, excluded = [], list[Shape | None](), list[Shape | None]()
     help = _COMPLETE
     for number, one in enumerate(written):
-        arm = _ArmChecker(scope, env, one.value if isinstance(one, ast.Arm) else one.body)
-        shape = None if isinstance(one.pattern, ast.ElsePattern) else arm.check(one.pattern, it)
-        if not arm.is_valid:
+        code = one.value if isinstance(one, ast.Arm) else one.body
+        plain = _expand(scope, one.pattern)
+        checkers = [_ArmChecker(scope, env, code) for _ in plain]
+        shapes = [arm.check_part(p.pattern, it) for arm, p in zip(checkers, plain, strict=True)]
+        if not all(arm.is_valid for arm in checkers):
             continue
-        if exhaustiveness.is_covered(shape, excluded, it.type):
-            scope.problems.add("D314", one.pattern.span, "an earlier arm already covers this case")
-        if arm.compares_values:
-            help = f"{_COMPLETE}; {_UNCOUNTED}"
-        if arm.is_exact:
-            covered.append(shape)
-            if not (is_flat and shape and any(shape.fields)):
-                excluded.append(shape)
-        found.append(MatchArm(number, x.conjunction(arm.tests), tuple(arm.bindings)))
+        made, reachable = _make_arm(scope, number, checkers), []
+        if checkers[1:] and any(value is POISON for _, _, value in made.bindings):
+            continue
+        for arm, shape, choice in zip(checkers, shapes, plain, strict=True):
+            if not exhaustiveness.is_covered(shape, excluded, it.type):
+                reachable.append(choice)
+            if arm.compares_values:
+                help = f"{_COMPLETE}; {_UNCOUNTED}"
+            if arm.is_exact:
+                covered.append(shape)
+                if not (is_flat and shape and any(shape.fields)):
+                    excluded.append(shape)
+        _report_unreachable(scope, one.pattern, plain, reachable)
+        found.append(made)
     if len(found) == len(written) and (missing := exhaustiveness.list_missing(covered, it.type)):
         message = f"the match does not cover {', '.join(f'`{case}`' for case in missing)}"
         scope.problems.add("D313", span, message, help=help)
     return found
 
 
+class _Plain(NamedTuple):
+    """A pattern without `|`, and the places of the alternatives that were chosen for it."""
+
+    pattern: Any
+    chosen: tuple[Span, ...] = ()
+
+
+def _expand(scope: Scope, pattern: Node) -> list[_Plain]:
+    """Return each combination of the alternatives in a pattern, from left to right."""
+
+    def combine(parts: Sequence[Node], rebuild: Callable[[Any], Node]) -> Iterator[_Plain]:
+        for some in product(*(_expand(scope, part) for part in parts)):
+            chosen = tuple(span for one in some for span in one.chosen)
+            yield _Plain(rebuild(tuple(one.pattern for one in some)), chosen)
+
+    found: Iterable[_Plain]
+    match pattern:
+        case ast.OrPattern(items):
+            found = (
+                _Plain(one.pattern, (item.span, *one.chosen))
+                for item in items
+                for one in _expand(scope, item)
+            )
+        case ast.SomethingPattern(content):
+            found = combine([content], lambda parts: replace(pattern, name=parts[0]))
+        case ast.NamedArgument(_, content):
+            found = combine([content], lambda parts: replace(pattern, value=parts[0]))
+        case ast.NamePattern(_, fields):
+            found = combine(fields, lambda parts: replace(pattern, bound=parts))
+        case ast.TuplePattern(items):
+            found = combine(items, lambda parts: replace(pattern, items=parts))
+        case _:
+            found = [_Plain(pattern)]
+    return alternatives.limit(scope, found, pattern.span)
+
+
+def _report_unreachable(
+    scope: Scope, pattern: Node, every: Sequence[_Plain], reachable: Sequence[_Plain]
+) -> None:
+    """Report an arm, or else each outermost alternative in it, that no value reaches."""
+    if not reachable:
+        scope.problems.add("D314", pattern.span, "an earlier arm already covers this case")
+        return
+    reached = {span for one in reachable for span in one.chosen}
+    for one in every:
+        if span := next((span for span in one.chosen if span not in reached), None):
+            message = "an earlier arm or alternative already covers this case"
+            scope.problems.add("D314", span, message, help="remove this alternative")
+
+
+def _make_arm(scope: Scope, number: int, checkers: Sequence[_ArmChecker]) -> MatchArm:
+    if len(checkers) == 1:
+        return MatchArm(number, x.conjunction(checkers[0].tests), tuple(checkers[0].bindings))
+    matches = [alternatives.Match(x.conjunction(one.tests), one.bound) for one in checkers]
+    merged = alternatives.merge(scope, matches)
+    bindings = ((name, scope.fresh(name), one.value) for name, one in merged.bindings.items())
+    return MatchArm(number, merged.condition, tuple(bindings))
+
+
 def _is_flat(pattern: ast.MatchPattern) -> bool:
     """Is it `else`, or a named case with only names in its fields?"""
-    if isinstance(pattern, ast.ElsePattern | ast.TuplePattern):
+    if isinstance(pattern, ast.ElsePattern | ast.TuplePattern | ast.OrPattern):
         return isinstance(pattern, ast.ElsePattern)
     return all(isinstance(part, ast.Ident) for part in _read_constructor(pattern).arguments)
 
@@ -127,11 +195,14 @@ def _read_constructor(pattern: ast.ConstructorPattern) -> Constructor:
 
 
 class _ArmChecker:
-    """Collects the tests and the bindings of one arm. A case is tested before its fields are read."""
+    """Collects the tests and the bindings of a pattern without `|`.
+
+    A case is tested before its fields are read.
+    """
 
     def __init__(self, scope: Scope, env: Env, code: Node) -> None:
         self._scope, self._env, self._code = scope, env, code
-        self._bound: dict[str, x.Expr] = {}
+        self.bound: dict[str, alternatives.Binding] = {}
         self.tests: list[x.Expr] = []
         self.bindings: list[tuple[str, str, x.Expr]] = []
         self.is_valid = True
@@ -140,8 +211,7 @@ class _ArmChecker:
         #: Whether it has a number, a constant or a repeated name.
         self.compares_values = False
 
-    def check(self, pattern: ast.ConstructorPattern, value: x.Expr) -> Shape | None:
-        """Match a value with a constructor, and return the shape of the values that may fit."""
+    def _check_constructor(self, pattern: ast.ConstructorPattern, value: x.Expr) -> Shape | None:
         checked = constructors.check(self._scope, _read_constructor(pattern), value.type)
         if checked is None:
             self.is_valid = False
@@ -155,22 +225,25 @@ class _ArmChecker:
             # The content of an option would read as a written `?`.
             if isinstance(part, ast.Ident) and not isinstance(value.type, t.Option):
                 field = field.at(part.span)
-            shapes.append(self._check_part(part, field))
+            shapes.append(self.check_part(part, field))
         return Shape(case, tuple(shapes))
 
-    def _check_part(self, part: Any, value: x.Expr) -> Shape | None:
+    def check_part(self, part: Any, value: x.Expr) -> Shape | None:
+        """Match a value with a pattern, and return the shape of the values that may fit."""
         match part:
+            case ast.ElsePattern():
+                return None
             case ast.Ident():
                 return self._check_name(part, value)
             case _ if isinstance(part, ast.ConstructorPattern):
-                return self.check(part, value)
+                return self._check_constructor(part, value)
         return self._compare(part, value)
 
     def _check_name(self, name: ast.Ident, value: x.Expr) -> Shape | None:
         scope, env, unique = self._scope, self._env, self._scope.fresh(name.text)
-        if name.text in self._bound:
+        if name.text in self.bound:
             scope.compares[name.span] = True
-            self._test_equal(value, self._bound[name.text], name.span)
+            self._test_equal(value, self.bound[name.text].value, name.span)
             self.is_exact, self.compares_values = False, True
         elif patterns.is_compared(scope, name, value.type, env, patterns.Place.ARM, [self._code]):
             return self._compare(ast.Name(name).at(name.span), value)
@@ -178,7 +251,7 @@ class _ArmChecker:
             self.bindings.append((name.text, unique, value))
             names.check_unused(scope, name, env)
             if name.text != "_":
-                self._bound[name.text] = value
+                self.bound[name.text] = alternatives.Binding(name, value)
         return None
 
     def _compare(self, written: ast.Expr, value: x.Expr) -> Shape | None:

@@ -2,40 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import did_you_mean
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     binding,
-    constructors,
     durations,
     expressions,
+    field_patterns,
     names,
     patterns,
     roles,
     statements,
     types,
 )
-from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert, poisoned
+from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import compare
 from dsmc.ir.ops import Op
-from dsmc.ir.selections import Selection, has_cases, select_part
-from dsmc.ir.signatures import UNBOUNDED, join
+from dsmc.ir.signatures import UNBOUNDED
 from dsmc.ir.types import Type
 
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
-
-_Path: TypeAlias = tuple[Selection, ...]
 
 
 # ---------------------------------------------------------------- sending
@@ -120,10 +115,13 @@ def _expect(
 class Matched:
     """A checked pattern, what it binds, and the environment with that bound."""
 
-    def __init__(self, pattern: s.Pattern, env: Env, bound: list[x.Expr]) -> None:
+    def __init__(
+        self, pattern: s.Pattern, sender: list[x.Expr], fields: field_patterns.FieldChecker
+    ) -> None:
         self.pattern = pattern
-        self.env = env
-        self.bound = bound
+        self.env = fields.env
+        self.bound = [*sender, *fields.bound]
+        self.from_alternatives = fields.from_alternatives
 
     @property
     def sender(self) -> x.Expr:
@@ -144,10 +142,13 @@ def matched(scope: Scope, receiver: ast.Receiver, env: Env) -> Matched | None:
     raw = x.Local(scope.fresh("sender"), raw_type)
     bound: list[x.Expr] = []
     env, senders = _sender(scope, receiver, raw, env, bound)
-    env, parts, nested = _fields(scope, receiver, kind, env, bound)
+    checker = field_patterns.FieldChecker(scope, env, (receiver.when, receiver.body))
+    checker.check(order_arguments(scope, written, kind), kind)
+    parts = (*checker.fields, *checker.nested.values())
     names_, equal = tuple(part.name for part in parts), tuple(part.equal for part in parts)
-    pattern = s.Pattern(kind.name, names_, equal, raw.name, raw_type, senders, nested=tuple(nested))
-    return Matched(pattern.at(written.span), env, bound)
+    pattern = s.Pattern(kind.name, names_, equal, raw.name, raw_type, senders)
+    pattern = replace(pattern, nested=tuple(checker.nested), tests=checker.tests)
+    return Matched(pattern.at(written.span), bound, checker)
 
 
 def _head(written: ast.Pattern) -> Span:
@@ -212,111 +213,6 @@ def _among(scope: Scope, raw: x.Local, domain: x.Expr, span: Span) -> x.Expr:
     sender = convert(scope, raw, of, span) if isinstance(of, t.NodeId) else raw
     nodes = convert(scope, domain, t.Set(sender.type), span, "the senders")
     return x.Apply(Op.IN, (sender, nodes), t.BOOL).at(span)
-
-
-class _Part(Frozen):
-    """What a pattern does with a field or a part of one: it binds a name, compares, or does neither."""
-
-    name: tuple[str, Type] | None = None
-    equal: x.Expr | None = None
-
-
-def _fields(
-    scope: Scope, receiver: ast.Receiver, kind: t.MessageKind, env: Env, bound: list[x.Expr]
-) -> tuple[Env, list[_Part], list[s.NestedPart]]:
-    """Return a part for each field and then for each nested part, and where the nested ones are."""
-    code = (receiver.when, receiver.body)
-    outer, fields, nested = env, [_Part()] * len(kind.fields), dict[s.NestedPart, _Part]()
-
-    def is_open(name: ast.Ident, of: Type) -> bool:
-        return patterns.is_open(scope, name, of, outer)
-
-    for index, argument in enumerate(order_arguments(scope, receiver.pattern, kind)):
-        if argument is None:
-            continue
-        for leaf in constructors.list_leaves(scope, argument, kind.fields[index][1], env, is_open):
-            parts: dict[_Path, _Part]
-            match leaf.written:
-                case ast.Name(ast.Ident("_")):
-                    parts = {leaf.path: _Part()}
-                case ast.Name(ident) if patterns.is_compared(
-                    scope, ident, leaf.type, env, patterns.Place.FIELD, code
-                ):
-                    parts = {
-                        leaf.path: _Part(equal=check_compared(scope, leaf.written, env, leaf.type))
-                    }
-                case ast.Name(ident):
-                    local = x.Local(scope.fresh(ident.text), leaf.type)
-                    parts = {leaf.path: _Part((local.name, local.type))}
-                    env = env.bind(ident.text, local)
-                    bound.append(local)
-                case _:
-                    compared = _list_compared(scope, leaf, outer)
-                    parts = {path: _Part(equal=value) for path, value in compared}
-            for path, part in parts.items():
-                if path:
-                    nested[s.NestedPart(index, path)] = part
-                else:
-                    fields[index] = part
-    return env, [*fields, *nested.values()], list(nested)
-
-
-def check_test(
-    scope: Scope, pattern: ast.Expr, value: x.Expr, env: Env, what: str = "the field"
-) -> x.Expr:
-    """Return the condition that a value fits a pattern that binds nothing, such as `some(_)`."""
-    leaves = list(constructors.list_leaves(scope, pattern, value.type, env))
-    if any(leaf.path and isinstance(leaf.type, t.Unknown) for leaf in leaves):
-        return POISON
-    given = (leaf for leaf in leaves if not leaf.is_wildcard)
-    compared = [one for leaf in given for one in _list_compared(scope, leaf, env, what)]
-    paths = (*(leaf.path for leaf in leaves), *(path for path, _ in compared))
-    tests = (compare(select_part(value, path), other) for path, other in compared)
-    return x.conjunction([has_cases((value, path) for path in paths), *tests])
-
-
-def _list_compared(
-    scope: Scope, leaf: constructors.Leaf, env: Env, what: str = "the field"
-) -> Iterator[tuple[_Path, x.Expr]]:
-    """Yield the values that the parts of a field must equal, each with the path to its part.
-
-    A variant or record cannot hold a value outside its field's type, so it is compared field by field
-    if it may have one.
-    """
-    value = check_compared(scope, leaf.written, env, leaf.type, what)
-    is_risky = not poisoned(value) and any(map(_is_narrowing, x.walk(value)))
-    found = constructors.list_arguments(scope, leaf.written, leaf.type, env) if is_risky else None
-    if found is None:
-        yield leaf.path, value
-        return
-    case, arguments = found
-    for index, (argument, of) in enumerate(
-        zip(arguments, t.field_types(leaf.type, case), strict=True)
-    ):
-        path = (*leaf.path, Selection(case, index))
-        if argument is None:  # the field has its default
-            assert isinstance(value, x.Make)
-            yield path, value.args[index]
-        else:
-            yield from _list_compared(scope, constructors.Leaf(argument, of, path), env, what)
-
-
-def _is_narrowing(e: x.Expr) -> bool:
-    return isinstance(e, x.Convert) and join(e.of.type, e.type) != e.type
-
-
-def check_compared(
-    scope: Scope, written: ast.Expr, env: Env, of: Type, what: str = "the field"
-) -> x.Expr:
-    """What a field must be equal to. A value of a wider type that does not fit equals no field."""
-    patterns.check_numbers(scope, written, of)
-    value = expressions.infer(scope, written, env, of)
-    if not isinstance(written, ast.Number | ast.Negative):
-        if isinstance(value.type, t.Int) and isinstance(of, t.Int):
-            return value
-        if (common := join(value.type, of)) not in (None, of):
-            return convert(scope, value, common, written.span)
-    return expressions.check(scope, written, env, of, what)
 
 
 def order_arguments(
@@ -427,7 +323,7 @@ def quorum(
     found = matched(scope, written, env)
     if found is None:
         return None
-    agreed = _agree(scope, written, found)
+    agreed = _agree(scope, written, found) | _check_alternatives(scope, written, found)
     element = found.sender if not found.bound else found.bound[0]
     if len(found.bound) > 1:
         element = x.Make(t.Tuple(tuple(b.type for b in found.bound)), tuple(found.bound))
@@ -463,6 +359,24 @@ def _agree(
     same = tuple(n for n, field in enumerate(fields) if field in agreed.values())
     found.pattern = replace(found.pattern, same=same)
     return agreed
+
+
+def _check_alternatives(
+    scope: Scope, written: ast.QuorumHandler | ast.Collect, found: Matched
+) -> dict[str, x.Expr]:
+    """Report the alternatives that a quorum cannot count. Return the names that are in error."""
+    parts = (part for test in found.pattern.tests for part in x.walk(test))
+    if any(isinstance(part, x.Global | x.Call) for part in parts):
+        message = "the alternatives in a quorum cannot read a variable or call a function"
+        help = "bind the field, and count the matching values in the guard: `… as acks when …`"
+        scope.problems.add("D328", written.pattern.span, message, help=help)
+    used = patterns.list_free_names((written.when, written.body))
+    wrong = [name for name in found.from_alternatives if name.text in used]
+    for name in wrong:
+        message = f"a quorum cannot agree on `{name.span.text}`, because alternatives bind it"
+        help = "read its values from the bag that `as acks` binds"
+        scope.problems.add("D328", name.span, message, help=help)
+    return {name.text: POISON for name in wrong}
 
 
 def _restrict_to_senders(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None) -> s.Pattern:

@@ -139,6 +139,10 @@ _MEANT: dict[tuple[str, type[Type]], str] = {
     },
     ("and", t.Set): "use `intersect` for the common elements of sets",
     ("or", t.Set): "use `union` to combine sets",
+    **{
+        ("or", of): "write `a | b` in a pattern, or `x in {a, b}` in a condition"
+        for of in (t.Enum, t.Message)
+    },
 }
 _COMPARED = {
     **dict.fromkeys(("==", "!="), "compare values of the same type"),

@@ -265,7 +265,7 @@ def _list_free(node: Node) -> set[str]:
 def _list_declared(node: Node | None) -> set[str]:
     """Return the names that a node declares for its siblings."""
     match node:
-        case ast.Let() | ast.SomethingPattern() | ast.NamePattern() | ast.TuplePattern():
+        case _ if isinstance(node, ast.Let | ast.ConstructorPattern | ast.OrPattern):
             return {ident.text for ident in list_pattern_names(node)}
         case ast.Binder(idents):
             return {ident.text for ident in idents}

@@ -12,6 +12,7 @@ from dsmc.frontend.typecheck import (
     constants,
     constructors,
     expressions,
+    field_patterns,
     patterns,
     roles,
     temporal,
@@ -25,7 +26,7 @@ from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.faults import FAULTS, REACTIONS, Takes, Trait, list_faults, separated
 from dsmc.ir.names import SELF
-from dsmc.ir.selections import PartialValue, Selection
+from dsmc.ir.selections import PartialValue
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
 
@@ -294,7 +295,8 @@ def _labels(
         if isinstance(value, ast.Name) and value.ident.text == "_":
             continue
         of = params.get(name)
-        if isinstance(of, t.Int):  # a number out of range is valid, and matches no step
+        if isinstance(of, t.Int) and not isinstance(value, ast.Alternatives):
+            # A number out of range is valid, and matches no step.
             patterns.check_numbers(scope, value, of)
             given = expressions.infer(scope, value, CONSTANT).type
             of = given if isinstance(given, t.Int) else of
@@ -304,17 +306,20 @@ def _labels(
 
 
 def _check_argument(scope: Scope, written: ast.Expr, of: t.Type, what: str) -> Value | PartialValue:
-    """Return the value of an argument in a scenario's line, which may have `_` inside constructors."""
-    parts: list[tuple[tuple[Selection, ...], Value | None]] = []
-    for leaf in constructors.list_leaves(scope, written, of, CONSTANT):
-        value = None
-        if not leaf.is_wildcard:
-            checked = expressions.check(scope, leaf.written, CONSTANT, leaf.type, what)
-            value = constants.value_of(scope, checked).value
-        if not leaf.path:
-            return value
-        parts.append((leaf.path, value))
-    return PartialValue(tuple(parts))
+    """Return the value of an argument in a scenario's line, which may have `_` and `|` inside."""
+
+    def evaluate(leaf: constructors.Leaf) -> Value | None:
+        if leaf.is_wildcard:
+            return None
+        checked = expressions.check(scope, leaf.written, CONSTANT, leaf.type, what)
+        return constants.value_of(scope, checked).value
+
+    first, *others = (
+        tuple((leaf.path, evaluate(leaf)) for leaf in leaves)
+        for leaves in field_patterns.expand(scope, written, of, CONSTANT)
+    )
+    path, value = first[0]
+    return PartialValue(first, tuple(map(PartialValue, others))) if path or others else value
 
 
 def _takes_message(

@@ -51,7 +51,7 @@ def _owed(program: Program) -> Iterator[x.Expr]:
         if step.fairness is y.Fairness.STRONG:
             yield from (step.guard, *s.all_exprs(step.body))
             if isinstance(step, Step) and step.receive:
-                yield from filter(None, (*step.receive.equal, step.receive.senders))
+                yield from step.receive.expressions
             yield from (e for param in step.params for e in (param.domain, param.where))
 
 

@@ -178,8 +178,7 @@ class Graph:
         made = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
         if edge.receive is not None:
             pattern = edge.receive
-            compared = (*(e for e in pattern.equal if e), pattern.senders)
-            read |= {name for e in compared for name in x.free_names(e)}
+            read |= {name for e in pattern.expressions for name in x.free_names(e)}
             made |= set(s.pattern_binds(pattern))
         carried = set(target.live - target.fresh - {name for name, _ in edge.sets})
         for one in edge.exits:

@@ -89,6 +89,7 @@ def guarded(
     pairs = zip(list_parts(step.receive, fields), step.receive.equal, strict=True)
     asked = [(part, value) for part, value in pairs if value and _is_late(value)]
     late = [compare(field, x.substitute(value, known or {})) for field, value in asked]
+    late += (x.substitute(test, known or {}) for test in step.receive.tests)
     if _has_late_senders(step.receive):
         late.insert(0, x.substitute(step.receive.senders, known or {}))
     guard = x.substitute(step.guard, known or {})

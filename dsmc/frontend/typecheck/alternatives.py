@@ -1,0 +1,107 @@
+"""What patterns with `|` have in common: their expansion into plain patterns, and the names they bind.
+
+`(a | b, x)` means `(a, x)` or else `(b, x)`. Each plain pattern is checked by itself, and the results
+are merged into one condition and one value for each name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import islice
+from typing import NamedTuple, TypeVar
+
+from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck import expressions
+from dsmc.frontend.typecheck.conversion import POISON, convert
+from dsmc.frontend.typecheck.scope import Scope
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.ops import Op
+
+#: The most plain patterns that one pattern may stand for.
+MAX_COMBINATIONS = 1024
+
+_T = TypeVar("_T")
+
+
+class Binding(NamedTuple):
+    """A name in a pattern, and the part of the value that it stands for."""
+
+    name: ast.Ident
+    value: x.Expr
+
+
+class Match(NamedTuple):
+    """When a value fits a pattern, and what the pattern then binds."""
+
+    condition: x.Expr
+    bindings: dict[str, Binding]
+
+
+def limit(scope: Scope, combinations: Iterable[_T], span: Span) -> list[_T]:
+    """Return the combinations of a pattern's alternatives; only the first, reported, if too many."""
+    found = list(islice(combinations, MAX_COMBINATIONS + 1))
+    if len(found) <= MAX_COMBINATIONS:
+        return found
+    message = f"the alternatives of this pattern have more than {MAX_COMBINATIONS:,} combinations"
+    scope.problems.add("D419", span, message, help="bind a part to a name, and test it with `in`")
+    return found[:1]
+
+
+def merge(scope: Scope, matches: Sequence[Match]) -> Match:
+    """Return the match that takes its names from the first of several that fits."""
+    names = dict.fromkeys(name for match in matches for name in match.bindings)
+    bindings = {name: _merge_name(scope, name, matches) for name in names}
+    return Match(_join([match.condition for match in matches]), bindings)
+
+
+def _join(conditions: Sequence[x.Expr]) -> x.Expr:
+    """Return the disjunction as a balanced tree, so that a long one is not deep."""
+    if len(conditions) == 1:
+        return conditions[0]
+    half = (len(conditions) + 1) // 2
+    return x.Apply(Op.OR, (_join(conditions[:half]), _join(conditions[half:])), t.BOOL)
+
+
+def _merge_name(scope: Scope, name: str, matches: Sequence[Match]) -> Binding:
+    found = [match.bindings[name] for match in matches if name in match.bindings]
+    first, values = found[0].name, [binding.value for binding in found]
+    for binding in found:  # for the language server, the others refer to the first
+        scope.compares[binding.name.span] = binding.name.span != first.span
+    if len(found) < len(matches):
+        help = _suggest_case(name, values[0].type) or "bind it in each alternative, or write `_`"
+        message = f"`{first.span.text}` is bound in only some alternatives"
+        scope.problems.add("D327", first.span, message, help=help)
+        return Binding(first, POISON)
+    of = expressions.common_type(scope, None, [value.type for value in values])
+    if of is None:
+        shown = " and ".join(dict.fromkeys(f"`{t.show(value.type)}`" for value in values))
+        message = f"the alternatives bind `{first.span.text}` to different types: {shown}"
+        scope.problems.add("D327", first.span, message, help="write a separate pattern for each")
+        return Binding(first, POISON)
+    *earlier, result = (convert(scope, value, of, first.span) for value in values)
+    for match, value in reversed(list(zip(matches, earlier, strict=False))):
+        result = result if value == result else x.Cond(match.condition, value, result, of)
+    return Binding(first, result)
+
+
+def _suggest_case(name: str, of: t.Type) -> str:
+    """Return the hint for a name that binds, if it seems meant as a case of its type."""
+    if isinstance(of, t.Enum):
+        return did_you_mean(name, of.members)
+    fields = {kind.name: kind.fields for kind in of.kinds} if isinstance(of, t.Message) else {}
+    if name in fields:
+        return f"for the case of this name, write `{name}({', '.join('_' * len(fields[name]))})`"
+    return did_you_mean(name, fields)
+
+
+def report_misplaced(scope: Scope, e: ast.Alternatives) -> x.Expr:
+    """Report a `|` in an expression that is no pattern."""
+    help = (
+        "write `or` for conditions, `union` for sets, `+` for bit fields that do not overlap,"
+        " or `x in {a, b}` to compare with several values"
+    )
+    scope.problems.add("D109", e.span, "`|` is allowed only in patterns", help=help)
+    return POISON

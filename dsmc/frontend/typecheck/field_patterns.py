@@ -1,0 +1,224 @@
+"""The patterns of fields and arguments, which are parsed as expressions: what they test and bind."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import product
+from typing import TypeAlias
+
+from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.typecheck import alternatives, constructors, expressions, patterns
+from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
+from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import compare
+from dsmc.ir.names import own
+from dsmc.ir.selections import Selection, has_cases, select_part
+from dsmc.ir.signatures import join
+from dsmc.ir.types import Type
+
+_Path: TypeAlias = tuple[Selection, ...]
+
+
+class Part(Frozen):
+    """What a pattern does with a field or a part of one: it binds a name, compares, or does neither."""
+
+    name: tuple[str, Type] | None = None
+    equal: x.Expr | None = None
+
+
+class FieldChecker:
+    """Checks the fields of a message pattern. `code` is the scope of the names that it binds.
+
+    A part with alternatives is bound to a hidden local, which `tests` then examine.
+    """
+
+    def __init__(self, scope: Scope, env: Env, code: Sequence[Node | None]) -> None:
+        self._scope, self._outer, self._code = scope, env, code
+        #: The environment with the names of the pattern.
+        self.env = env
+        #: The values of these names, from left to right.
+        self.bound: list[x.Expr] = []
+        #: The names that alternatives bind.
+        self.from_alternatives: list[ast.Ident] = []
+        self.fields: list[Part] = []
+        self.nested: dict[s.NestedPart, Part] = {}
+        self.tests: tuple[x.Expr, ...] = ()
+        self._choices: list[tuple[x.Local, ast.Expr]] = []
+
+    def check(self, arguments: Sequence[ast.Expr | None], kind: t.MessageKind) -> None:
+        """Check an argument for each field; None matches any value."""
+        self.fields = [Part()] * len(kind.fields)
+        written: list[ast.Ident] = []
+        for index, argument in enumerate(arguments):
+            for leaf in self._list_leaves(argument, kind.fields[index][1]) if argument else ():
+                if isinstance(leaf.written, ast.Name | ast.Alternatives):
+                    written += list_pattern_names(leaf.written)
+                for path, part in self._check_leaf(leaf).items():
+                    if path:
+                        self.nested[s.NestedPart(index, path)] = part
+                    else:
+                        self.fields[index] = part
+        if self._choices:
+            self._check_choices()
+        new = self.env.names.keys() - self._outer.names.keys()
+        self.bound = [self.env.names[n] for n in dict.fromkeys(i.text for i in written) if n in new]
+
+    def _is_open(self, name: ast.Ident, of: Type) -> bool:
+        return patterns.is_open(self._scope, name, of, self._outer)
+
+    def _list_leaves(self, pattern: ast.Expr, of: Type) -> Iterator[constructors.Leaf]:
+        return constructors.list_leaves(self._scope, pattern, of, self.env, self._is_open)
+
+    def _is_compared(self, name: ast.Ident, of: Type, env: Env) -> bool:
+        return patterns.is_compared(self._scope, name, of, env, patterns.Place.FIELD, self._code)
+
+    def _check_leaf(self, leaf: constructors.Leaf) -> dict[_Path, Part]:
+        scope = self._scope
+        match leaf.written:
+            case ast.Name(ast.Ident("_")):
+                return {leaf.path: Part()}
+            case ast.Name(ident) if self._is_compared(ident, leaf.type, self.env):
+                value = _check_compared(scope, leaf.written, self.env, leaf.type)
+                return {leaf.path: Part(equal=value)}
+            case ast.Name(ident):
+                local = x.Local(scope.fresh(ident.text), leaf.type)
+                self.env = self.env.bind(ident.text, local)
+            case ast.Alternatives():
+                local = x.Local(scope.fresh(own("part")), leaf.type)
+                self._choices.append((local, leaf.written))
+            case _:
+                compared = _list_compared(scope, leaf, self._outer)
+                return {path: Part(equal=value) for path, value in compared}
+        return {leaf.path: Part((local.name, local.type))}
+
+    def _check_choices(self) -> None:
+        """All parts with alternatives are matched together, because they may repeat each other's names."""
+        parts, written = zip(*self._choices, strict=True)
+        whole = x.Make(t.Tuple(tuple(part.type for part in parts)), parts)
+        pattern = ast.TupleValue(written).at(written[0].span)
+        plain = expand(self._scope, pattern, whole.type, self.env, self._is_open)
+        merged = alternatives.merge(self._scope, [self._match(one, parts) for one in plain])
+        self.tests = (merged.condition,)
+        for name, binding in merged.bindings.items():
+            self.env = self.env.bind(name, binding.value)
+            self.from_alternatives.append(binding.name)
+
+    def _match(
+        self, leaves: Sequence[constructors.Leaf], parts: Sequence[x.Expr]
+    ) -> alternatives.Match:
+        """Match the parts with one combination of their alternatives. A path begins with its part."""
+        scope, env = self._scope, self.env
+        bindings: dict[str, alternatives.Binding] = {}
+        places: list[tuple[x.Expr, _Path]] = []
+        tests: list[x.Expr] = []
+        if _has_wrong_constructor(leaves):
+            names = (name for leaf in leaves for name in list_pattern_names(leaf.written))
+            unknown = (name for name in names if name.text != "_" and name.text not in env.names)
+            bindings = {name.text: alternatives.Binding(name, POISON) for name in unknown}
+            return alternatives.Match(POISON, bindings)
+        for leaf in leaves:
+            part, path = parts[leaf.path[0].index], leaf.path[1:]
+            places.append((part, path))
+            match leaf.written:
+                case ast.Name(ast.Ident("_")):
+                    pass
+                case ast.Name(ident) if not self._is_compared(ident, leaf.type, env):
+                    bindings[ident.text] = alternatives.Binding(ident, select_part(part, path))
+                    env = env.bind(ident.text, bindings[ident.text].value)
+                case _:
+                    visible = env if isinstance(leaf.written, ast.Name) else self._outer
+                    for inner, value in _list_compared(scope, replace(leaf, path=path), visible):
+                        places.append((part, inner))
+                        tests.append(compare(select_part(part, inner), value))
+        return alternatives.Match(x.conjunction([has_cases(places), *tests]), bindings)
+
+
+def expand(
+    scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: constructors.IsOpen | None = None
+) -> list[tuple[constructors.Leaf, ...]]:
+    """Return the leaves of each combination of the alternatives in a pattern, from left to right."""
+
+    def list_options(leaf: constructors.Leaf) -> Iterable[tuple[constructors.Leaf, ...]]:
+        if not isinstance(leaf.written, ast.Alternatives):
+            return [(leaf,)]
+        options = (
+            tuple(replace(inner, path=(*leaf.path, *inner.path)) for inner in leaves)
+            for item in leaf.written.items
+            for leaves in expand(scope, item, leaf.type, env, is_open)
+        )
+        return alternatives.limit(scope, options, leaf.written.span)
+
+    leaves = constructors.list_leaves(scope, pattern, of, env, is_open)
+    combinations = (sum(some, ()) for some in product(*map(list_options, leaves)))
+    return alternatives.limit(scope, combinations, pattern.span)
+
+
+def _has_wrong_constructor(leaves: Iterable[constructors.Leaf]) -> bool:
+    return any(leaf.path and isinstance(leaf.type, t.Unknown) for leaf in leaves)
+
+
+def check_test(
+    scope: Scope, pattern: ast.Expr, value: x.Expr, env: Env, what: str = "the field"
+) -> x.Expr:
+    """Return the condition that a value fits a pattern that binds nothing, such as `some(_)`."""
+    matches = []
+    for leaves in expand(scope, pattern, value.type, env):
+        if _has_wrong_constructor(leaves):
+            return POISON
+        given = (leaf for leaf in leaves if not leaf.is_wildcard)
+        compared = [one for leaf in given for one in _list_compared(scope, leaf, env, what)]
+        paths = (*(leaf.path for leaf in leaves), *(path for path, _ in compared))
+        tests = (compare(select_part(value, path), other) for path, other in compared)
+        matches.append(
+            alternatives.Match(x.conjunction([has_cases((value, p) for p in paths), *tests]), {})
+        )
+    return alternatives.merge(scope, matches).condition
+
+
+def _list_compared(
+    scope: Scope, leaf: constructors.Leaf, env: Env, what: str = "the field"
+) -> Iterator[tuple[_Path, x.Expr]]:
+    """Yield the values that the parts of a field must equal, each with the path to its part.
+
+    A variant or record cannot hold a value outside its field's type, so it is compared field by field
+    if it may have one.
+    """
+    value = _check_compared(scope, leaf.written, env, leaf.type, what)
+    is_risky = not poisoned(value) and any(map(_is_narrowing, x.walk(value)))
+    found = constructors.list_arguments(scope, leaf.written, leaf.type, env) if is_risky else None
+    if found is None:
+        yield leaf.path, value
+        return
+    case, arguments = found
+    for index, (argument, of) in enumerate(
+        zip(arguments, t.field_types(leaf.type, case), strict=True)
+    ):
+        path = (*leaf.path, Selection(case, index))
+        if argument is None:  # the field has its default
+            assert isinstance(value, x.Make)
+            yield path, value.args[index]
+        else:
+            yield from _list_compared(scope, constructors.Leaf(argument, of, path), env, what)
+
+
+def _is_narrowing(e: x.Expr) -> bool:
+    return isinstance(e, x.Convert) and join(e.of.type, e.type) != e.type
+
+
+def _check_compared(
+    scope: Scope, written: ast.Expr, env: Env, of: Type, what: str = "the field"
+) -> x.Expr:
+    """What a field must be equal to. A value of a wider type that does not fit equals no field."""
+    patterns.check_numbers(scope, written, of)
+    value = expressions.infer(scope, written, env, of)
+    if not isinstance(written, ast.Number | ast.Negative):
+        if isinstance(value.type, t.Int) and isinstance(of, t.Int):
+            return value
+        if (common := join(value.type, of)) not in (None, of):
+            return convert(scope, value, common, written.span)
+    return expressions.check(scope, written, env, of, what)
