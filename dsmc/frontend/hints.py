@@ -39,7 +39,7 @@ def _may_join_conditions(sign: Span, files: tuple[Parsed, ...]) -> bool:
     """Rule out most comments without a type check. The spec is valid, so both operands are Boolean."""
     text = sign.source.text
     first = re.match(r"[ (]*([A-Za-z_]\w*)", text[sign.end :])
-    if not first or re.search(r"(\b\d+|\}) *$", text[: sign.start].rpartition("\n")[2]):
+    if not first or re.search(r"(\b\d\w*|\}) *$", text[: sign.start].rpartition("\n")[2]):
         return False
     in_code = rf"(?m)^[^#\n]*\b{first[1]}\b"
     return first[1] in keywords() or any(re.search(in_code, one.source.text) for one in files)

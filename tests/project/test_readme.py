@@ -11,6 +11,7 @@ from dsmc.analyses.state_graph import MAX_STATES
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.checker.strategies.apart import SCENARIO_STATES as MAX_SCENARIO_STATES
 from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
+from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
 from dsmc.ir.types import MAX_DENSE, MAX_DOMAIN
 from dsmc.search.python import BATCH
 from tests.support import readme
@@ -103,6 +104,7 @@ def test_guide_output(path: Path) -> None:
     [
         ("(wide-ranges.md#which-properties-are-decided) |", MAX_DENSE),
         ("a `pick` or parameter that is not symbolic |", MAX_DOMAIN),
+        ("alternatives in one pattern |", MAX_COMBINATIONS),
         ("Iterations of a `while` in one step |", MAX_ROUNDS),
         ("States drawn by `dsmc graph` |", MAX_STATES),
         ("handled in one `synchronous` step |", MAX_DEPTH),

@@ -43,11 +43,13 @@ def list_alternatives(pattern):
         case ast.OrPattern(items) | ast.Alternatives(items):
             return [plain for item in items for plain in list_alternatives(item)]
         case ast.SomethingPattern(part) | ast.Something(part):
-            return [type(pattern)(plain) for plain in list_alternatives(part)]
+            return [type(pattern)(plain).at(pattern.span) for plain in list_alternatives(part)]
         case ast.TuplePattern(parts) | ast.TupleValue(parts):
-            return [type(pattern)(plain) for plain in list_alternatives(parts)]
+            return [type(pattern)(plain).at(pattern.span) for plain in list_alternatives(parts)]
         case ast.NamePattern(head, parts) | ast.NamedArgument(head, parts) | ast.Call(head, parts):
-            return [type(pattern)(head, plain) for plain in list_alternatives(parts)]
+            return [
+                type(pattern)(head, plain).at(pattern.span) for plain in list_alternatives(parts)
+            ]
     return [pattern]
 
 

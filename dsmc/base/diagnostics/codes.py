@@ -368,7 +368,7 @@ CODES: dict[str, Page] = {
     ),
     "D325": Page(
         "power too large",
-        "An exponent or a shift count is at most 1024, and a power at most `2 ** 1024`. The types of"
+        "An exponent or a shift count is at most 1000, and a power at most `2 ** 1000`. The types of"
         " the operands must show this; a guard is not enough.",
         "fun backoff(attempt: 0..5000) = min(2 ** attempt, 60)",
         "fun backoff(attempt: 0..5000) = min(2 ** min(attempt, 6), 60)",

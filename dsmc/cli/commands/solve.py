@@ -29,6 +29,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_traces
 from dsmc.cli.running import Reporter, each, show_progress
 from dsmc.cli.workers import parallel_options
+from dsmc.frontend.syntax.literals import NUMBER, read_number
 
 if TYPE_CHECKING:
     from dsmc.analyses.solve.run import Table
@@ -49,9 +50,10 @@ def _names(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> tup
 def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> dict[str, range]:
     """`R=1..5` as a range."""
     found: dict[str, range] = {}
+    bound = f"(-?(?:{NUMBER}))"
     for text in value:
-        parts = re.fullmatch(r"\s*([\w.]+)\s*=\s*(-?\d+)\s*\.\.\s*(-?\d+)\s*", text)
-        values = range(int(parts[2]), int(parts[3]) + 1) if parts else range(0)
+        parts = re.fullmatch(rf"\s*([\w.]+)\s*=\s*{bound}\s*\.\.\s*{bound}\s*", text)
+        values = range(read_number(parts[2]), read_number(parts[3]) + 1) if parts else range(0)
         if parts is None or not values:
             raise click.BadParameter(f"`{text}` is not a range; write for example R=1..5")
         if found.get(parts[1], values) != values:

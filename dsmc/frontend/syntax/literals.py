@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import math
 
-#: For highlighting and hints: the grammar's terminal `INT`.
+#: The grammar's terminal `INT`, for code that reads text without the parser.
 NUMBER = r"0[xX](?:_?[0-9a-fA-F])+|[0-9](?:_?[0-9])*"
 
 
 def read_number(literal: str) -> int:
-    """Return the value of a literal. A leading zero does not make it octal."""
+    """Return the value of a literal, which may have a sign. A leading zero does not make it octal."""
     return int(literal, 16 if _is_hexadecimal(literal) else 10)
 
 
@@ -20,4 +20,4 @@ def count_digits(literal: str) -> int:
 
 
 def _is_hexadecimal(literal: str) -> bool:
-    return literal[:2] in ("0x", "0X")
+    return "x" in literal.lower()

@@ -18,10 +18,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import OPS, Form, Op, RangeError
-from dsmc.ir.signatures import join_all
-
-#: The largest exponent and shift count. No power may exceed that of 2.
-MAX_EXPONENT = 1024
+from dsmc.ir.signatures import MAX_RESULT_BITS, join_all
 
 
 def infer(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
@@ -144,9 +141,10 @@ def _find_magnitude(e: x.Expr) -> int:
 
 
 def _find_largest_exponent(base: int) -> int:
-    power, exponent = base, 0
-    while power <= 1 << MAX_EXPONENT and exponent < MAX_EXPONENT:
-        power, exponent = power * base, exponent + 1
+    """Return the last exponent whose power is within the limit of arithmetic. 0 and 1 count as 2."""
+    power, exponent = 1, 0
+    while (power := power * max(2, base)) <= 1 << MAX_RESULT_BITS:
+        exponent += 1
     return exponent
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from dsmc.frontend import prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from tests.reference.patterns import list_alternatives
 from tests.support.meaning.rewrites import (
     PREFIX,
     PROPERTIES,
@@ -60,10 +61,15 @@ def rewrite_match(text, rng):
     if not matches:
         return None
     fields = _list_constructors(file)
-    read = {id(one): [_Arm(arm.pattern, values, fields) for arm in one.arms] for one in matches}
-    match = max(matches, key=lambda one: any(len(arm.tests) > 1 for arm in read[id(one)]))
+
+    def read(match):
+        """Return each arm with each of its alternatives."""
+        plain = ((arm, one) for arm in match.arms for one in list_alternatives(arm.pattern))
+        return [(arm, _Arm(pattern, values, fields)) for arm, pattern in plain]
+
+    match = max(matches, key=lambda one: any(len(arm.tests) > 1 for _, arm in read(one)))
     write = _write_value if isinstance(match, ast.MatchValue) else _write_statement
-    return edit_text(text, [replace_node(match, write(match, read[id(match)]))])
+    return edit_text(text, [replace_node(match, write(match, read(match)))])
 
 
 _SUBJECT = f"{PREFIX}subject"
@@ -123,7 +129,7 @@ class _Arm:
 
 def _write_value(match, arms):
     chain = None
-    for written, arm in reversed(list(zip(match.arms, arms, strict=True))):
+    for written, arm in reversed(arms):
         lets = "".join(f"let {name} = {value}: " for name, value in arm.bound.items())
         value = f"({lets}{written.span.text.partition('=>')[2]})"
         chain = f"(if {arm.test} then {value} else {chain})" if chain else value
@@ -132,7 +138,7 @@ def _write_value(match, arms):
 
 def _write_statement(match, arms):
     chain = None
-    for written, arm in reversed(list(zip(match.arms, arms, strict=True))):
+    for written, arm in reversed(arms):
         lets = "".join(f"let {name} = {value}\n" for name, value in arm.bound.items())
         body = f"{{ {lets}{written.body.span.text[1:]}"
         chain = f"if {arm.test} {body} else {chain}" if chain else body
@@ -181,6 +187,8 @@ def _list_values(arguments, visible, constructors):
     for argument in arguments:
         value = argument.value if isinstance(argument, ast.NamedArgument) else argument
         match value:
+            case _ if find_nodes(value, ast.Alternatives):
+                pass
             case ast.Call(callee) if callee.span.text.rpartition(".")[2] not in constructors:
                 yield value
             case _ if visible.issuperset(name.text for name in list_pattern_names(value)):

@@ -28,6 +28,7 @@ _TABLES = {
         *("((5 * $name - $name) div $divisor)", "((5 * $name + $name) mod $divisor)"),
         "($name * ($name mod 2))",
         "($name div (1 + $name mod 2))",
+        *("($name << 2)", "($name >> 1)", "($name * 2 ** ($name mod 3))"),
         "min($int, $name)",
         "max($int, $constant)",
         "(if $bool then $name else $int)",
