@@ -22,6 +22,7 @@ CONDITIONS = {
     "IF a THEN b ELSE a": "`if c then a else b`",
     "s in SUBSET s": "`subsets(S)`",
     "<<x, x>> == (1, 1)": "`(a, b)`",
+    "x in <<1, 2>>": "`(a, b)`",
     "x in Nat": "`0..9`",
     "a ~> b": "leads to",
     "all(x < n for n in s)": "`forall",

@@ -411,6 +411,11 @@ def test_the_symbolic_engine_follows_nested_patterns(checked):
         ("match o { yes, nope => { skip } }", "with `|`"),
         ("match o { some(yes) || none => { skip } }", "with `|`"),
         ("match o { yes or nope => { skip } }", "did you mean `|`?"),
+        ("match o { | yes => { skip } }", "only between two alternatives"),
+        ("match o { (yes | nope) => { skip } }", "remove the parentheses"),
+        ("match o { yes | else => { skip } }", "every other value"),
+        ("match o { 1 | 2 => { skip } }", "use `if` for numbers"),
+        ("try { skip } catch a | b { skip }", "commas"),
         ("receive { Ack | Nack(_) { skip } }", "one arm for each message"),
     ],
 )

@@ -55,6 +55,10 @@ DECLARE_TYPE = (
     "declare `enum Name { a, b(x: T) }` for alternatives or `record Name { x: T }` for fields;"
     " a value that may be absent is an `option<T>`"
 )
+INSTEAD_OF_BAR = (
+    "write `or` for conditions, `union` for sets, `+` for bit fields that do not overlap,"
+    " or `x in {a, b}` to compare with several values"
+)
 LEADS_TO = (
     "write `name: p leads to q` as a declaration of its own,"
     " or `always (p implies eventually q)` inside `ltl`"

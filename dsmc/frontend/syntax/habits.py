@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Source, Span
-from dsmc.frontend.syntax.elsewhere import DECLARE_TYPE, LEADS_TO
+from dsmc.frontend.syntax.elsewhere import DECLARE_TYPE, INSTEAD_OF_BAR, LEADS_TO
 from dsmc.frontend.syntax.literals import NUMBER
 
 _SYNTAX_ERRORS = ("D101", "D102", "D105")
@@ -20,7 +20,6 @@ _CONSTANT = "write `const N = 3`"
 _FUNCTION = "write `fun f(a: T): R = e`, or `proc p(a: T) { … }` for statements"
 _VARIABLE = "write `var x: 0..9 = 0`, or `let x = e` in a block"
 _IMPORT = 'write `import "other.dsm"`; sets, sequences and numbers need no import'
-_BAR = "write `or` for conditions, `union` for sets, or `+` for bit fields that do not overlap"
 #: The argument of a method, from an anonymous function to the end of the line.
 _LAMBDA = r" *[({] *(?:\(?[\w, ]+\)? *(?:=>|->)|\|\w+\||lambda\b).*"
 
@@ -50,7 +49,7 @@ _HABITS = (
     (r"\b([WS]F_\w*)", "write `fair action` or `strong fair action` in the action's declaration"),
     (r"^(\w+(?:\([\w, ]*\))? *==)", "define a name with `const`, `fun`, `action` or `invariant`"),
     (
-        r"(?<!UNCHANGED )(?<![\w)\]])(?<![\w)\]] )(<<[^<]*>>)",
+        r"(?<!UNCHANGED )(<<(?! \w+ [-+*>])[^<]*>>)",
         "write a sequence as `[a, b]` and a tuple as `(a, b)`",
     ),
     (r"(\\o|\\circ)\b", "write `+`"),
@@ -107,6 +106,10 @@ _HABITS = (
         r"(?:^|\bmatch\b[^{]*\{|\}) *[\w.]+(?:\([\w., ]*\))? *(,|\|\|)[\w.(), |]+=>(?: *\{|.*,|$)",
         "separate the alternatives of a pattern with `|`",
     ),
+    (r"(?:^|\{) *(\|) *[\w(].*=>", "remove it: `|` stands only between two alternatives"),
+    (r"(\()[^(),]*\|[^(),]*\) *=>", "remove the parentheses around the alternatives"),
+    (r"(\| *else\b|\belse *\|) *\w* *=>", "`else` already takes every other value"),
+    (r"\bcatch +[\w.]+ *(\|)", "separate the errors with commas"),
     (
         r"\blet +(?:\([\w, (]*?)?(\w+) *\([^=]*\) *=(?!=)",
         "a `let` takes only names and tuples; use `match` to take a constructor apart",
@@ -173,6 +176,7 @@ _HABITS = (
     (rf"{_START}[\w.\[\]]+ *(<-)", "write `:=`"),
     (r"[\w)\]] *(>>>) *[\w(]", "write `>>`; for a negative 32-bit value, `(x mod 2 ** 32) >> n`"),
     (r"\w(::)\w", "write an enum member without its type: `red`"),
+    (r"\b(\d{1,3}(?:[, ]\d{3})+)\b", "group the digits with `_`: `10_000`"),
     (r"\b(0[bBoO][0-9_]+)\b", "write the number in decimal or hexadecimal: `255`, `0xff`"),
     (r"\b(\d[\d_]*[eE]\+?\d+)\b", "write the digits or a power: `1_000_000`, `10 ** 6`"),
     (r"\b(\d\w*(?:_|__\w+))\b", "put a single `_` between two digits: `10_000`"),
@@ -181,7 +185,7 @@ _HABITS = (
         "remove the suffix: a number has no fixed width",
     ),
     (r"\b(0[xX]\w*[g-zG-Z]\w*|0[xX])\b", "the digits after `0x` are 0 to 9 and a to f"),
-    (r"^[^{]*(?:\{[^{]*)?[\w)] +(\|) +[\w(](?!.* in )", _BAR),
+    (r"^[^{]*(?:\{[^{]*)?[\w)] *(\|) *[\w(](?!.*(?: in |=>))", INSTEAD_OF_BAR),
     # dsmc's own forms, incomplete
     (
         r"\b(?:exists|forall|the|choose|for|pick) *(\( *\w+(?: *, *\w+)+ *\)) *in\b.*",

@@ -74,7 +74,9 @@ def find_ambiguous_shifts(tree: Tree, source: Source) -> Iterator[Diagnostic]:
         left, _, right = node.children
         if isinstance(left, Tree) and (shift := _find_sign(left)) in ("<<", ">>"):
             value, _, count = left.children
-            shift_first = f"({quote(left, left)}) {sign} {quote(right, right)}"
+            rest = quote(right, right)
+            is_shifted = isinstance(right, Tree) and _find_sign(right) in ("<<", ">>")
+            shift_first = f"({quote(left, left)}) {sign} {f'({rest})' if is_shifted else rest}"
             shift_last = f"{quote(value, value)} {shift} ({quote(count, right)})"
         elif isinstance(right, Tree) and (shift := _find_sign(right)) in ("<<", ">>"):
             value, _, count = right.children

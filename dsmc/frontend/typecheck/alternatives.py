@@ -13,6 +13,7 @@ from typing import NamedTuple, TypeVar
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.elsewhere import INSTEAD_OF_BAR
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import Scope
@@ -99,9 +100,5 @@ def _suggest_case(name: str, of: t.Type) -> str:
 
 def report_misplaced(scope: Scope, e: ast.Alternatives) -> x.Expr:
     """Report a `|` in an expression that is no pattern."""
-    help = (
-        "write `or` for conditions, `union` for sets, `+` for bit fields that do not overlap,"
-        " or `x in {a, b}` to compare with several values"
-    )
-    scope.problems.add("D109", e.span, "`|` is allowed only in patterns", help=help)
+    scope.problems.add("D109", e.span, "`|` is allowed only in patterns", help=INSTEAD_OF_BAR)
     return POISON

@@ -44,6 +44,7 @@ _FUNCTIONS = {
     "argmax": "write `choose x in S: forall y in S: x.key >= y.key`",
     "argmin": "write `choose x in S: forall y in S: x.key <= y.key`",
     "abs": "write `max(x, -x)`",
+    **dict.fromkeys(("pow", "power"), "write `a ** n`"),
     "g": "write `always`",
     "f": "write `eventually`",
     "x": "write `next`",

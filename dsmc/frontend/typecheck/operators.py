@@ -137,6 +137,7 @@ _MEANT: dict[tuple[str, type[Type]], str] = {
         for sign in _ORDERING
         for node in (t.Role, t.NodeId)
     },
+    ("and", t.Int): "compare the number; to keep its low 8 bits, write `x mod 256`",
     ("and", t.Set): "use `intersect` for the common elements of sets",
     ("or", t.Set): "use `union` to combine sets",
     **{

@@ -90,33 +90,36 @@ def _raise(scope: Scope, e: ast.Binary, base: x.Expr, exponent: x.Expr, span: Sp
     assert isinstance(exponent.type, t.Int)
     exponents = t.Int(max(0, exponent.type.low), max(0, exponent.type.high))
     if exponents.high > (most := _find_largest_exponent(_find_magnitude(base))):
-        what = _name_right_operand(e)
+        message = f"the {_name_right_operand(e)} of `{e.op}` can exceed {most}"
+        label = f"its type is `{t.show(exponent.type)}`"
         help = f"narrow its type, or cap it: `min({e.right.span.text}, {most})`"
-        message = f"the {what} of `{e.op}` can exceed {most}"
-        label, help = (
-            f"its type is `{t.show(exponent.type)}`",
-            "" if isinstance(exponent, x.Lit) else help,
-        )
+        if isinstance(exponent, x.Lit):
+            label, help = "", f"numbers are limited to ±2^{MAX_RESULT_BITS}"
         scope.problems.add("D325", e.right.span, message, label=label, help=help)
         return POISON
     if exponents != exponent.type:
         exponent = x.Convert(exponent, exponents).at(e.right.span)
-
-    def select(powers: list[x.Expr]) -> x.Expr:
-        return powers[0] if isinstance(exponent, x.Lit) else _look_up(powers, exponent)
-
     counts = range(exponents.low, exponents.high + 1)
     if isinstance(base, x.Lit):
-        return select([x.number(base.value**n) for n in counts]).at(span)
-    squares, values = [], [base]  # the locals for base ** 1, 2, 4 and so on, and their values
-    for _ in range(max(1, exponents.high.bit_length())):
-        squares.append(x.Local(scope.fresh("base"), values[-1].type))
-        values.append(_multiply(squares[-1], squares[-1]))
-    factors = ([one for bit, one in enumerate(squares) if n >> bit & 1] for n in counts)
-    result = select([reduce(_multiply, some) if some else x.number(1) for some in factors])
-    for square, value in reversed(list(zip(squares, values, strict=False))):
-        result = x.Let(square.name, value, result, result.type)
-    return result.at(span)
+        return _look_up([x.number(base.value**n) for n in counts], exponent).at(span)
+    return _raise_by_squaring(scope, base, exponent, counts).at(span)
+
+
+def _raise_by_squaring(scope: Scope, base: x.Expr, exponent: x.Expr, counts: range) -> x.Expr:
+    """Bind `base ** 1`, `** 2`, `** 4` and so on to locals, and multiply some for each of the `counts`."""
+    squares: list[tuple[x.Local, x.Expr]] = []
+    for _ in range(max(1, counts[-1].bit_length())):
+        value = _multiply(squares[-1][0], squares[-1][0]) if squares else base
+        squares.append((x.Local(scope.fresh("base"), value.type), value))
+
+    def build_power(n: int) -> x.Expr:
+        factors: list[x.Expr] = [local for bit, (local, _) in enumerate(squares) if n >> bit & 1]
+        return reduce(_multiply, factors) if factors else x.number(1)
+
+    result = _look_up([*map(build_power, counts)], exponent)
+    for local, value in reversed(squares):
+        result = x.Let(local.name, value, result, result.type)
+    return result
 
 
 def _multiply(left: x.Expr, right: x.Expr) -> x.Expr:
@@ -127,6 +130,8 @@ def _multiply(left: x.Expr, right: x.Expr) -> x.Expr:
 
 def _look_up(powers: list[x.Expr], exponent: x.Expr) -> x.Expr:
     """Return the entry for the exponent in a table that has one for each value of its type."""
+    if isinstance(exponent, x.Lit):
+        return powers[0]
     of = join_all([power.type for power in powers])
     assert of is not None
     table, values = t.Map(exponent.type, of), [p.value for p in powers if isinstance(p, x.Lit)]
