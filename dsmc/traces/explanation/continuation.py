@@ -57,7 +57,7 @@ class Continuation:
         """Is the goal of the lasso true in a state? Raises `RangeError`."""
         assert self.goal is not None
         world = make_world(self._machine.system, self._machine.decode(state))
-        return bool(evaluate(self.goal.condition, world))
+        return bool(evaluate(self.goal.condition, world, self.goal.names))
 
     def find_violated(self, state: State, step: TracedStep) -> set[int]:
         """Return the invariants, transition properties and assertions that a step violates."""

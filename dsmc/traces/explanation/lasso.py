@@ -13,7 +13,7 @@ from dsmc.ir.expr import Expr, Let, Lit, Local, substitute, walk
 from dsmc.ir.names import written
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
-from dsmc.traces.explanation.why import Binding, Condition, Fact, Why
+from dsmc.traces.explanation.why import Binding, Condition, Fact, Names, Why
 from dsmc.traces.record.changes import Values
 from dsmc.traces.record.code import list_names, replace_spans, write_span
 from dsmc.traces.record.phrases import Argument
@@ -56,7 +56,7 @@ class Goal(NamedTuple):
     condition: Expr
     since: int
     text: str
-    names: tuple[Argument, ...]
+    names: Names
 
 
 def explain_lasso(system: System, formula: Formula, states: States, start: int) -> list[Claim]:
@@ -72,13 +72,15 @@ def find_goal(system: System, formula: Formula, states: States, start: int) -> G
     goals = []
     for claim in explain_lasso(system, formula, states, start):
         if claim.truth is Truth.NEVER and isinstance(now := claim.formula, f.Now):
-            names = tuple(list_given(now))
-            code, values = quote_formula(now) or "the goal", dict(names)
+            code, values = quote_formula(now) or "the goal", dict(list_given(now))
             uses = list_names(code).items()
             text = replace_spans(
                 code, {span: values[name] for span, name in uses if name in values}
             )
-            goals.append(Goal(_bind(now.expr), claim.time, text, names))
+            condition, names = now.expr, Names()
+            while isinstance(condition, Let) and isinstance(condition.value, Lit):
+                names[condition.name], condition = condition.value.value, condition.body
+            goals.append(Goal(condition, claim.time, text, names))
     return goals[0] if len(goals) == 1 else None
 
 

@@ -13,7 +13,7 @@ from dsmc.ir import system as y
 from dsmc.ir import temporal
 from dsmc.ir.access import looked_at
 from dsmc.ir.faults import SLOW
-from dsmc.ir.names import split_qualified, written
+from dsmc.ir.names import split_qualified
 from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL, Map, Role
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
@@ -23,7 +23,6 @@ from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.code import list_names, reads_old_state, replace_spans, write_span
 from dsmc.traces.record.data import TraceData, Witness
 from dsmc.traces.record.phrases import (
-    Argument,
     Contrast,
     Name,
     Part,
@@ -126,8 +125,9 @@ def _describe_lasso(
     endings = set()
     for state in trace.states[trace.loop :]:
         why = Why(make_world(system, state))
-        why.explain(goal.condition, {})
-        values = [_list_values(one, one.operands, goal.names) for one in why.conditions]
+        why.explain(goal.condition, goal.names)
+        values = [_list_values(one, one.operands) for one in why.conditions]
+        values += [_state_kept(one) for one in why.conditions if _list_values(one, one.operands)]
         endings.add(_list_once(fact for facts in values for fact in facts))
     since = Phrase(" after ", StepRef(goal.since)) if goal.since else ""
     facts = endings.pop() if len(endings) == 1 else ""
@@ -152,8 +152,7 @@ def _describe_conditions(
     for n, (condition, own) in enumerate(zip(main, values, strict=True)):
         if not own or not (own in values[:n] or any(own < other for other in values)):
             clauses.append(_describe_condition(condition))
-        kept = _find_kept(condition)
-        context += [fill("{} is {}", Name(name), kept[name]) for name in kept]
+        context += _state_kept(condition)
     for one in found:
         if one not in main and (one.operands or one in conditions):
             context += _list_values(one, one.operands) or [_describe_condition(one)]
@@ -277,18 +276,16 @@ def _narrow_to_entry(maps: list[Operand]) -> list[Operand]:
     ]
 
 
-def _list_values(
-    condition: Condition, operands: Iterable[Operand], given: Iterable[Argument] = ()
-) -> list[str]:
-    return list(filter(None, (_state(condition, one, given) for one in operands)))
+def _list_values(condition: Condition, operands: Iterable[Operand]) -> list[str]:
+    return list(filter(None, (_state(condition, one) for one in operands)))
 
 
-def _state(condition: Condition, operand: Operand, given: Iterable[Argument] = ()) -> str:
+def _state(condition: Condition, operand: Operand) -> str:
     """Return the value of an operand, or nothing if its code with values for names already gives it."""
     code = operand.code
     if isinstance(syntax := find_expression(operand.expr.span), ast.Opened):
         code = replace_spans(code, {syntax.span._replace(start=syntax.span.end - 1): ""})
-    code = _substitute(condition, code, given)
+    code = _substitute(condition, code)
     value, term = show_operand(operand), expand(operand.value)
     if term.form is Form.SOME and term.items[0].term.form not in (Form.SOME, Form.NONE):
         value = Phrase(term.items[0].term)
@@ -304,10 +301,14 @@ def _quote_if_long(code: str) -> str:
     return quote(code) if any(map(str.isspace, code)) else code
 
 
-def _substitute(condition: Condition, code: str, given: Iterable[Argument] = ()) -> str:
+def _substitute(condition: Condition, code: str) -> str:
     """Return some code of a condition with values in place of bound names."""
-    kept, uses = _find_kept(condition), _find_values(condition, code, given).items()
+    kept, uses = _find_kept(condition), _find_values(condition, code).items()
     return replace_spans(code, {span: value for span, (name, value) in uses if name not in kept})
+
+
+def _state_kept(condition: Condition) -> list[str]:
+    return [fill("{} is {}", Name(name), value) for name, value in _find_kept(condition).items()]
 
 
 def _find_kept(condition: Condition) -> dict[str, Part]:
@@ -327,24 +328,18 @@ def _find_kept(condition: Condition) -> dict[str, Part]:
     return kept
 
 
-def _find_values(
-    condition: Condition, code: str, given: Iterable[Argument] = ()
-) -> dict[Span, tuple[str, Part]]:
+def _find_values(condition: Condition, code: str) -> dict[Span, tuple[str, Part]]:
     """Return the bound names in some code of a condition, and the variables of an implicit `self`,
-    each with what it stands for.
+    each with what the evaluation has read at its span.
     """
     names, uses = condition.names, list_names(code)
-    by_name: dict[str, Part] = dict(given)
-    by_span: dict[Span, Part | None] = {}
+    values: dict[Span, Part] = {}
     for e in x.walk(condition.expr):
-        value: Part | None = None
         match e:
             case x.Local(name, of) if name in names:
-                value = by_name[written(name)] = Shown(of, names[name])
+                values.setdefault(e.span, Shown(of, names[name]))
             case x.Apply(Op.GET, (x.Global(variable), x.Local(name, of))) if name in names:
                 if split_qualified(variable)[1] == uses.get(e.span) != variable:
-                    value = fill("{}.{}", Shown(of, names[name]), Name(uses[e.span]))
-        by_span[e.span] = by_span.get(e.span) or value
-    # Inlining and constant folding leave no expression at the span of an argument.
-    found = {span: by_span.get(span, by_name.get(name)) for span, name in uses.items()}
-    return {span: (uses[span], value) for span, value in found.items() if value}
+                    owned = fill("{}.{}", Shown(of, names[name]), Name(uses[e.span]))
+                    values.setdefault(e.span, owned)
+    return {span: (name, values[span]) for span, name in uses.items() if span in values}

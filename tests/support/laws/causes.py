@@ -363,7 +363,9 @@ class Claim:
     def is_goal(self, machine, state):
         functions = {one.name: one for one in machine.system.functions}
         with suppress(RangeError):
-            return evaluate(self.goal.condition, World(functions, machine.decode(state)))
+            return evaluate(
+                self.goal.condition, World(functions, machine.decode(state)), self.goal.names
+            )
 
 
 def make_reversible(program, switch):
