@@ -45,6 +45,7 @@ from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.forgery import find_forger
 from dsmc.traces.record.messages import MessageLog, Traffic
 from dsmc.traces.record.phrases import Name, Phrase, Start, StepRef, fill, join, quote
+from dsmc.traces.record.picks import find_picked
 from dsmc.traces.record.stretches import expand_stretches, find_stretches
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_node, find_thread
@@ -138,7 +139,7 @@ class _Teller:
         self, run: Run, steps: list[TracedStep] | None = None, claims: Sequence[Claim] = ()
     ) -> Trace:
         from dsmc.traces.explanation.relevance import find_decisive, find_relevant, mark_relevance
-        from dsmc.traces.wording.evaluations import add_outcomes
+        from dsmc.traces.wording.evaluations import add_arithmetic, add_outcomes
 
         steps = steps_of(self._machine, self._prop, run) if steps is None else steps
         states = [self._machine.decode(s) for s in run.states]
@@ -162,7 +163,7 @@ class _Teller:
             as_one=arrive_as_one([*story, *round_]),
             copies=self._goes_on_by_copies
             or any(message.copy_of is not None for message in self._ledger.messages),
-            execution=Execution(self._system, run.states[0], tuple(steps)) if run.states else None,
+            execution=self._record_execution(run.states[0], begun, steps) if run.states else None,
         )  # fmt: skip
         if self._system.observers or any(step.said for step in told):
             from dsmc.traces.wording.diagnosis import diagnose
@@ -176,7 +177,14 @@ class _Teller:
             from dsmc.traces.wording.witness import find_witness
 
             trace = replace(trace, witness=find_witness(trace, self._system, self._prop, claims))
-        return add_outcomes(mark_relevance(trace, self._prop), self._prop)
+        trace = add_outcomes(mark_relevance(trace, self._prop), self._prop)
+        return add_arithmetic(trace, self._prop)
+
+    def _record_execution(
+        self, first: State, begun: tuple[Event, ...], steps: Sequence[TracedStep]
+    ) -> Execution:
+        picked = find_picked(self._machine, first, steps)
+        return Execution(self._system, first, tuple(steps), first_events=begun, picked=picked)
 
     def _list_steps(
         self, run: Run, steps: Sequence[TracedStep], states: Sequence[Values]

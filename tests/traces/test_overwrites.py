@@ -61,6 +61,25 @@ def test_the_losing_write_is_in_the_text_and_the_picture(text, line):
     assert not find_falsehoods(trace)
 
 
+@pytest.mark.parametrize(
+    "declaration", ["var x: 0..2\nrole A { %s }", "role A { var x: 0..2\n %s }"]
+)
+def test_a_thread_that_repeats_its_own_write_loses_nothing(declaration):
+    code = "var done: bool\n process { x := 1; x := 1; done := true }"
+    owner = "" if declaration.startswith("var") else "A."
+    trace = explain(declaration % code + f"\ninvariant p {{ not A.done or {owner}x == 0 }}")
+    assert "x: 0 → 1" in str(trace)
+    assert "(unchanged)" not in str(trace) + trace.render("svg")
+
+
+def test_a_thread_that_serves_two_clients_can_lose_the_update_of_one():
+    text = write_stock("var units: 0..2 = 2", "units").replace(
+        "on Set(n) { units := n; sold += 1 }",
+        "process { while true { receive { Set(n) { atomic { units := n; sold += 1 } } } } }",
+    )
+    assert "units := 1 (unchanged)" in str(explain(text))
+
+
 def test_an_update_that_changes_nothing_is_left_out():
     trace = explain(write_stock("var units: 0..2 = 2", "units", "min(units, n)"))
     assert "(unchanged)" not in str(trace)

@@ -6,6 +6,7 @@ evaluated it. Explanations take all their values from it, so they cannot confuse
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
@@ -21,7 +22,9 @@ from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import written
 from dsmc.ir.ops import OPS, Form, Op, RangeError
+from dsmc.ir.signatures import UNBOUNDED
 from dsmc.ir.system import Purpose, Storage, System
+from dsmc.ir.width import is_wide_integer
 from dsmc.traces.explanation import why
 from dsmc.traces.record.accesses import Access, Location, Values, list_reads, make_step_world
 from dsmc.traces.record.code import is_inside, is_quotable, list_names, write_span
@@ -31,6 +34,9 @@ from dsmc.traces.record.terms import Shown
 #: Definitions are followed through so many local names and functions.
 DEPTH = 3
 _SET_OPERATORS = ("union", "intersect", "minus")
+_ARITHMETIC = (Op.ADD, Op.SUB, Op.MUL, Op.DIV, Op.MOD, Op.UNION, Op.INTERSECT, Op.MINUS)
+#: The operators that lowering expands into others, each with its meaning.
+_EXPANDED = {"**": operator.pow, "<<": operator.lshift, ">>": operator.rshift}
 
 
 class _Point(NamedTuple):
@@ -62,6 +68,13 @@ class Witnessed(NamedTuple):
 
 
 AnyReason: TypeAlias = Reason | Witnessed
+
+
+class Operation(NamedTuple):
+    """An operator as the spec writes it, such as `div` or `min`, and its operands before any conversion."""
+
+    sign: str
+    operands: list[Computation]
 
 
 class Computation:
@@ -162,6 +175,44 @@ class Computation:
         return self.differs_from(self._point.start)
 
     # ------------------------------------------------------------ operands
+
+    @cached_property
+    def operation(self) -> Operation | None:
+        """The arithmetic or the range that the code is. `min` and `max` count only for wide values, and a
+        negation only around other arithmetic.
+        """
+        e, syntax = self.expr, self.syntax
+        if isinstance(syntax, ast.Binary) and syntax.op in _EXPANDED:
+            return self._restore_operation(syntax)
+        if not isinstance(e, x.Apply):
+            return None
+        operands = [operand.strip_conversion() for operand in self.operands]
+        if e.op in (*_ARITHMETIC, Op.RANGE) and isinstance(syntax, ast.Binary | ast.Interval):
+            return Operation(".." if e.op is Op.RANGE else OPS[e.op].spellings[0][1], operands)
+        is_cap = e.op in (Op.LEAST, Op.GREATEST) and has_wide_operand(e)
+        if is_cap or (e.op is Op.NEG and operands[0].operation):
+            return Operation(OPS[e.op].spellings[0][1], operands)
+        return None
+
+    def _restore_operation(self, syntax: ast.Binary) -> Operation | None:
+        """Return a power or shift from its expansion, if that still has operands which give its value."""
+        if isinstance(e := self.expr, x.Lit) or self.value is None:
+            return None
+        left, right = (self._find_operand(side) for side in (syntax.left, syntax.right))
+        if syntax.op != "**" and isinstance(e, x.Apply) and e.op in (Op.MUL, Op.DIV):
+            left, factor = (operand.strip_conversion() for operand in self.operands)
+            if right is None and factor.value:
+                right = self.select(x.number(factor.value.value.bit_length() - 1))
+        if not (left and left.value and right and right.value):
+            return None
+        is_exact = _EXPANDED[syntax.op](left.value.value, right.value.value) == self.value.value
+        return Operation(syntax.op, [left, right]) if is_exact else None
+
+    def _find_operand(self, syntax: ast.Expr) -> Computation | None:
+        if isinstance(syntax, ast.Number):
+            return self.select(x.number(syntax.value))
+        parts = (part for part in x.walk(self.expr) if part.span == syntax.span)
+        return next((self.select(part).strip_conversion() for part in parts), None)
 
     def list_reasons(self) -> tuple[AnyReason, ...]:
         """Return the parts of a condition that its value rests on."""
@@ -308,6 +359,21 @@ class Computation:
         return Computation(
             function.body, point._replace(names=names, definitions={}), self._used_in
         )
+
+
+def has_wide_operand(e: x.Apply) -> bool:
+    """Return whether an operator takes a wide value. The length of an unbounded sequence is none."""
+
+    def is_length(part: x.Expr) -> bool:
+        return isinstance(part, x.Apply) and part.op is Op.LEN and part.type == t.Int(0, UNBOUNDED)
+
+    def is_wide(part: x.Expr) -> bool:
+        has_length = any(map(is_length, x.walk(part)))
+        if has_length and isinstance(part, x.Apply) and part.op is not Op.GET:
+            return any(map(is_wide, part.args))
+        return is_wide_integer(part.type) and not isinstance(part, x.Lit)
+
+    return any(map(is_wide, e.args))
 
 
 def _is_variable(e: x.Expr) -> bool:

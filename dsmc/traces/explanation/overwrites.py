@@ -7,12 +7,35 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
+from typing import NamedTuple
 
 from dsmc.ir.system import Purpose, Storage
 from dsmc.traces.record.accesses import Access, Location
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import Change, Step, Thread, TraceData
-from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.locations import describe_location, locate
+from dsmc.traces.record.phrases import find_value
+
+
+class _Writer(NamedTuple):
+    """The thread that makes a write, and the sender of the last message that it has received."""
+
+    lane: int | None
+    thread: Thread | None
+    client: tuple[int, Thread | None] | None
+
+    def continues(self, earlier: _Writer) -> bool:
+        """Is it the same thread, and not now at work for another client?"""
+        is_same = self.thread is not None and self[:2] == earlier[:2]
+        return is_same and earlier.client in (None, self.client)
+
+
+def _list_writers(trace: TraceData) -> Iterator[tuple[Step, _Writer]]:
+    clients: dict[object, tuple[int, Thread | None]] = {}
+    for step in trace.recorded:
+        for m in map(trace.message, step.received):
+            clients[step.lane, step.thread] = m.source, trace.steps[m.sent].thread
+        yield step, _Writer(step.lane, step.thread, clients.get((step.lane, step.thread)))
 
 
 class Overwrites:
@@ -24,17 +47,32 @@ class Overwrites:
         self._repeated: set[tuple[int, Location]] = set()
         #: Those of them in which one thread writes over the value of another.
         self._contended: set[tuple[int, Location]] = set()
-        writers = defaultdict[str, dict[Location, Thread | None]](dict)
-        for step in trace.recorded:
+        #: Those in which a thread writes over nothing but its own value.
+        self._own: set[tuple[int, Location]] = set()
+        writers = defaultdict[str, dict[Location, _Writer]](dict)
+        for step, writer in _list_writers(trace):
             targets = {access.target for access in accesses[step.number] if access.target}
             for target in targets:
                 latest = writers[target.variable]
-                if any(map(target.overlaps, latest)) and not (step.fault or step.restarted):
+                earlier = [one for place, one in latest.items() if place.overlaps(target)]
+                if earlier and all(map(writer.continues, earlier)):
+                    self._own.add((step.number, target))
+                elif earlier and not (step.fault or step.restarted):
                     self._repeated.add((step.number, target))
-                if step.thread and latest.get(target) not in (None, step.thread):
+                if (
+                    step.thread
+                    and target in latest
+                    and latest[target].thread not in (None, step.thread)
+                ):
                     self._contended.add((step.number, target))
             for target in targets:
-                writers[target.variable][target] = step.thread
+                writers[target.variable][target] = writer
+
+    def is_own(self, step: Step, change: Change) -> bool:
+        """Return whether a thread only repeats its own last write, which can lose no update."""
+        if change.place is None or find_value(change.was) != find_value(change.now):
+            return False
+        return change.was == change.now and (step.number, locate(change.place)) in self._own
 
     def list_unchanged(
         self, step: Step, watched: Container[str], needed: Container[str]

@@ -57,7 +57,7 @@ class Slice:
         reads_network = not self._watched.isdisjoint(system.channels)
         self._shows_flight = trace.decisive is None or trace.is_good or reads_network
         #: The locations whose current value a later step of the slice, or the property, reads.
-        self._live = set(self._list_blockers())
+        self._live = set(list_blockers(trace, self._watched))
         #: The variables whose assignment is worth the condition that decides it. Later reads are added.
         self._needed = {*self._watched, *system.channels, *(one.variable for one in self._live)}
         self._needed |= {one.variable for one in system.observers}
@@ -91,27 +91,11 @@ class Slice:
             self._origins[location] = [*latest_first][::-1]
         return self._origins[location]
 
-    def _list_blockers(self) -> Iterator[Location]:
-        """The state that tells why something has not happened by the end.
-
-        That is any work, if no step decides the property, or else a write to one of its variables that
-        never changes.
-        """
-        states, functions = self._trace.states, self._system.functions_by_name
-        constant = {name for name in self._watched if states[0][name] == states[-1][name]}
-        actions = (
-            action
-            for action in self._system.actions
-            if action.origin.kind.is_work
-            if self._trace.decisive is None or not constant.isdisjoint(s.assigned(action.body))
-        )
-        for name in looked_at((e for action in actions for e in head_of(action)), functions):
-            yield from (Location(name, keys) for keys in list_node_keys(self._variables[name]))
-
     def extend(self, step: Step) -> Step:
         """Add the step before those added so far, and return it with its relevance marked."""
         unchanged = self._overwrites.list_unchanged(step, self._watched, self._needed)
-        step = replace(step, changes=(*step.changes, *unchanged))
+        changes = (one for one in step.changes if not self._overwrites.is_own(step, one))
+        step = replace(step, changes=(*changes, *unchanged))
         step = replace(
             step, recovered=tuple(self._find_recovered(step)), cited=tuple(self._find_cited(step))
         )
@@ -353,14 +337,35 @@ class Slice:
         return found
 
 
+def list_blockers(trace: TraceData, watched: Iterable[str]) -> Iterator[Location]:
+    """Yield the state that tells why something has not happened by the end.
+
+    That is any work, if no step decides the property, or else a write to one of its `watched` variables
+    that never changes.
+    """
+    assert trace.execution is not None
+    system, states = trace.execution.system, trace.states
+    constant = {name for name in watched if states[0][name] == states[-1][name]}
+    actions = (
+        action
+        for action in system.actions
+        if action.origin.kind.is_work
+        if trace.decisive is None or not constant.isdisjoint(s.assigned(action.body))
+    )
+    heads = (e for action in actions for e in head_of(action))
+    for name in looked_at(heads, system.functions_by_name):
+        yield from (Location(name, keys) for keys in list_node_keys(system.variable(name)))
+
+
 def list_accesses(trace: TraceData) -> list[list[Access]]:
     """Return the accesses of each step, the start included. The ticks of a stretch share them."""
-    assert trace.execution is not None
-    tracer, states = Tracer(trace.execution.system), (*trace.states, None)
+    run = trace.execution
+    assert run is not None
+    tracer, states = Tracer(run.system), (*trace.states, None)
     found: dict[int, list[Access]] = {0: []}
     for n in (step.number for step in trace.recorded[1:]):
         found[n] = tracer.list_accesses(
-            trace.execution.steps[n - 1], trace.states[n - 1], states[n]
+            run.steps[n - 1], trace.states[n - 1], states[n], run.get_picked(n)
         )
     return [found[step.number] for step in trace.steps]
 

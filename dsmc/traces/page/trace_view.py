@@ -20,6 +20,7 @@ from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Drawing
 from dsmc.traces.render.svg import serialise
 from dsmc.traces.story.build import build_full_story
+from dsmc.traces.story.decisions import add_arithmetic_lines
 from dsmc.traces.wording import words
 from dsmc.traces.wording.titles import where
 
@@ -83,6 +84,7 @@ def view_step(trace: TraceData, step: Step) -> Data:
     """Return a step with all its effects."""
     effects = [
         *([f"error: {step.error}"] if step.error else []),
+        *add_arithmetic_lines(step, ()),
         *step.said,
         *words.marks(trace, step),
         *(words.brief(trace, change, step.lane) for change in step.changes),

@@ -21,9 +21,10 @@ from dsmc.ir.ops import OPS, Op, RangeError
 from dsmc.ir.system import System
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.domains import list_domain
+from dsmc.traces.record.picks import Picked
 
 Values = Mapping[str, Value]
-Testing = s.If | s.While | s.For | s.Assert
+Reading = s.If | s.While | s.For | s.Assert | s.Pick | s.Mark
 #: A step with more paths or loop iterations is taken to access every variable in its code.
 _MAX_PATHS, _MAX_ROUNDS = 200, 100
 
@@ -47,13 +48,13 @@ class Evaluation(NamedTuple):
     """An expression of a step, and the state and local names in which it is evaluated.
 
     A guard, condition or loop domain `controls` the step. The `statement` is its branch or loop, or an
-    assertion. Slicing finds out whether a condition `decides` anything that matters.
+    assertion, `pick` or mark. Slicing finds out whether a condition `decides` anything that matters.
     """
 
     expr: x.Expr
     state: Values
     names: Values
-    statement: Testing | None = None
+    statement: Reading | None = None
     decides: bool = False
     controls: bool = False
 
@@ -169,6 +170,19 @@ def _list_parts(of: Type, value: Value) -> Iterator[tuple[Type, Value]]:
             yield from _list_parts(of.value if isinstance(of, t.Map) else of.of, element)
 
 
+def _find_chosen_place(init: s.Block, pick: s.Pick) -> s.Place | None:
+    """Return the place whose initial value a `pick` chooses, unless other code changes it."""
+    assignments = [one for one in s.walk(init) if isinstance(one, s.Assign)]
+    for one in assignments:
+        value = one.value
+        if isinstance(value, x.Convert) and isinstance(pick.type, t.Int):
+            value = value.of if isinstance(value.type, t.Int) else value
+        if value == x.Local(pick.name, pick.type) and one.span == pick.span:
+            is_only = sum(other.place.base == one.place.base for other in assignments) == 1
+            return one.place if is_only else None
+    return None
+
+
 class Tracer(Interpreter[_Path]):
     """Lists the accesses of steps. Channels and observers are left out: messages and history events
     are dependencies of their own.
@@ -181,10 +195,16 @@ class Tracer(Interpreter[_Path]):
         self._variables, self._init = system.variables, system.init
         #: What the current step has reported or written.
         self._results: list[tuple[Type, Value]] = []
+        #: The values that its wide choices are known to have.
+        self._picked: Sequence[Picked] = ()
+        #: While the initialisation is followed, the state that it leads to.
+        self._first: Values | None = None
 
-    def list_accesses(self, step: TracedStep, before: Values, after: Values | None) -> list[Access]:
+    def list_accesses(
+        self, step: TracedStep, before: Values, after: Values | None, picked: Sequence[Picked] = ()
+    ) -> list[Access]:
         """Return the accesses of a step in program order. `after` is None if the step fails."""
-        action = step.action
+        action, self._picked, self._first = step.action, picked, None
         start = _Path(before, {name: value for name, value, _ in step.labels})
         if after and (body := self._follow(action.body, start, step.events, after)) is not None:
             guards = (*(param.where for param in action.params), action.guard)
@@ -196,8 +216,14 @@ class Tracer(Interpreter[_Path]):
 
     def list_initial(self, events: Sequence[Event], first: Values) -> Sequence[Access]:
         """Return the accesses of the initialisation that has some events and leads to a first state."""
+        self._picked, self._first = (), first
         blank = _Path({v.name: t.default(v.type) for v in self._variables}, {})
         return self._follow(self._init, blank, events, first) or ()
+
+    def read_part(self, whole: Evaluation, part: x.Expr) -> Access:
+        """Return the access that evaluates only a part of an expression."""
+        at = _Path(whole.state, whole.names)
+        return Access(self._find_sources(part, at), evaluation=whole._replace(expr=part))
 
     def _follow(
         self, block: s.Block, start: _Path, events: Sequence[Event], after: Values
@@ -227,7 +253,7 @@ class Tracer(Interpreter[_Path]):
         match statement:
             case s.Mark(kind, args, text):
                 for arg in args if kind != "set" else ():  # that kind only repeats an assignment
-                    at = self._record(arg, at)
+                    at = self._record(arg, at, statement)
                 values = tuple(self._evaluate(arg, at) for arg in args)
                 event = Event(kind, values, tuple(arg.type for arg in args), text)
                 at = at._replace(events=(*at.events, event))
@@ -238,7 +264,7 @@ class Tracer(Interpreter[_Path]):
             case s.For(domain=e):
                 at = self._record(e, at, statement, controls=True)
             case s.Pick(domain=e):
-                at = self._record(e, at)
+                at = self._record(e, at, statement)
         return super().execute(statement, at)
 
     def assign(self, statement: s.Assign, at: _Path) -> _Path:
@@ -264,10 +290,14 @@ class Tracer(Interpreter[_Path]):
         return at._replace(names=names, accesses=(*at.accesses, access))
 
     def list_elements(self, statement: s.Pick | s.For, at: _Path) -> Sequence[Value]:
-        """Return the elements of the domain. For a wide `pick`, those among the step's results."""
+        """Return the elements of the domain. For a `pick`, its value if that is known, and else for a
+        wide one those among the step's results.
+        """
         domain = statement.domain
         if isinstance(statement, s.For):
             return list(members(domain.type, self._evaluate(domain, at)))
+        if known := self._find_known(statement, at):
+            return known
         if (values := list_domain(domain, self._make_world(at), at.names)) is not None:
             return values
         parts = [part for result in self._results for part in _list_parts(*result)]
@@ -276,6 +306,15 @@ class Tracer(Interpreter[_Path]):
         low, high = (self._evaluate(end, at) for end in ends)
         numbers = (value for of, value in parts if isinstance(of, t.Int) and low <= value <= high)
         return list(dict.fromkeys((*numbers, low, high)))
+
+    def _find_known(self, pick: s.Pick, at: _Path) -> Sequence[Value]:
+        """Return the value of this execution of a `pick`, if it is known. An initial one is in the state."""
+        if self._first is not None and (place := _find_chosen_place(self._init, pick)):
+            return [evaluate(place.value, make_step_world(self._functions, self._first), at.names)]
+        values = [one.value for one in self._picked if one.statement is pick]
+        evaluations = (one.evaluation for one in at.accesses if values and one.evaluation)
+        count = sum(one.statement is pick for one in evaluations)
+        return values[count - 1 : count]
 
     def require(self, condition: x.Expr, at: _Path) -> _Path | None:
         """Record a condition that holds."""
@@ -287,12 +326,12 @@ class Tracer(Interpreter[_Path]):
         return [(holds, self._record(statement.condition, at, statement, controls=True))]
 
     def _record(
-        self, e: x.Expr, at: _Path, statement: Testing | None = None, *, controls: bool = False
+        self, e: x.Expr, at: _Path, statement: Reading | None = None, *, controls: bool = False
     ) -> _Path:
         return at._replace(accesses=(*at.accesses, self._read(e, at, statement, controls=controls)))
 
     def _read(
-        self, e: x.Expr, at: _Path, statement: Testing | None = None, *, controls: bool = False
+        self, e: x.Expr, at: _Path, statement: Reading | None = None, *, controls: bool = False
     ) -> Access:
         evaluation = Evaluation(e, at.state, at.names, statement, controls=controls)
         return Access(self._find_sources(e, at), evaluation=evaluation)

@@ -12,10 +12,11 @@ from dsmc.traces.record.findings import Finding
 from dsmc.traces.record.phrases import Arguments, Phrase, Place, list_parts, select
 
 if TYPE_CHECKING:
-    from dsmc.backends.python.machine import TracedStep
+    from dsmc.backends.python.machine import Event, TracedStep
     from dsmc.engine.machine import State
     from dsmc.ir.system import System
     from dsmc.traces.record.accesses import Access
+    from dsmc.traces.record.picks import Picked
 
 
 #: The emphasis of evidence for an anomaly, and of the event or operation that is wrong.
@@ -261,6 +262,12 @@ class Step(Frozen):
     prevents: tuple[str, ...] = ()
     #: Of an interrupted step: the volatile variables that it assigns before the crash resets them.
     erases: tuple[str, ...] = ()
+    #: The wide values that it picks, or that the start chooses, and that the violation depends on.
+    picks: tuple[Change, ...] = ()
+    #: The equations in which it rounds, wraps or caps such a value.
+    calculations: tuple[str, ...] = ()
+    #: Whether one of them does more than round.
+    wraps_or_caps: bool = False
 
     @property
     def plain_title(self) -> str:
@@ -325,6 +332,14 @@ class Execution(Frozen):
     steps: tuple[TracedStep, ...]
     #: The reads and writes of each step, the start included, if the run has been sliced.
     accesses: tuple[list[Access], ...] = ()
+    #: The events of the initialisation.
+    first_events: tuple[Event, ...] = ()
+    #: The values of the wide `pick` statements of each step, the start included, if there are any.
+    picked: tuple[tuple[Picked, ...], ...] = ()
+
+    def get_picked(self, number: int) -> tuple[Picked, ...]:
+        """Return the values that the wide `pick` statements of a step choose."""
+        return self.picked[number] if self.picked else ()
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Execution)

@@ -185,7 +185,9 @@ class _Graph:
         """Add a node for every step. One that has no mark in the SVG is invisible, after the caption."""
         y, firsts = self._ys[1], self._layout.rows
         for step, whole in zip(self._story.steps[1:], self._trace.steps[1:], strict=True):
-            y, lane = self._layout.ys.get(step.number, y), step.lane or 0
+            y = self._layout.ys.get(step.number, y)
+            node = whole.lane if step.fold else step.lane
+            lane = node or 0
             cell: Cell = (y, self._text + step.number)
             look: Attributes = {}
             if self._layout.locate(step) and self._locate(y, lane) not in self._names:
@@ -196,14 +198,14 @@ class _Graph:
                     str(step.number), *((WHITE, colour) if is_first else (colour, WHITE)), colour
                 )
             elif lane in self._layout.lanes.order and (
-                step.lane is not None or not self._story.has_nodes
+                node is not None or not self._story.has_nodes
             ):
                 self._folded.setdefault(self._locate(y, lane), []).append(cell)
             self._names[cell], self._steps[step.number] = f"step{step.number}", cell
             self._nodes[cell] = look | {
                 "kind": "step",
                 "step": step.number,
-                "lane": self._name(step.lane),
+                "lane": self._name(node),
                 "title": whole.title,
                 "action": whole.action,
                 "place": whole.place,

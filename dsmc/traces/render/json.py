@@ -35,12 +35,12 @@ _KEYS: dict[type, list[str]] = {
     Diagnosis: "name sentence details".split(),
     AbstractStep: "spec actions state hidden allowed".split(),
     Step: "number lane title sort fault action place sent received lost dropped changes labels"
-    " crashed restarted cut error said emits abstract".split(),
+    " crashed restarted cut error said emits abstract picks calculations".split(),
     Need: "fault steps most verdict text".split(),
     Dependency: "before after kind key because steps".split(),
 }
 #: The keys that are written only if they have a value.
-_OPTIONAL = ("said", "abstract", "emits", "forger", "replayed")
+_OPTIONAL = ("said", "abstract", "emits", "forger", "replayed", "picks", "calculations")
 
 
 def render(trace: TraceData) -> str:

@@ -7,6 +7,7 @@ therefore cannot cross that text, and long values do not widen the lanes.
 from __future__ import annotations
 
 import math
+import re
 import textwrap
 from collections import Counter
 from collections.abc import Iterable
@@ -64,6 +65,7 @@ class Layout:
         self.arrivals: dict[int, float] = {}
         self.ys: dict[int, float] = {}
         self.rows = {row.number: self._add_band(row.captions) for row in story.rows}
+        self.ys |= {step.number: self.ys[step.fold] for step in story.steps if step.fold}
         self.epilogue = self._add_band(
             story.late, self._count_tags([None]), 10.0 * bool(story.late)
         )
@@ -144,12 +146,16 @@ def _is_cut(lines: list[str]) -> bool:
 
 
 def _wrap(text: str) -> list[str]:
-    """Wrap text at a semicolon or at the arrow of a change, keeping field names with their values."""
+    """Wrap text at a semicolon, before an equation or at an arrow. Field names stay with their values."""
     if len(text) <= COLUMNS:
         return [text]
     first, semicolon, rest = text.partition("; ")
     if semicolon and len(first) < COLUMNS:
         return [f"{first};", *_wrap(f"    {rest}")]
+    if found := re.fullmatch(r"(.*`(?::| is)) ([-+*<>(),\w ]+ = -?\d+(?: \(with .*)?)", text):
+        *code, last = _wrap(found[1])
+        fits = len(last) + len(found[2]) < COLUMNS
+        return [*code, f"{last} {found[2]}"] if fits else [*code, last, *_wrap(f"    {found[2]}")]
     was = text.replace(": ", ":\0").replace(" = ", "\0=\0")
     was, arrow, now = (
         was.partition(f" {words.ARROW} ") if was.count(words.ARROW) == 1 else (was, "", "")

@@ -9,6 +9,8 @@ from itertools import chain
 from dsmc.base.escaping import escape_mermaid
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.story import captions
+from dsmc.traces.story.folding import describe_folded_rounds
+from dsmc.traces.story.repetitions import find_repetitions
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
@@ -34,13 +36,18 @@ def render(trace: TraceData) -> str:
     texts = Texts(trace, captions.find_marked(trace))
     late = captions.describe_late(trace, texts, ThreadLanes(trace, ()))
     final = (caption.text for caption in chain(late, captions.describe_end(trace)))
-    folded = set(captions.find_folded(trace, texts))
-    drawn = set(range(len(trace.steps))) - folded | texts.axis.ticks
+    repetitions = find_repetitions(trace)
+    texts.repeated = {number for one in repetitions for number in one.steps}
+    folded = {*captions.find_folded(trace, texts), *texts.repeated}
+    drawn = set(range(len(trace.steps))) - folded | {*texts.axis.ticks, *texts.repeated}
     notes = captions.describe_omitted(trace, drawn, captions.find_hidden(trace))
     end = _note(trace, None, [*final, *words.why(trace), texts.axis.key, *notes])
     if _measure([end]) > LIMIT // 2:
         end = _note(trace, None, [words.ending(trace), "the text trace has the explanation"])
     blocks = [[] if s.number in folded else _render_block(trace, texts, s) for s in trace.steps]
+    for one in repetitions:
+        summary = (line.text for line in describe_folded_rounds(trace, one))
+        blocks[one.steps[-1]] = [_note(trace, None, summary)]
     cycle = None if trace.stays else trace.loop
     first, size = 0, _measure([*head, end, *chain(*blocks), "loop forever", "end"])
     while first < len(blocks) and size + _measure(_note_omission(trace, first)) > LIMIT:

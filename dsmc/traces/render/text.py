@@ -7,12 +7,20 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.story.captions import find_marked
-from dsmc.traces.story.decisions import choose_decisions
+from dsmc.traces.story.decisions import add_arithmetic_lines, choose_decisions
+from dsmc.traces.story.repetitions import (
+    Repetition,
+    describe_repetition,
+    find_repetitions,
+    list_net_changes,
+)
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 
 #: On a terminal, more consecutive ticks than this share one entry.
 _TICKS = 5
+#: It folds repeated rounds only if they have at least so many steps.
+_REPEATED_STEPS = 20
 
 
 def render(trace: TraceData) -> str:
@@ -21,15 +29,25 @@ def render(trace: TraceData) -> str:
 
 
 def render_for_terminal(trace: TraceData) -> str:
-    """The same, with one entry for a long wait."""
+    """The same, with one entry for a long wait, and one for many rounds that differ only in their numbers."""
+    folds = [one for one in find_repetitions(trace) if len(one.steps) >= _REPEATED_STEPS]
+    entries = {one.steps[-1]: _fold_rounds(trace, one) for one in folds}
+    hidden = {number for one in folds for number in one.steps[:-1]}
     steps: list[Step] = []
     ticks: list[Step] = []
-    for step in trace.steps:
+    for step in (entries.get(one.number, one) for one in trace.steps if one.number not in hidden):
         ticks.append(step)
         if not step.is_merged:
             steps += [_fold(ticks)] if len(ticks) > _TICKS else ticks
             ticks = []
     return _render(trace, steps)
+
+
+def _fold_rounds(trace: TraceData, one: Repetition) -> Step:
+    """Return a step of no node that stands for some rounds."""
+    title = "{} ({})".format(*describe_repetition(one))
+    changes = tuple(list_net_changes(trace, one, only_relevant=False))
+    return Step(one.steps[-1], None, title, "", "", "", "", (), (), (), (), changes)
 
 
 def _fold(ticks: Sequence[Step]) -> Step:
@@ -59,7 +77,8 @@ def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     decisions = choose_decisions(trace, find_marked(trace))
     width = max((len(track.name) for track in lanes.tracks), default=0)
     for step in steps:
-        lines += _step(trace, step, lanes.name_actor(step), width, decisions.get(step.number, []))
+        stated = decisions.get(step.number, []) if step.branches else []
+        lines += _step(trace, step, lanes.name_actor(step), width, stated)
         if step.number == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")
     return lines
@@ -72,8 +91,8 @@ def _step(trace: TraceData, step: Step, name: str, width: int, decisions: list[s
     head = f"{step.number:>4} {mark} {name:<{width}}  {title}{place}"
     if step.is_merged and not (step.changes or step.abstract):  # most of a long wait
         return [head]
-    inside = [*decisions, *step.said, *words.marks(trace, step), *_changes(trace, step)]
-    inside += [*words.sends(trace, step), *words.drops(trace, step)]
+    inside = [*add_arithmetic_lines(step, decisions), *step.said, *words.marks(trace, step)]
+    inside += [*_changes(trace, step), *words.sends(trace, step), *words.drops(trace, step)]
     inside = [effect for effect in inside if effect not in step.stated]
     if step.error:
         inside.append(f"error: {step.error}")

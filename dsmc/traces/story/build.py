@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import pairwise, zip_longest
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from dsmc.traces.record.timers import Ending
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
 from dsmc.traces.story.excerpts import describe_constants, list_mentions
-from dsmc.traces.story.folding import describe_row, fold_steps
+from dsmc.traces.story.folding import describe_folded_rounds, describe_row, fold_steps
 from dsmc.traces.story.model import (
     RACE,
     TIMER_LOOKS,
@@ -28,6 +28,7 @@ from dsmc.traces.story.model import (
     Story,
     Timer,
 )
+from dsmc.traces.story.repetitions import Repetition, find_repetitions
 from dsmc.traces.story.rounds import Series, describe_series, find_series
 from dsmc.traces.story.state_tags import list_state_tags
 from dsmc.traces.story.texts import DiagramTexts, Texts
@@ -43,6 +44,7 @@ class _Rows(NamedTuple):
     lines: list[tuple[Caption, ...]]
     shorten: Callable[[str], str] = str
     series: Sequence[Series] = ()
+    repetitions: Sequence[Repetition] = ()
 
 
 @cache_on_node
@@ -56,9 +58,10 @@ def build_story(trace: TraceData) -> Story:
     drawn = [step for row in rows.steps for step in row]
     idle_steps = [step for one in rows.series for step in one.steps]
     idle_messages = {n for step in idle_steps for n in step.sent}
-    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, hidden | idle_messages)
+    undrawn = hidden | idle_messages | set(_list_folded_messages(trace, rows.repetitions))
+    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, undrawn)
     lines = (words.title(trace), *trace.reasons, *(c.text for row in rows.lines for c in row))
-    shown = {step.number for step in (*drawn, *idle_steps)} | texts.axis.ticks
+    shown = {step.number for step in (*drawn, *idle_steps)} | {*texts.axis.ticks, *texts.repeated}
     notes = captions.describe_omitted(trace, shown, hidden)
     notes += describe_constants(trace, lines)
     if idle := _find_idle(story, (*lines, *story.reasons)):
@@ -83,13 +86,14 @@ def build_full_story(trace: TraceData) -> Story:
 def _assemble(
     trace: TraceData, texts: Texts, lanes: ThreadLanes, rows: _Rows, hidden: Collection[int]
 ) -> Story:
-    markers = tuple(_list_markers(trace, texts, lanes))
+    folds = {number: one.steps[-1] for one in rows.repetitions for number in one.steps}
+    markers = tuple(_list_markers(trace, texts, lanes, folds))
     drawn = [step for row in rows.steps for step in row]
     arrows = list_arrows(trace, texts, lanes, (line for row in rows.lines for line in row), hidden)
     partitions = tuple(_list_partitions(trace, lanes))
     late = captions.describe_late(trace, texts, lanes)
     timers = tuple(_list_timers(texts, rows))
-    folded = {one.steps[-1].number for one in rows.series}
+    folded = {one.steps[-1].number for one in rows.series} | folds.keys()
     tags = (
         *trace.tags,
         *list_state_tags(trace, texts, [step for step in drawn if step.number not in folded]),
@@ -135,11 +139,17 @@ def _write_rows(trace: TraceData, texts: Texts, hidden: Collection[int]) -> _Row
     ]
     others += [trace.witness.context] if trace.witness else []
     kept = captions.find_marked(trace) | {tag.step or 0 for tag in trace.tags}
+    calculating = {step.number for step in trace.steps if step.picks or step.calculations}
     named: set[int] = set()
     while True:
-        series = find_series(trace, texts.countdowns, kept | named)
+        series = find_series(trace, texts.countdowns, kept | named | calculating)
         idle = {one.steps[-1].number: describe_series(trace, texts, one) for one in series}
-        groups, shorten = fold_steps(trace, texts, named, series), Shortener(trace).shorten
+        timed = {step.number for one in series for step in one.steps}
+        repetitions = find_repetitions(trace, {*kept, *named, *timed, *texts.held.values()})
+        texts.repeated = {number for one in repetitions for number in one.steps}
+        idle |= {one.steps[-1]: describe_folded_rounds(trace, one) for one in repetitions}
+        groups = fold_steps(trace, texts, named, series, repetitions)
+        shorten = Shortener(trace).shorten
         rows = [
             idle.get(group[0].number) or describe_row(trace, texts, group, hidden, named, shorten)
             for group in groups
@@ -147,8 +157,16 @@ def _write_rows(trace: TraceData, texts: Texts, hidden: Collection[int]) -> _Row
         lines = (*others, *(caption.text for row in rows for caption in row))
         found = {one.number for line in lines for one in select(line, StepRef)}
         if found <= named:
-            return _Rows(groups, rows, shorten, series)
+            return _Rows(groups, rows, shorten, series, repetitions)
         named |= found
+
+
+def _list_folded_messages(trace: TraceData, repetitions: Sequence[Repetition]) -> Iterator[int]:
+    """Yield the messages that folded rounds send, unless a step outside all folds ends them."""
+    folded = {number for one in repetitions for number in one.steps}
+    for m in trace.messages:
+        if m.sent in folded and (m.ended is None or m.ended in folded):
+            yield m.number
 
 
 def _find_idle(story: Story, texts: Sequence[str]) -> list[int]:
@@ -163,21 +181,22 @@ def _find_idle(story: Story, texts: Sequence[str]) -> list[int]:
     return idle if len(idle) < len(story.order) and story.has_nodes else []
 
 
-def _list_markers(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Marker]:
+def _list_markers(
+    trace: TraceData, texts: Texts, lanes: ThreadLanes, folds: Mapping[int, int]
+) -> Iterator[Marker]:
     marked = captions.find_marked(trace)
     for step in trace.steps:
         n = step.number
         mark = "decisive" if n == trace.decisive else "cause" if n in marked else ""
         is_faulty = not step.is_merged and words.is_faulty(trace, step)
-        yield Marker(
-            n, lanes.locate(step.lane, n), step.sent, is_faulty, mark, texts.axis.labels[n]
-        )
+        lane = None if n in folds else lanes.locate(step.lane, n)
+        yield Marker(n, lane, step.sent, is_faulty, mark, texts.axis.labels[n], folds.get(n))
 
 
 def _list_timers(texts: Texts, rows: _Rows) -> Iterator[Timer]:
     """Yield the bars that start at a drawn step. The entries of a map of timers look alike."""
     looks: dict[str, str] = {}
-    drawn = {step.number for row in rows.steps for step in row}
+    drawn = {step.number for row in rows.steps for step in row} - {*texts.repeated}
     moved = {one: series.steps[-1].number for series in rows.series for one in series.countdowns}
     for one in (one for one in texts.countdowns if one.begun in drawn or one in moved):
         is_unnamed = one.variable.purpose is Purpose.TIMER

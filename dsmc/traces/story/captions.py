@@ -28,6 +28,7 @@ from dsmc.traces.record.phrases import (
     select,
 )
 from dsmc.traces.record.timers import Ending
+from dsmc.traces.story.decisions import add_arithmetic_lines
 from dsmc.traces.story.excerpts import list_mentions
 from dsmc.traces.story.model import Caption
 from dsmc.traces.story.styles import BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
@@ -52,12 +53,13 @@ def find_marked(trace: TraceData) -> set[int]:
 
 
 def find_folded(trace: TraceData, texts: Texts) -> list[int]:
-    """The steps that diagrams leave out. Those with a mark, a decision or a timer's bar stay, and so do
-    those of a cycle, except ticks. The last one stays if it is a tick, or if the run violates nothing.
+    """The steps that diagrams leave out. Those with a mark, a decision, arithmetic or a timer's bar stay, and
+    so do those of a cycle, except ticks. The last one stays if it is a tick, or if the run violates nothing.
     """
     end = trace.length + (trace.verdict == "violated") if trace.loop is None else trace.loop + 1
     kept = {*find_marked(trace), *(one.begun for one in texts.countdowns), *texts.held.values()}
     kept |= texts.decisions.keys()
+    kept |= {step.number for step in trace.steps if step.picks or step.calculations}
     for number, taken in enumerate(trace.execution.steps if trace.execution else (), 1):
         if taken.action.origin.construct is Construct.MATCH:  # its title is its decision
             kept.add(number)
@@ -91,7 +93,9 @@ def list_changes(texts: Texts, step: Step) -> list[Change]:
     """
     shows_all = step.is_summary or (step.received and len(step.changes) == 1)
     barred = [one.change for one in texts.countdowns if one.begun == step.number]
-    changes = (one for one in step.changes if shows_all or one not in step.incidental)
+    changes = (
+        one for one in step.changes if shows_all or one in step.picks or one not in step.incidental
+    )
     return [one for one in dict.fromkeys(changes) if one not in barred]
 
 
@@ -108,7 +112,7 @@ def describe_step(
     forged = [n for n in step.received if trace.message(n).forger is not None]
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
     title, tagged = _state_updates(trace, texts, step, tagged)
-    if suspended := _find_suspended(trace, step):
+    if (suspended := _find_suspended(trace, step)) and suspended.number not in texts.repeated:
         title = fill("{} (continuing {})", title, StepRef(suspended.number))
     is_faulty = words.is_faulty(trace, step)
     yield Caption(
@@ -120,9 +124,11 @@ def describe_step(
     if code := texts.excerpts.get(step.number):
         yield Caption(Phrase("code: ", code), CODE)
     decisions = texts.decisions.get(step.number, ())
-    yield from (Caption(text, DETAIL) for text in decisions if text != texts.write_title(step))
-    for original in _find_repeated(trace, texts, step):
-        yield Caption(Phrase("again, as in ", StepRef(original.number)), Style(PURPLE, bold=True))
+    lines = add_arithmetic_lines(step, decisions)
+    yield from (Caption(text, DETAIL) for text in lines if text != texts.write_title(step))
+    for original in (one.number for one in _find_repeated(trace, texts, step)):
+        if original not in texts.repeated:
+            yield Caption(Phrase("again, as in ", StepRef(original)), Style(PURPLE, bold=True))
     if events := [event for event in step.said if event not in step.stated]:
         yield Caption(join("; ", events), Style(PURPLE))
     for mark in words.marks(trace, step, has_bars=texts.has_bars):
@@ -179,7 +185,7 @@ def _states(decision: str, read: Change) -> bool:
 def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> str:
     """Return where a value came from, unless the previous step wrote it. A tick has no row to refer to."""
     origin = trace.execution and read.place and find_origin(trace, locate(read.place), step.number)
-    if not origin:
+    if not origin or origin.step in texts.repeated:
         return ""
     if origin.cause is Cause.CRASH:
         return fill(" (erased in {})", StepRef(origin.step))
@@ -264,8 +270,10 @@ def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
 
 
 def _is_shown(trace: TraceData, texts: Texts, step: Step, change: Change) -> bool:
-    """The value of a local name is shown only if the last step uses the name and has no other effect."""
-    if change.was or not step.number or select(change.name, Quorum):
+    """The value of a local name is shown only if it is a wide choice that matters, or if the last step uses
+    the name and has no other effect.
+    """
+    if change.was or not step.number or select(change.name, Quorum) or change in step.picks:
         return True
     last = trace.steps[-1]
     is_plain = not (step.branches or last.changes or last.sent or last.operations or last.said)

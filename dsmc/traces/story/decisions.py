@@ -1,12 +1,12 @@
-"""Chooses the decisions that the text and the pictures of a trace state."""
+"""Chooses the decisions and the arithmetic that the text and the pictures of a trace state."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from dsmc.traces.explanation.branches import is_idle
-from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.phrases import Equation, list_parts
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.phrases import Equation, Phrase, equate, list_parts
 from dsmc.traces.record.terms import Shown
 
 #: A step states at most so many, the last ones.
@@ -33,3 +33,12 @@ def choose_decisions(trace: TraceData, marked: Collection[int]) -> dict[int, lis
                 lines.insert(0, line)
                 seen.add(outcome)
     return chosen
+
+
+def add_arithmetic_lines(step: Step, decisions: Sequence[str]) -> list[str]:
+    """Return the decisions of a step between its wide picks and its calculations. A pick that is also one of
+    its changes is left to those, and a calculation that a decision has is not repeated.
+    """
+    picks = [equate(one.name, one.now) for one in step.picks if one not in step.changes]
+    calculations = [one for one in step.calculations if not any(one in text for text in decisions)]
+    return [*(Phrase("picks ", one) for one in picks), *decisions, *calculations]

@@ -10,8 +10,10 @@ from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.story import captions
 from dsmc.traces.story.captions import COLUMNS
 from dsmc.traces.story.model import Caption
+from dsmc.traces.story.repetitions import Repetition, describe_repetition, list_net_changes
 from dsmc.traces.story.rounds import Series
 from dsmc.traces.story.state_tags import find_tagged
+from dsmc.traces.story.styles import BROWN, GREY, Style
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
 
@@ -20,14 +22,19 @@ ROWS = 20
 
 
 def fold_steps(
-    trace: TraceData, texts: Texts, named: Collection[int], series: Sequence[Series]
+    trace: TraceData,
+    texts: Texts,
+    named: Collection[int],
+    series: Sequence[Series],
+    repetitions: Sequence[Repetition],
 ) -> list[list[Step]]:
     """Return the steps to draw, row by row. They include those that a text has `named`. The last step of a
-    `series` stands alone, for all its steps.
+    `series` or of some `repetitions` stands alone, for all their steps.
     """
-    alone = {one.steps[-1].number for one in series}
+    alone = {one.steps[-1].number for one in series} | {one.steps[-1] for one in repetitions}
     omitted = {n for n in captions.find_folded(trace, texts) if n not in named} - alone
     omitted.update(step.number for one in series for step in one.steps[:-1])
+    omitted.update(number for one in repetitions for number in one.steps[:-1])
     rows = [[trace.steps[0]]]
     for step in (step for step in trace.steps[1:] if step.number not in omitted):
         row = rows[-1]
@@ -104,6 +111,23 @@ def describe_row(
                 detail = replace(lines.pop(), text=text)
             lines.append(detail)
         lines += adapt(captions.describe_traffic(trace, texts, step, hidden))
+    return tuple(lines)
+
+
+def describe_folded_rounds(trace: TraceData, one: Repetition) -> tuple[Caption, ...]:
+    """Return the lines that stand for some rounds: their number, and what they change in all. The arrows
+    from earlier steps into the rounds end at the first line.
+    """
+    arriving = (m for m in trace.messages if m.sent < one.steps.start and m.ended in one.steps)
+    messages = tuple(m.number for m in arriving)
+    rounds, steps = describe_repetition(one)
+    lines = [
+        Caption(rounds, Style(GREY, bold=True), messages, (one.steps[-1],)),
+        Caption(steps, Style(GREY)),
+    ]
+    for change in list_net_changes(trace, one, only_relevant=True):
+        style = Style(BROWN if words.is_relevant(trace, change) else GREY, italic=change.ghost)
+        lines.append(Caption(words.brief(trace, change, None), style))
     return tuple(lines)
 
 

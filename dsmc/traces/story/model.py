@@ -42,6 +42,8 @@ class Marker(Frozen):
     mark: str
     #: Such as `t=3`; empty if no time passes in the run.
     time: str
+    #: If it is in folded rounds, the number of their row. It then has no lane.
+    fold: int | None = None
 
 
 class Row(Frozen):

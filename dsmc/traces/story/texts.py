@@ -30,6 +30,8 @@ class Texts:
         #: The timers that have a bar, and the step at which a partition holds back each message.
         self.countdowns: list[Countdown] = []
         self.held: dict[int, int] = {}
+        #: The steps in folded rounds. No caption refers to them.
+        self.repeated: Collection[int] = ()
         self._tests: dict[int, str] = {}
         self._labels: dict[Part | None, Part] = {}
 

@@ -1,4 +1,4 @@
-"""Words the conditions that a run evaluates: branches, guards, assertions and decisions by constants.
+"""Words what a run evaluates: branches, guards, assertions, decisions by constants, and arithmetic.
 
 Every value comes from the record of the evaluation. This module never reads a state.
 """
@@ -15,9 +15,10 @@ from dsmc.frontend.syntax.spans import find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.ops import OPS, Op
+from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL
 from dsmc.traces.explanation import branches
+from dsmc.traces.explanation.arithmetic import Calculation, find_arithmetic, list_final_calculations
 from dsmc.traces.explanation.computations import DEPTH, AnyReason, Computation, Reason
 from dsmc.traces.explanation.slicing import find_test, list_conditions
 from dsmc.traces.record.code import (
@@ -33,6 +34,7 @@ from dsmc.traces.record.data import AnyTrace, Step, TraceData, Witness
 from dsmc.traces.record.findings import Reversal, Switch
 from dsmc.traces.record.phrases import Name, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.wording.conditions import describe_binding, describe_sum, name_truth, state_truth
+from dsmc.traces.wording.equations import write_formula
 from dsmc.traces.wording.values import abbreviate
 
 #: The sign between two values if a comparison is true, and if it is false.
@@ -45,11 +47,10 @@ _SIGNS = {
     Op.GE: (">=", "<"),
     Op.IN: ("in", "not in"),
 }
-_ADDITIVE = (Op.ADD, Op.SUB)
-_ARITHMETIC = (*_ADDITIVE, Op.MUL, Op.DIV, Op.MOD, Op.UNION, Op.INTERSECT, Op.MINUS)
 _LONGEST_VALUES = 72  # longer values are left out
 _LONGEST_BLOCK = 44  # of a longer block only one statement is quoted
 _LONGEST_SENTENCE = 120  # a longer one gets an ellipsis in place of further clauses
+_MOST_CALCULATIONS = 6  # of one step; the further ones are only counted
 
 
 def add_outcomes(trace: AnyTrace, prop: y.Property) -> AnyTrace:
@@ -70,6 +71,33 @@ def add_outcomes(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         replace(trace.steps[n], branches=tuple(dict.fromkeys(filter(None, found))))
         for n, found in lines.items()
     )
+
+
+def add_arithmetic(trace: AnyTrace, prop: y.Property) -> AnyTrace:
+    """Return the trace with the wide values that its steps pick, and the equations that matter."""
+    steps = []
+    for step, (picks, calculations) in find_arithmetic(trace, prop):
+        if (lines := _describe_calculations(trace, calculations, step.number)) or picks:
+            wraps = not all(one.only_rounds for one in calculations)
+            steps.append(replace(step, picks=picks, calculations=lines, wraps_or_caps=wraps))
+    final = _describe_calculations(trace, list_final_calculations(trace, prop))
+    return replace(trace.with_steps(steps), reasons=(*trace.reasons, *final))
+
+
+def _describe_calculations(
+    trace: TraceData, calculations: Iterable[Calculation], step: int = 0
+) -> tuple[str, ...]:
+    """Return a line for each calculation of a step, or without one, of the start or the property."""
+    lines: dict[str, None] = {}
+    for formula, name, _ in calculations:
+        quotes = name is not None and not (step and _is_title(trace, formula))
+        text = _state_value(name or formula.span, formula, quotes=quotes)
+        elements = join(", ", [equate(Name(one.name), one.value) for one in formula.elements])
+        binding = fill(" (with {})", abbreviate(elements)) if elements else ""
+        lines[Phrase("then " * formula.follows_write, text, binding)] = None
+    if (rest := len(lines) - _MOST_CALCULATIONS) > 1:
+        return *list(lines)[:_MOST_CALCULATIONS], f"… and {rest} more calculations"
+    return tuple(lines)
 
 
 def describe_test(trace: TraceData, step: Step) -> str:
@@ -182,7 +210,7 @@ class _Writer:
         """Return the values in an expression that is no condition."""
         self._stated.clear()
         self._follows_write = False
-        values = _write_formula(one) or _write_inputs(one)
+        values = write_formula(one) or _write_inputs(one)
         return join(", where ", [values, self._define_operands(one)])
 
     def _describe_reasons(self, reasons: Iterable[AnyReason], depth: int) -> Iterator[str]:
@@ -250,10 +278,14 @@ def _join(clauses: Sequence[str]) -> str:
 
 def _describe_definition(name: Span, definition: Computation, *, quotes: bool) -> str:
     """Return how the value of a local name or call is computed. With `quotes`, include the code."""
-    formula, value = _write_formula(definition), Phrase(definition.value or "")
+    inputs = write_formula(definition) or _write_inputs(definition)
+    is_shown = inputs and not _is_long(inputs)
+    return _state_value(name, definition, quotes=quotes) if is_shown else ""
+
+
+def _state_value(name: Span, definition: Computation, *, quotes: bool) -> str:
+    formula, value = write_formula(definition), Phrase(definition.value or "")
     inputs = formula or _write_inputs(definition)
-    if not inputs or _is_long(inputs):
-        return ""
     values = fill("{} = {}", formula, value) if formula else fill("{} with {}", value, inputs)
     code = _quote_definition(definition) if quotes else ""
     return fill("{} is {}", quote(write_span(name)), join(": ", [code, values]))
@@ -268,7 +300,7 @@ def _define(name: Computation, definition: Computation) -> str:
 
     Code that mentions the name itself, such as `x := f(x)`, is left out.
     """
-    if _write_formula(definition):
+    if write_formula(definition):
         return _describe_definition(name.span, definition, quotes=True)
     is_plain = (
         isinstance(name.expr, x.Call)
@@ -292,28 +324,13 @@ def _compare(one: Computation) -> str | None:
     ):
         return None
     operands = one.operands
-    sign, formulas = _SIGNS[e.op][not one.is_true], list(map(_write_formula, operands))
+    sign, formulas = _SIGNS[e.op][not one.is_true], list(map(write_formula, operands))
     sides = [text or side.value or "" for text, side in zip(formulas, operands, strict=True)]
     values: str = join(f" {sign} ", sides)
     if sign == "==" and not any(formulas):
         is_stated = any(isinstance(side, x.Lit) for side in e.args)
         values = "" if is_stated else Phrase("both are ", sides[0])
     return "" if _is_long(values) else values
-
-
-def _write_formula(one: Computation) -> str:
-    """Return an arithmetic expression or a range with values in place of its operands; else nothing."""
-    one = one.strip_conversion()
-    if not isinstance(e := one.expr, x.Apply) or e.op not in (*_ARITHMETIC, Op.RANGE):
-        return ""
-    if not isinstance(one.syntax, ast.Binary | ast.Interval):
-        return ""
-    texts = []
-    for n, operand in enumerate(map(Computation.strip_conversion, one.operands)):
-        text, inner = _write_formula(operand), operand.expr
-        is_chained = not n and isinstance(inner, x.Apply) and {e.op, inner.op} <= {*_ADDITIVE}
-        texts.append(fill("({})", text) if text and not is_chained else text or operand.value or "")
-    return join(".." if e.op is Op.RANGE else f" {OPS[e.op].spellings[0][1]} ", texts)
 
 
 def _write_inputs(one: Computation) -> str:

@@ -1,6 +1,5 @@
 """Compares the values that a picture gives for conditions and local names with those of the run."""
 
-import ast
 import operator
 import re
 
@@ -17,6 +16,7 @@ _RELATIONS = {
     ">=": operator.ge,
 }
 _PATH = r"[A-Za-z_]\w*(\.[A-Za-z_]\w*|\.\d+)*"
+_EQUATION = r"`[^`]+` is (?:`[^`]+`: )?((?:[-\d (]|min\(|max\()[^=`]*) = (-?\d+)(?: \(with .*)?"
 _CLAUSE = re.compile(r"`([^`]+)`(?: is (true|false))?(?:: (.*?))?(?: \((?:with|from) .*)?")
 
 
@@ -29,8 +29,8 @@ def list_claims(text, find_values):
     for separator in (", so ", ", as ", ", where "):
         parts = [piece for part in parts for piece in split(part, separator)]
     for part in parts:
-        if found := re.fullmatch(r"`[^`]+` is (?:`[^`]+`: )?([-\d (][^=`]*) = (-?\d+)", part):
-            if (number := _calculate(found[1])) is not None:
+        if found := re.fullmatch(_EQUATION, part):
+            if (number := calculate(found[1])) is not None:
                 yield number == int(found[2])
         elif found := _CLAUSE.fullmatch(part):
             code, holds, values = found[1], found[2] != "false", found[3]
@@ -46,7 +46,7 @@ def _compare(code, holds, values, find_values):
     if not (sign and shown):
         return
     yield shown == (sign if holds else _OPPOSITES[sign])
-    numbers = list(map(_calculate, sides))
+    numbers = list(map(calculate, sides))
     if shown in _RELATIONS and None not in numbers:
         yield _RELATIONS[shown](*numbers)
     for name, value in zip(names, sides, strict=True):
@@ -66,15 +66,9 @@ def _look_up(name, text, find_values):
         yield any(is_short_for(drawn, one) or is_short_for(one, drawn) for one in values)
 
 
-def _calculate(text):
-    """Return the value of a sum or product of numbers; None for any other text."""
-    if not re.fullmatch(r"[-+* ()\d]+", text):
+def calculate(text):
+    """Return the value of arithmetic on numbers; None for any other text. Python rounds as dsmc does."""
+    if not re.fullmatch(r"([-+*(), \d]|<<|>>|div|mod|min|max)+", text):
         return None
-    operators = {ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul}
-
-    def evaluate(node):
-        if isinstance(node, ast.BinOp):
-            return operators[type(node.op)](evaluate(node.left), evaluate(node.right))
-        return ast.literal_eval(node)
-
-    return evaluate(ast.parse(text, mode="eval").body)
+    value = eval(text.replace("div", "//").replace("mod", "%"))
+    return value if isinstance(value, int) else None

@@ -7,6 +7,7 @@ from dsmc.ir.names import written
 from dsmc.ir.stmt import binds, walk
 from tests.support.pictures.conditions import list_claims
 from tests.support.pictures.reading import Picture
+from tests.support.pictures.repetitions import is_repetition, list_repeated
 from tests.support.pictures.run import Run
 from tests.support.pictures.values import Tree, is_short_for, parse, split
 
@@ -39,6 +40,9 @@ class Comparison:
         self.falsehoods, self.counts = [], Counter()
         self._steps = self._assign_steps()
         for line in self.picture.lines:
+            if repeated := list_repeated(line):
+                self._check_repetition(line, repeated)
+                continue
             self._check_actor(line)
             for number in self._steps[line.number]:
                 self._check_time(line.time, number)
@@ -61,7 +65,7 @@ class Comparison:
     def _assign_steps(self):
         """Return the steps of each line by its number: those up to the next line that are not omitted."""
         lines, run = self.picture.lines, self.run
-        folded = {n for line in lines for n in self._list_folded(line)}
+        folded = {n for line in lines for n in (*self._list_folded(line), *list_repeated(line))}
         skipped = {*self.picture.omitted, *folded, *filter(run.is_tick, range(run.length + 1))}
         found = {}
         for line, end in zip(
@@ -74,7 +78,7 @@ class Comparison:
             later = [
                 n for n in range(line.number + 1, min(end, run.length + 1)) if n not in skipped
             ]
-            found[line.number] = [min(line.number, run.length), *later]
+            found[line.number] = list_repeated(line) or [min(line.number, run.length), *later]
         return found
 
     def _list_folded(self, line):
@@ -98,6 +102,13 @@ class Comparison:
         is_true &= run.find_actor(steps[0]) == (found[2] or _get_node(line.actor))
         self._expect("rounds", is_true and not run.list_lasting_changes(steps), line.number)
         self._check_time(found[3] or line.time, steps[0])
+
+    def _check_repetition(self, line, steps):
+        self._expect("rounds", is_repetition(self.run, line), line.number)
+        self._check_time(line.time, line.number)
+        for text in line.texts[2:]:
+            if not text.text.endswith(" …"):
+                self._check_changes(text.text, "", steps[0] - 1, steps[-1], text.text)
 
     def _check_time(self, text, number):
         """The time is real, or else that of each clock of the acting node."""
@@ -151,7 +162,7 @@ class Comparison:
             return not (until or bar.has_cap) and abs(bar.bottom - self.picture.bottom) < 1
         expiry = str(run.find_time(ends[0])) if run.counts_down(ends[0]) else None
         above = [line.number for line in self.picture.lines if line.y < bar.bottom + 1]
-        is_level = above == [line.number for line in self.picture.lines if line.number <= ends[0]]
+        is_level = above == [n for n, steps in self._steps.items() if steps[0] <= ends[0]]
         return is_level and until == expiry and bar.has_cap == bool(expiry)
 
     def _check_actor(self, line):

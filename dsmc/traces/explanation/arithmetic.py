@@ -1,0 +1,195 @@
+"""Selects the arithmetic that a trace shows: the wide values that are rounded, wrapped or capped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple, TypeGuard
+
+from dsmc.base.frozen import cache_on_node
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_enclosing, list_syntax
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.access import head_of, list_conditions
+from dsmc.ir.names import written
+from dsmc.ir.ops import Op
+from dsmc.ir.width import is_wide_domain, list_wide_choices
+from dsmc.traces.explanation.computations import (
+    AnyReason,
+    Computation,
+    Reason,
+    Recorder,
+    has_wide_operand,
+)
+from dsmc.traces.explanation.dataflow import Dataflow
+from dsmc.traces.explanation.slicing import list_accesses
+from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer
+from dsmc.traces.record.code import is_quotable, is_written
+from dsmc.traces.record.data import Change, Execution, Step, TraceData
+from dsmc.traces.record.locations import locate
+from dsmc.traces.record.phrases import Name, Phrase
+from dsmc.traces.record.terms import Shown
+
+_LOSSY = (Op.DIV, Op.MOD, Op.LEAST, Op.GREATEST)
+
+
+class Calculation(NamedTuple):
+    """A formula that rounds, wraps or caps a value. `name` is the local name or call that it defines."""
+
+    formula: Computation
+    name: Span | None
+    only_rounds: bool
+
+
+class Arithmetic(NamedTuple):
+    """The wide choices and the calculations of a step that matter. A choice has no earlier value."""
+
+    picks: tuple[Change, ...]
+    calculations: list[Calculation]
+
+
+def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, Arithmetic]]:
+    """Yield each step with its arithmetic, from the last one to the start."""
+    run = trace.execution
+    if run is None or not (list_wide_choices(run.system) or _has_lossy_code(run.system)):
+        return
+    accesses = [*(run.accesses or list_accesses(trace))]
+    accesses[0] = [*Tracer(run.system).list_initial(run.first_events, trace.states[0])]
+    flow, recorder = Dataflow(trace, prop), Recorder(run.system)
+    for step in reversed(trace.recorded):
+        needed = flow.select(number := step.number, accesses[number])
+        picks = _list_picks(step, run, needed) if number else _list_initial_choices(step, needed)
+        recorded = recorder.record(number, trace.states[number - 1] if number else {}, needed)
+        found = [one for _, whole in recorded for one in _search(whole, _find_name(whole))]
+        yield step, Arithmetic(tuple(picks), found)
+
+
+def _list_picks(step: Step, run: Execution, needed: Sequence[Access]) -> Iterator[Change]:
+    """In a step without a record, such as one that fails, every pick may matter."""
+    statements = [one.evaluation.statement for one in needed if one.evaluation]
+    for pick, value in run.get_picked(step.number):
+        if is_written(pick.span) and (pick in statements or len(statements) < len(needed)):
+            name, shown = Phrase(Name(written(pick.name))), Phrase(Shown(pick.type, value))
+            yield Change(name, "", shown, step.lane)
+
+
+def _list_initial_choices(start: Step, needed: Sequence[Access]) -> Iterator[Change]:
+    statements = (one.evaluation.statement for one in needed if one.evaluation)
+    picks = (one for one in statements if isinstance(one, s.Pick) and is_wide_domain(one.domain))
+    names = {Location("", (pick.name,)) for pick in picks}
+    chosen = [one.target for one in needed if one.target and not names.isdisjoint(one.sources)]
+    for change in start.changes:
+        if change.place and any(map(locate(change.place).overlaps, chosen)):
+            yield change
+
+
+def list_final_calculations(trace: TraceData, prop: y.Property) -> Iterator[Calculation]:
+    """Yield the calculations of a property that the last state decides."""
+    run = trace.execution
+    if not isinstance(prop, y.Invariant | y.Quiescent | y.Reachable) or trace.diagnosis:
+        return
+    if run and _has_lossy_code(run.system):
+        state = trace.states[-1]
+        access = Access(frozenset(), evaluation=Evaluation(prop.expr, state, {}))
+        for _, whole in Recorder(run.system).record(trace.length, state, [access]):
+            yield from _search(whole)
+
+
+@cache_on_node
+def _has_lossy_code(system: y.System) -> bool:
+    roots = [*list_conditions(system), *s.all_exprs(system.init)]
+    roots += (function.body for function in system.functions)
+    for action in system.actions:
+        roots += (*head_of(action), *s.all_exprs(action.body))
+    return any(_may_lose(part) for root in roots for part in x.walk(root))
+
+
+def _may_lose(e: x.Expr) -> TypeGuard[x.Apply]:
+    """Is it an operator of the spec that can round, wrap or cap a wide value?"""
+    return isinstance(e, x.Apply) and e.op in _LOSSY and has_wide_operand(e) and is_quotable(e.span)
+
+
+def _find_name(value: Computation) -> Span | None:
+    """Return the name that a `let` gives to a value."""
+    if _may_contain_loss(value.expr) and is_quotable(value.span):
+        match list_syntax(find_enclosing(value.span))[0]:
+            case ast.Let((name,), bound) if bound.span == value.span:
+                return name.span
+    return None
+
+
+def _may_contain_loss(e: x.Expr) -> bool:
+    return any(isinstance(part, x.Call) or _may_lose(part) for part in x.walk(e))
+
+
+def _search(one: Computation, name: Span | None = None) -> Iterator[Calculation]:
+    """Yield the calculations that a value rests on, each after those of its operands."""
+    if not _may_contain_loss(one.expr):
+        return
+    one = one.strip_conversion()
+    if one.expr.type == t.BOOL:
+        for condition in _list_conditions(one.list_reasons()):
+            for part in condition.list_evaluated():
+                yield from _search(part)
+    elif one.operation:
+        parts = list(_list_terms(one))
+        for part in parts:
+            if not part.operation:
+                yield from _search(part)
+        losses = [part.expr for part in parts if _loses(part)]
+        if losses and one.value and is_quotable(one.span):
+            only_rounds = all(isinstance(e, x.Apply) and e.op is Op.DIV for e in losses)
+            yield Calculation(one, name, only_rounds)
+    elif parts := list(one.list_evaluated()):
+        for part in parts[:-1]:
+            yield from _search(part)
+        if isinstance(one.expr, x.Call) and is_quotable(one.span):
+            name = one.span
+        passes_on = isinstance(one.expr, x.Call | x.Cond | x.Let)
+        yield from _search(parts[-1], name if passes_on else None)
+
+
+def _list_conditions(reasons: Iterable[AnyReason]) -> Iterator[Computation]:
+    for reason in reasons:
+        if isinstance(reason, Reason):
+            yield reason.condition
+        else:
+            yield from _list_conditions(reason.reasons)
+
+
+def _list_terms(formula: Computation) -> Iterator[Computation]:
+    """Yield a formula, and its operands at all levels."""
+    yield formula
+    for operand in formula.operation.operands if formula.operation else ():
+        yield from _list_terms(operand)
+
+
+def _loses(one: Computation) -> bool:
+    """Does an operator round, wrap or cap, with the values that it has here?
+
+    `(n + 50) div 100` rounds even if it leaves no remainder, so each summand is tested. Of `min` and `max`,
+    a constant operand is the cap. If there is none, either operand may be.
+    """
+    if not (_may_lose(e := one.expr) and one.value):
+        return False
+    left, right = one.operands
+    if e.op is Op.DIV:
+        return any(_get_number(part) % _get_number(right) for part in _list_summands(left))
+    if e.op is Op.MOD:
+        return _get_number(one) != _get_number(left)
+    varying = (part for part in (left, right) if not isinstance(part.expr, x.Lit))
+    return any(_get_number(part) != _get_number(one) for part in varying)
+
+
+def _list_summands(one: Computation) -> list[Computation]:
+    if isinstance(one.expr, x.Apply) and one.expr.op in (Op.ADD, Op.SUB):
+        return [part for operand in one.operands for part in _list_summands(operand)]
+    return [one]
+
+
+def _get_number(one: Computation) -> int:
+    assert one.value is not None
+    return int(one.value.value)

@@ -1,0 +1,76 @@
+"""Finds the values that the wide `pick` statements of a run have chosen.
+
+A step reports only its parameters, events and next state, and a chosen value may be in none of them. So the
+step is taken again, in a copy of the system that marks each such value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+from weakref import WeakKeyDictionary
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import cache_on_node, replace
+from dsmc.engine.machine import State
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.system import Action
+from dsmc.ir.types import Value
+from dsmc.ir.width import is_wide_domain
+
+#: The kind of these marks. Their text is a position in `list_wide_picks`.
+_PICKED = "picked"
+_marking: WeakKeyDictionary[PythonMachine, PythonMachine] = WeakKeyDictionary()
+
+
+class Picked(NamedTuple):
+    """A wide `pick`, and the value that it has chosen."""
+
+    statement: s.Pick
+    value: Value
+
+
+@cache_on_node
+def list_wide_picks(action: Action) -> list[s.Pick]:
+    """Return the `pick` statements of an action that are wide choices."""
+    picks = (one for one in s.walk(action.body) if isinstance(one, s.Pick))
+    return [one for one in picks if is_wide_domain(one.domain)]
+
+
+def find_picked(
+    machine: PythonMachine, first: State, steps: Sequence[TracedStep]
+) -> tuple[tuple[Picked, ...], ...]:
+    """Return the values that each step picks, by its number; nothing if the run has no wide `pick`."""
+    if not any(list_wide_picks(step.action) for step in steps):
+        return ()
+    sources = (first, *(step.target for step in steps))
+    return ((), *map(partial(_retake, machine), sources, steps))
+
+
+def _retake(machine: PythonMachine, source: State | None, step: TracedStep) -> tuple[Picked, ...]:
+    """If several values give the same step, take the first, as the replay does."""
+    if source is None or not (picks := list_wide_picks(step.action)):
+        return ()
+    if machine not in _marking:
+        actions = tuple(map(_mark_picks, machine.system.actions))
+        _marking[machine] = machine.for_system(replace(machine.system, actions=actions))
+    for other in _marking[machine].follow_key(source, step.key):
+        events = tuple(event for event in other.events if event.kind != _PICKED)
+        if (other.target, events, other.error) == (step.target, step.events, step.error):
+            marks = (event for event in other.events if event.kind == _PICKED)
+            return tuple(Picked(picks[int(mark.text)], mark.values[0]) for mark in marks)
+    return ()
+
+
+def _mark_picks(action: Action) -> Action:
+    positions = {id(pick): n for n, pick in enumerate(list_wide_picks(action))}
+
+    def mark(block: s.Block) -> Iterator[s.Statement]:
+        for one in block:
+            yield s.map_parts(one, lambda e: e, lambda inner: tuple(mark(inner)))
+            if isinstance(one, s.Pick) and id(one) in positions:
+                yield s.Mark(_PICKED, (x.Local(one.name, one.type),), str(positions[id(one)]))
+
+    return replace(action, body=tuple(mark(action.body))) if positions else action

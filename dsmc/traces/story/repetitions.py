@@ -1,0 +1,160 @@
+"""Finds the rounds of a run that differ only in their numbers, so that all but two can be folded.
+
+A round is a sequence of steps that the run takes several times in a row. Ticks between them do not count.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterator, Sequence
+from itertools import groupby, pairwise
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.ir import types as t
+from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.phrases import Arguments, Equation, Part, Place, StepRef, list_parts, select
+from dsmc.traces.record.terms import Form, Shown, Term, expand
+from dsmc.traces.record.timers import is_tick
+from dsmc.traces.story import captions
+from dsmc.traces.wording import words
+
+#: A fold hides at least so many rounds and steps, and a round has at most so many steps.
+_FEWEST_ROUNDS, _FEWEST_STEPS, _LONGEST_ROUND = 3, 6, 60
+
+
+class Repetition(NamedTuple):
+    """Successive `rounds` that are folded. Their `steps` include the ticks between them. `model` has the
+    numbers of the steps of the round before them.
+    """
+
+    rounds: int
+    steps: range
+    model: range
+
+
+def find_repetitions(trace: TraceData, kept: Collection[int] = ()) -> list[Repetition]:
+    """Return the rounds to fold. The first and the last of their kind stay, and so does every round with a
+    step that is `kept`, or that a mark or a sentence refers to.
+    """
+    if (run := trace.execution) is None:
+        return []
+    end = trace.length if trace.loop is None else trace.loop
+    steps = [step for step in trace.steps[1 : end + 1] if not is_tick(run.steps[step.number - 1])]
+    if max(Counter(step.action for step in steps).values(), default=0) < _FEWEST_ROUNDS + 2:
+        return []
+    shapes: dict[Hashable, int] = {}
+    sequence = [shapes.setdefault(_find_shape(trace, step), len(shapes)) for step in steps]
+    fixed, found = {*kept, *_list_referenced(trace)}, list[Repetition]()
+    for starts in _find_periods(sequence):
+        rounds = [range(steps[a].number, steps[b - 1].number + 1) for a, b in pairwise(starts)]
+        found += _split(rounds, fixed)
+    return [one for one in found if len(one.steps) >= _FEWEST_STEPS]
+
+
+def _find_periods(sequence: Sequence[int]) -> Iterator[range]:
+    """Yield the bounds of the rounds of each repeating part. At each position, the longest part wins."""
+    start = 0
+    while start < len(sequence):
+        best = range(start, start + 1)
+        for length in range(1, min(_LONGEST_ROUND, len(sequence) - start) + 1):
+            end = start + length
+            if end < best[-1] and length % best.step == 0:
+                continue  # several rounds at once would end at the same place
+            while end < len(sequence) and sequence[end] == sequence[end - length]:
+                end += 1
+            bounds = range(start, end + 1, length)
+            if len(bounds) - 1 >= _FEWEST_ROUNDS + 2 and bounds[-1] > best[-1]:
+                best = bounds
+        if len(best) > 1:
+            yield best
+        start = max(best[-1], start + 1)
+
+
+def _split(rounds: Sequence[range], kept: Collection[int]) -> Iterator[Repetition]:
+    """Yield the folds between the first and the last round. A round includes the ticks before it."""
+
+    def is_free(n: int) -> bool:
+        return not any(number in kept for number in range(rounds[n - 1].stop, rounds[n].stop))
+
+    for is_folded, group in groupby(range(1, len(rounds) - 1), is_free):
+        if is_folded and len(numbers := list(group)) >= _FEWEST_ROUNDS:
+            steps = range(rounds[numbers[0]].start, rounds[numbers[-1]].stop)
+            yield Repetition(len(numbers), steps, rounds[numbers[0] - 1])
+
+
+def _list_referenced(trace: TraceData) -> Iterator[int]:
+    """Yield the steps that a mark, a sentence, a bar or a highlighted arrow needs."""
+    yield from captions.find_marked(trace)
+    texts = [words.title(trace), *trace.reasons, *words.why(trace), *words.list_captioned(trace)]
+    texts += [trace.witness.context] if trace.witness else []
+    yield from (one.number for text in texts for one in select(text, StepRef))
+    yield from (tag.step or 0 for tag in trace.tags)
+    yield from (n or 0 for bar in trace.operations for n in (bar.begun, bar.ended))
+    edges = trace.anomaly.dependencies if trace.anomaly else ()
+    yield from (number for edge in edges for number in edge.steps)
+    highlighted = {*trace.missed, *trace.chain}
+    for m in trace.messages:
+        if m.number in highlighted or m.copy_of is not None:
+            original = m if m.copy_of is None else trace.message(m.copy_of)
+            yield from (original.sent, m.sent, m.ended or 0)
+    yield from (step.number for step in trace.steps if step.fault and not step.lost)
+    yield from (step.number for step in trace.steps if step.crashed or step.restarted or step.cut)
+    yield from (step.number for step in trace.steps for one in step.cited if one.was != one.now)
+
+
+def _find_shape(trace: TraceData, step: Step) -> Hashable:
+    """Return what is shown of a step, apart from its numbers and whether a division happens to round."""
+    texts = [step.title, *step.branches, *step.said, *step.emits]
+    texts += (text for one in step.changes for text in (one.name, one.was, one.now))
+    texts += words.describe_abstract(step)
+    sent = [(m.receiver, _mask_text(m.label)) for m in map(trace.message, step.sent)]
+    actor = step.lane, step.action, step.thread
+    return actor, step.wraps_or_caps, tuple(sent), tuple(map(_mask_text, texts))
+
+
+def _mask_text(text: str) -> Hashable:
+    return tuple(map(_mask, list_parts(text)))
+
+
+def _mask(part: Part) -> Hashable:
+    match part:
+        case Shown() | Term():
+            return _mask_term(expand(part))
+        case Equation(value):
+            return _mask(value)
+        case Arguments(items):
+            return tuple(_mask(one.value) for one in items)
+        case Place(variable, _, node, keys):
+            return variable, node, tuple(map(_mask, keys))
+    return str(part)
+
+
+def _mask_term(term: Term) -> Hashable:
+    """A collection may grow or shrink by elements that differ only in their numbers."""
+    if term.source and isinstance(term.source.type, t.Int):
+        return None
+    items = [(item.key and _mask_term(item.key), _mask_term(item.term)) for item in term.items]
+    is_collection = term.form in (Form.SET, Form.SEQUENCE, Form.MAP)
+    return frozenset(items) if is_collection else (term.head, *items)
+
+
+def describe_repetition(one: Repetition) -> tuple[str, str]:
+    """Return how many rounds a fold hides, and then which steps."""
+    first, last = one.model[0], one.model[-1]
+    model = f"step {first}" if first == last else f"steps {first} to {last}"
+    rounds = f"{one.rounds:,} more rounds like {model}, apart from their numbers"
+    return rounds, f"{len(one.steps):,} steps: {one.steps[0]} to {one.steps[-1]}"
+
+
+def list_net_changes(trace: TraceData, one: Repetition, *, only_relevant: bool) -> list[Change]:
+    """Return the first and the last value of each variable that the folded steps leave changed."""
+    found: dict[object, Change] = {}
+    wanted: set[object] = set()
+    for step in trace.steps[one.steps.start : one.steps.stop]:
+        for change in (change for change in step.changes if change.was):
+            key = change.owner, change.name
+            found[key] = replace(change, was=found.get(key, change).was)
+            if not (only_relevant and change in step.incidental):
+                wanted.add(key)
+    return [change for key, change in found.items() if key in wanted and change.was != change.now]
