@@ -301,7 +301,7 @@ _TESTS_OF_CHOICES = {
         *("($test and $test)", "($test or $test)", "not ($test)", "(flag implies $test)"),
         *("v in $limit..$limit", "v in {LOW, $state}", "(v, flag) == ($state, true)"),
         *("(cap != none and v $compare cap?)", "cap == some(v)", "v in log"),
-        *("(forall e in log: e $compare v)", "(exists u in Amount: u > $state and u + v == 1)"),
+        *("(forall e in log: e $compare v)", "(exists u in LOW..HIGH: u > $state and u + v == 1)"),
         "fee(v + 1) $compare $limit",
     ),
 }
