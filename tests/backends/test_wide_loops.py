@@ -16,8 +16,8 @@ from dsmc.ir.ops import Op
 HEAD = "var x: 0..1 = 0\naction move { x := 1 }\ninvariant small { x < 2 }\n"
 WIDE = "0..100000000000"
 LOOPS = {
-    "forall": f"invariant p {{ forall k in {WIDE}: (k + x) mod 7 < 8 - x }}",
-    "exists": f"invariant p {{ exists k in {WIDE}: (k + x) mod 7 > 8 - x }}",
+    "forall": f"invariant p {{ forall k in {WIDE}: (k * k + x) mod 7 < 8 - x }}",
+    "exists": f"invariant p {{ exists k in {WIDE}: (k * k + x) mod 7 > 8 - x }}",
     "sum": f"invariant p {{ sum((k + x) mod 2 for k in {WIDE}) > 0 }}",
     "set": f"invariant p {{ {{k + x for k in {WIDE}}}.len > 0 }}",
     "sequence": f"invariant p {{ [k + x for k in {WIDE}].len > 0 }}",

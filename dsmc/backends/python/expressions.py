@@ -20,7 +20,7 @@ from dsmc.backends.python.access import Access, Pool
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
-from dsmc.ir.system import System
+from dsmc.ir.total import Functions
 from dsmc.ir.types import Type
 
 
@@ -31,10 +31,10 @@ class Expressions(ABC):
     """
 
     def __init__(
-        self, pool: Pool, places: dict[str, int | str], system: System | None = None
+        self, pool: Pool, places: dict[str, int | str], functions: Functions | None = None
     ) -> None:
         self.pool = pool
-        self.system = system
+        self.functions = functions or {}
         self.places = dict(places)
         self.word = "p"
         self.old_word = "old_p"

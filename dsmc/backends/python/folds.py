@@ -20,9 +20,9 @@ from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.stmt import Pick
-from dsmc.ir.system import Param, System
+from dsmc.ir.system import Param
 from dsmc.ir.types import Type
-from dsmc.ir.width import is_wide_domain, list_wide_choices
+from dsmc.ir.width import is_wide_domain
 
 #: A loop over a domain that can have more values polls at each of them.
 _SHORT_LOOP = 256
@@ -143,18 +143,9 @@ def each(emit: Expressions, e: x.Fold, body: str, condition: x.Expr = x.TRUE) ->
     return text + ")"
 
 
-def _restrict(e: x.Fold, system: System) -> x.Fold:
-    """Skip the values that the symbolic engine skips, in a system whose runs it may have found."""
-    is_wide = any(is_wide_domain(binder.domain, t.MAX_DENSE) for binder in e.binders)
-    if is_wide and list_wide_choices(system):
-        return restrict_quantifier(e, system.functions_by_name)
-    return e
-
-
 def quantified(emit: Expressions, e: x.Fold) -> str:
     """`forall` or `exists` as a test."""
-    if emit.system:
-        e = _restrict(e, emit.system)
+    e = restrict_quantifier(e, emit.functions)
     every = e.quantifier is x.Quantifier.FORALL
     parts = written_out(e)
     if parts is None:

@@ -42,7 +42,7 @@ class Steps:
 
     def expressions(self) -> Expressions:
         """What writes expressions that look at a state."""
-        return Emitter(self._pool, self._layout.places(), self._system)
+        return Emitter(self._pool, self._layout.places(), self._system.functions_by_name)
 
     def _statements(self, body: s.Block) -> Statements:
         logs = any(isinstance(st, s.Assert) for st in s.walk(body))
