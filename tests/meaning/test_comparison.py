@@ -118,3 +118,15 @@ def test_a_range_error_in_a_history_leaves_other_properties_decided():
     invariant untouched { A.1.n == 0 }
     guarantee exactly_once(cast)""")
     assert outcome.agrees, str(outcome)
+
+
+def test_a_range_error_in_one_guard_leaves_other_handlers_enabled():
+    outcome = compare_text("""message Put
+    role A {
+      var seen: seq<bool, 1> = []
+      on start { send Put to self }
+      on Put { seen := [true] }
+      on Put when seen.first { skip }
+    }
+    reachable taken { A.1.seen != [] }""")
+    assert outcome.agrees, str(outcome)

@@ -247,9 +247,13 @@ def handle(run, letter):
                     is_new = after.state != run.state  # a repeat completes nothing
                     is_complete = is_new and any(list_held_quorums(after, quorum, letter))
                     yield from fire_quorum(after, quorum, letter) if is_complete else [after]
-        accepted, is_busy = [], False
-        for handler in role.list_routines(ast.Handler):
-            context = run.make_context(handler.scope)
+    except RangeError:
+        yield run.fork(has_failed=True)
+        return
+    accepted, is_busy = [], False
+    for handler in role.list_routines(ast.Handler):
+        context = run.make_context(handler.scope)
+        try:
             bound = match(handler.node, letter.sender, letter.message, context)
             if bound is None:
                 continue
@@ -259,9 +263,8 @@ def handle(run, letter):
             else:
                 for mutant in faults.list_mutants(run, form.name):
                     yield from roles.start_routine(mutant, handler, bound)
-    except RangeError:
-        yield run.fork(has_failed=True)
-        return
+        except RangeError:  # another handler may still take the message
+            accepted.append(run.fork(has_failed=True))
     yield from accepted
     if is_counted and counting and not is_busy and all(one.kind != run.kind for one in accepted):
         yield run
