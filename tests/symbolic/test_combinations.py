@@ -10,9 +10,11 @@ from dsmc.analyses.simulation import simulate
 from dsmc.backends.python.wide import build_machine, needs_sampling
 from dsmc.backends.symbolic.combinations import Sampling
 from dsmc.checker.api import check, load
+from dsmc.checker.audit.values import TooManyValuesError, thin_out
 from dsmc.engine.judge import expand
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.simulate import Plan
+from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import words
 
 MONEY = "const TOP = 1000000000\ntype Money = 0..TOP\n"
@@ -62,6 +64,22 @@ def test_a_run_is_built_and_a_proof_is_audited(spec, name):
     trace = next(result.trace for result in report.results if result.name == "bad")
     keys = encode_path(trace.execution)
     assert Session(job).list_choices(keys)["violated"] == ["bad"]
+    assert reproduces(job, export_scenario(job, trace, "spec.dsm"))
+
+
+def test_small_ranges_in_a_known_state_do_not_multiply_the_search(spec):
+    report = check(load(spec(SMALL_RANGES.replace("pick v in 5..TOP; m[k] := v", "m[k] := 50")))[0])
+    assert (words(report)["bad"], words(report)["good"]) == ("violated", "holds")
+    assert report.statistics.states == 2
+
+
+def test_the_audit_of_reductions_leaves_a_step_that_rejects_all_its_values(lowered):
+    text = PICKS.replace(" where v > 100 * k", "").replace(
+        ":= v }", ":= v }; require m[10] == 4711"
+    )
+    machine = thin_out(lowered(text))
+    with pytest.raises(TooManyValuesError):
+        expand(machine, machine.initial()[0][0])
 
 
 @pytest.mark.usefixtures("bounded_values")

@@ -14,13 +14,11 @@ class Chooser:
     def __init__(self, explorer: Explorer, narrow: int) -> None:
         self._explorer, self._narrow = explorer, narrow
         self.pick = explorer.pick
-        #: The most values of a range with known ends that fork, instead of giving an unknown.
-        self.most_listed = narrow
 
-    def choose_integer(self, name: str, of: Type, low: Number, high: Number) -> Number:
-        """Return any integer of a range. In some states, the range of a wide choice is narrow."""
+    def choose_integer(self, name: str, of: Type, most: int, low: Number, high: Number) -> Number:
+        """Return any integer of a range. In a state where that has at `most` so many values, it forks."""
         value: Number
-        if isinstance(low, int) and isinstance(high, int) and high - low < self.most_listed:
+        if isinstance(low, int) and isinstance(high, int) and high - low < most:
             value = self.pick(range(low, high + 1))
         else:
             value = self._explorer.choose_between(low, high)

@@ -79,7 +79,7 @@ def combine(chosen: Iterable[tuple[str, Type, Register]]) -> Combination:
 
 def find_most_listed(step: WideChoices) -> int:
     """Return the most values of a range that is listed in full, in a state where it is that small."""
-    return _BREADTHS.get(step.most, 1) or NARROW
+    return _BREADTHS.get(max(step.most, 1), 1) or NARROW
 
 
 def draw_register(of: Type, ends: Ends, random: Random) -> Register:

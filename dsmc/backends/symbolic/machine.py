@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import PurePath
 from typing import TypeAlias
 
@@ -10,7 +11,7 @@ from dsmc.backends.symbolic.choosing import Chooser
 from dsmc.backends.symbolic.expressions import Expressions
 from dsmc.backends.symbolic.flow import Flow
 from dsmc.backends.symbolic.operations import are_equal, differ_plainly
-from dsmc.backends.symbolic.paths import Condition, Explorer, Path, UnsupportedError
+from dsmc.backends.symbolic.paths import Condition, Explorer, Path, Term, UnsupportedError
 from dsmc.backends.symbolic.statements import Code, Compiler
 from dsmc.backends.symbolic.tokens import Reported
 from dsmc.base.source import NOWHERE, Span
@@ -19,6 +20,8 @@ from dsmc.ir.expr import Expr
 from dsmc.ir.system import System
 from dsmc.ir.types import Value
 from dsmc.ir.width import NARROW
+from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain
+from dsmc.smt.linear.solver import OpenQueryError
 
 #: The value of each variable, and last the values that were reported to observers.
 Values: TypeAlias = tuple[Value, ...]
@@ -26,6 +29,8 @@ Values: TypeAlias = tuple[Value, ...]
 Test: TypeAlias = Callable[..., list[Path]]
 #: Longer code is not quoted in a message.
 _QUOTED = 60
+#: States with at most so many terms are compared term by term, which seldom needs Z3.
+_FEW_TERMS = 8
 
 
 class SymbolicMachine:
@@ -48,8 +53,7 @@ class SymbolicMachine:
         #: The type of each item of a state.
         self.types = (*(variable.type for variable in system.variables), reported.type)
         expressions = Expressions(system, narrow, observe or reported.observe)
-        self.chooser = Chooser(explorer, narrow)
-        self._compiler = Compiler(system, expressions, self.chooser, reported)
+        self._compiler = Compiler(system, expressions, Chooser(explorer, narrow), reported)
         self._actions: dict[int, Code] = {}
         numbered = enumerate(system.variables)
         self._channels = [
@@ -86,6 +90,37 @@ class SymbolicMachine:
         if any(differ_plainly(*triple) for triple in changed):
             return [Path(False, condition, ())]
         return self.explorer.explore(condition, lambda: all(are_equal(*each) for each in changed))
+
+    def equate(
+        self, one: Values, known: Values, condition: Condition, variables: Sequence[int]
+    ) -> Condition | None:
+        """Return a condition under which a state with many terms equals a concrete one, part for part.
+
+        That takes one query, where `compare` takes some for each term. None does not mean that they differ.
+        """
+        left, right = (tuple(state[n] for n in variables) for state in (one, known))
+        pairs: list[tuple[Term, int]] = []
+        if not _pair_terms(left, right, pairs) or len(pairs) <= _FEW_TERMS:
+            return None
+        equations = (constrain(term.linear.plus(Linear((), -n)), EQUAL) for term, n in pairs)
+        constraints = (*condition.constraints, *dict.fromkeys(equations))
+        with suppress(OpenQueryError):
+            if False not in constraints:
+                kept = tuple(one for one in constraints if isinstance(one, Constraint))
+                if self.explorer.solver.is_satisfiable(kept):
+                    return Condition(kept, condition.fresh)
+        return None
+
+
+def _pair_terms(value: Value, known: Value, pairs: list[tuple[Term, int]]) -> bool:
+    """Add each term of a value with the number in its place. Return whether all other parts are equal."""
+    if isinstance(value, Term):
+        pairs.append((value, known))
+        return True
+    if type(value) is not tuple:
+        return bool(value == known)
+    parts = zip(value, known, strict=False)
+    return len(value) == len(known) and all(_pair_terms(*part, pairs) for part in parts)
 
 
 def _count_elements(of: t.Type, channel: Value) -> int:

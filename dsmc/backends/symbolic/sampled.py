@@ -24,14 +24,7 @@ from dsmc.backends.codec import Register, encode, members
 from dsmc.backends.python.access import ValueLister
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.symbolic.combinations import (
-    Ends,
-    Offers,
-    Sampling,
-    combine,
-    draw_register,
-    find_most_listed,
-)
+from dsmc.backends.symbolic.combinations import Ends, Offers, Sampling, combine, draw_register
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.paths import (
     Condition,
@@ -50,7 +43,7 @@ from dsmc.ir import types as t
 from dsmc.ir.history import UNDECIDED
 from dsmc.ir.system import Fairness, System
 from dsmc.ir.types import Type, Value
-from dsmc.ir.width import WideChoices, has_wide_integer, is_wide_domain, summarise_wide_choices
+from dsmc.ir.width import WideChoices, chooses_widely, has_wide_integer, is_wide_domain
 from dsmc.smt.linear.constraints import Linear, collect_intervals, estimate_interval, is_finite
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
@@ -115,8 +108,7 @@ class SampledMachine(PythonMachine):
         wanted, paths = tuple(values.get(v.name) for v in variables), self._list_paths(state)
 
         def list_agreeing(numbers: Sequence[int]) -> list[Path]:
-            parts = (part for path in paths for part in self._compare(path, wanted, numbers))
-            return [part for part in parts if part.result is True]
+            return [part for path in paths for part in self._list_equal(path, wanted, numbers)]
 
         found = list_agreeing(wide) or [path for n in wide for path in list_agreeing([n])]
         self._add_choices(self._offers, found)
@@ -212,9 +204,8 @@ class SampledMachine(PythonMachine):
         return [n for n, v in enumerate(self.system.variables) if v.name not in observers]
 
     @cached_property
-    def _wide_actions(self) -> dict[int, WideChoices]:
-        steps = (summarise_wide_choices(one.params, one.body) for one in self.system.actions)
-        return {number: step for number, step in enumerate(steps) if step.names}
+    def _wide_actions(self) -> list[int]:
+        return [n for n, action in enumerate(self.system.actions) if chooses_widely(action)]
 
     def _decode_values(self, state: State) -> Values:
         values = self.decode(state)
@@ -231,23 +222,14 @@ class SampledMachine(PythonMachine):
         """Return the same paths by the number of their action."""
         machine = self._symbolic
         if state is None:
-            step = summarise_wide_choices((), self.system.init)
-            machine.chooser.most_listed = find_most_listed(step)
             groups = {_INIT: machine.list_initial()}
         else:
             values, start = self._decode_values(state), Condition()
-            groups = {n: self._explore(machine, n, values, start) for n in self._wide_actions}
+            groups = {n: machine.list_steps(n, values, start) for n in self._wide_actions}
         for number, paths in groups.items():
             if _has_unsupported(paths):
                 self._unsupported.setdefault(state, set()).add(number)
         return {n: [path for path in paths if path.chosen] for n, paths in groups.items()}
-
-    def _explore(
-        self, machine: SymbolicMachine, number: int, values: Values, start: Condition
-    ) -> list[Path]:
-        """Return the paths through an action. Ranges that are small in this state must not multiply them."""
-        machine.chooser.most_listed = find_most_listed(self._wide_actions[number])
-        return machine.list_steps(number, values, start)
 
     def _compare(self, path: Path, other: Values, variables: Sequence[int]) -> list[Path]:
         """Split a path by whether it leads to the `other` state."""
@@ -255,6 +237,14 @@ class SampledMachine(PythonMachine):
             return [path]
         parts = self._symbolic.compare(path.result[0], other, path.condition, variables)
         return [part._replace(chosen=path.chosen) for part in parts]
+
+    def _list_equal(self, path: Path, other: Values, variables: Sequence[int]) -> list[Path]:
+        """Return parts of a path that lead to the `other` state, if it has any."""
+        if isinstance(path.result, Exception):
+            return []
+        if condition := self._symbolic.equate(path.result[0], other, path.condition, variables):
+            return [path._replace(condition=condition)]
+        return [part for part in self._compare(path, other, variables) if part.result is True]
 
     def _find_witnesses(self, state: State | None) -> Offers:
         if (witnesses := self._witnesses.get(state)) is None:
@@ -289,7 +279,7 @@ class SampledMachine(PythonMachine):
         """Yield the paths through an action that fail, or change an observer and nothing else."""
         values = self._decode_values(state)
         self._observing.reported.continue_from(self.decode(state))
-        for path in self._explore(self._observing, number, values, Condition()):
+        for path in self._observing.list_steps(number, values, Condition()):
             for part in self._compare(path, values, self._visible):
                 is_observed = part.result is True and any(
                     path.result[0][n] != values[n]
@@ -301,8 +291,7 @@ class SampledMachine(PythonMachine):
 
     def _list_paths_to(self, here: State | None, there: State) -> Iterator[Path]:
         for path in self._list_paths(here):
-            parts = self._compare(path, self._decode_values(there), self._visible)
-            yield from (part for part in parts if part.result is True)
+            yield from self._list_equal(path, self._decode_values(there), self._visible)
 
     def _add_choices(self, offers: Offers, paths: Iterable[Path]) -> bool:
         """Add the smallest choices that take each path. Return whether Z3 has found them all."""

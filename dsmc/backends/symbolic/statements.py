@@ -16,6 +16,7 @@ from dsmc.backends.python.nesting import compile_source
 from dsmc.backends.python.runtime import nested
 from dsmc.backends.symbolic import operations as run
 from dsmc.backends.symbolic.choosing import Chooser
+from dsmc.backends.symbolic.combinations import find_most_listed
 from dsmc.backends.symbolic.expressions import Expressions
 from dsmc.backends.symbolic.tokens import Reported
 from dsmc.base.interpreter import refusing_deep_nesting
@@ -25,7 +26,7 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import field
 from dsmc.ir.joining import ends_of
 from dsmc.ir.system import Action, System
-from dsmc.ir.width import is_wide_domain
+from dsmc.ir.width import is_wide_domain, summarise_wide_choices
 
 Code: TypeAlias = Callable[..., Any]
 
@@ -68,7 +69,8 @@ class Compiler:
         yield f"return {conversion}({self._e.write(value)})"
 
     def _compile_step(self, block: s.Block) -> Code:
-        head = [self._unpack(), "failed = ()"]
+        most_listed = min(self._e.narrow, find_most_listed(summarise_wide_choices((), block)))
+        head = [self._unpack(), "failed = ()", f"most_listed = {most_listed}"]
         return self._define("state", chain(head, self._block((*block, s.Leave()))))
 
     def _define(self, parameters: str, body: Iterator[str]) -> Code:
@@ -148,7 +150,7 @@ class Compiler:
             yield "if not elements: return None"
             value = e.call(chooser.pick, "elements")
         elif ends := ends_of(pick.domain):
-            value = e.call(chooser.choose_integer, *named, *map(e.write, ends))
+            value = e.call(chooser.choose_integer, *named, "most_listed", *map(e.write, ends))
         else:
             value = e.call(chooser.choose_value, *named)
         yield f"{e.name('local', pick.name)} = {value}"

@@ -14,6 +14,7 @@ from dsmc.checker.audit.following import Follower
 from dsmc.checker.audit.permuting import Permuter
 from dsmc.checker.audit.stages import Stage, list_stages
 from dsmc.checker.audit.stepping import MismatchError, Stepper
+from dsmc.checker.audit.values import TooManyValuesError
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.growing import EnoughError
 from dsmc.ir.system import System
@@ -62,7 +63,7 @@ def audit_reductions(parts: Sequence[Reduced], steps: int, seed: int = 0) -> Tes
     by_switch, outcomes = Counter[str](), Counter[bool]()
     for (stage, hints), share in zip(stages, shares, strict=True):
         effort.limit = effort.spent + steps * share // sum(shares)
-        with blame(*stage.switches), suppress(EnoughError):
+        with blame(*stage.switches), suppress(EnoughError, TooManyValuesError):
             test = _make_test(stage, hints, get_stepper, Random(seed))  # noqa: S311
             while True:
                 effort.spend(_TEST_COST)

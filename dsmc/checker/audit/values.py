@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import functools
+import itertools
 from collections.abc import Iterable
 from random import Random
 
 from dsmc.backends.codec import Register, encode, members
+from dsmc.backends.python.access import ValueLister
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import Param, System
-from dsmc.ir.width import count_elements, list_wide_choices, most_choices
+from dsmc.ir.width import WideChoices, count_elements, list_wide_choices, most_choices
 from dsmc.smt.following import following
 from dsmc.smt.runs import Taken
 
@@ -20,6 +23,8 @@ from dsmc.smt.runs import Taken
 _MOST_CHOICES = 1_000
 #: The random values that `thin_out` draws for a choice.
 _SOME_VALUES = 3
+#: How often one step of such a machine may begin a wide choice.
+_MOST_LISTS = 10_000
 
 
 def narrow_choices(system: System) -> System:
@@ -49,10 +54,27 @@ def thin_out(system: System) -> PythonMachine:
     if all(count_elements(choice.domain) <= t.MAX_DENSE for choice in list_wide_choices(system)):
         return PythonMachine(system)
     # Narrowing would move the ends of a range, and differently in the two systems.
-    return PythonMachine(replace(system, tries_all=True), lambda _step, _state: _list_some_values)
+    return PythonMachine(replace(system, tries_all=True), _begin_step)
 
 
-def _list_some_values(_name: str, of: t.Type, *ends: int) -> Iterable[Register]:
+class TooManyValuesError(Exception):
+    """The choices of a step have more combinations than an audit can try."""
+
+
+def _begin_step(_step: WideChoices, _state: object) -> ValueLister:
+    """The effort counts successors, so it would not end a step whose conditions reject all values."""
+    lists = itertools.count()
+
+    def list_values(_name: str, of: t.Type, *ends: int) -> Iterable[Register]:
+        if next(lists) > _MOST_LISTS:
+            raise TooManyValuesError
+        return _list_some_values(of, *ends)
+
+    return list_values
+
+
+@functools.lru_cache(1024)
+def _list_some_values(of: t.Type, *ends: int) -> Iterable[Register]:
     random = Random(0)  # noqa: S311
     if not ends:
         if (t.size(of) or 0) <= t.MAX_DENSE:

@@ -83,5 +83,7 @@ class _Lookup:
 
     def _is_in(self, state: Sequence[Value], shape: Shape, region: Region) -> bool:
         stored = self._store.load(shape, region)
+        if self._machine.equate(stored, tuple(state), region.condition, self._visible):
+            return True
         paths = self._machine.compare(stored, tuple(state), region.condition, self._visible)
         return any(path.result is True for path in paths)

@@ -28,7 +28,7 @@ from dsmc.ir.selections import build_fit
 from dsmc.ir.types import Value
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
-from dsmc.search.result import Exhausted
+from dsmc.search.result import Exhausted, SearchResult
 from dsmc.traces.scenarios.conditions import (
     build_fault_condition,
     build_flight_condition,
@@ -56,12 +56,12 @@ def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
     """Search symbolically, and let a sampled machine make the choices of the run that is found."""
     scripted = machine.for_system(_Script(machine.system, scenario).build())
     last = len(scenario.steps)
-    goal = Goal(frozenset(range(last + 1)), probes=frozenset(range(last)))
-    found = search(scripted, goal, SearchConfig(engine="symbolic"), Limits(_MOST_STATES))
-    if cause_of(found.statistics.stopped) in _FINAL:
-        raise_stop(found.statistics.stopped)
-    furthest = max(found.runs.keys() - {scripted.error}, default=None)
-    path = () if furthest is None else found.runs[furthest].states
+    prefixes = frozenset(range(last))
+    found = _search(scripted, Goal(prefixes | {last}, probes=prefixes, untraced=prefixes))
+    furthest, runs = max(found.hit - {scripted.error}, default=0), found.runs
+    if furthest in prefixes:  # a run to every prefix would take quadratic time
+        runs = _search(scripted, Goal(frozenset({furthest}))).runs
+    path = runs[furthest].states if furthest in runs else ()
     names = {v.name for v in machine.system.variables} - {
         o.variable for o in machine.system.observers
     }
@@ -75,6 +75,13 @@ def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
     else:
         doubt = ""
     return Guidance(states, f"{doubt}")  # as plain text: it is no stop of the check
+
+
+def _search(scripted: PythonMachine, goal: Goal) -> SearchResult:
+    found = search(scripted, goal, SearchConfig(engine="symbolic"), Limits(_MOST_STATES))
+    if cause_of(found.statistics.stopped) in _FINAL:
+        raise_stop(found.statistics.stopped)
+    return found
 
 
 class _Script:
