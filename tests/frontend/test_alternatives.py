@@ -1,5 +1,8 @@
 """`a | b` in every construct that has a pattern."""
 
+from itertools import product
+from random import Random
+
 import pytest
 
 from dsmc.checker.api import load
@@ -62,6 +65,25 @@ def test_an_arm_takes_the_values_of_its_alternatives(checked, of, pattern, value
 def test_coverage_and_names(tmp_path, arms, problems):
     found = list_problems(tmp_path, f"{TYPES}fun f(r: option<Result>) = match r {{ {arms} }}")
     assert [(one.code, one.span.text.partition(" r {")[0]) for one in found] == problems
+
+
+def test_missing_and_unreachable_alternatives_agree_with_enumeration(tmp_path):
+    members, rng = "abcd", Random(0)
+    lines, expected = ["enum E { a, b, c, d }"], set()
+    for line in range(2, 60):
+        count = rng.randint(1, 6)
+        arms = [[rng.sample(members, rng.randint(1, 4)) for _ in "xy"] for _ in range(count)]
+        left = set(product(members, members))
+        for arm in arms:
+            taken = left & set(product(*arm))
+            if any({pair[n] for pair in taken} != set(arm[n]) for n in (0, 1)):
+                expected.add((line, "D314"))
+            left -= taken
+        expected |= {(line, "D313")} if left else set()
+        body = ", ".join(f"({' | '.join(x)}, {' | '.join(y)}) => 0" for x, y in arms)
+        lines.append(f"fun f{line}(pair: (E, E)) = match pair {{ {body} }}")
+    found = list_problems(tmp_path, "\n".join(lines))
+    assert {(one.span.line, one.code) for one in found} == expected
 
 
 @pytest.mark.parametrize(("name", "hint"), [("ok", "`ok(_)`"), ("bussy", "`busy`"), ("r2", "`_`")])

@@ -64,11 +64,8 @@ def _fold(scope: Scope, e: x.Expr, env: Env) -> x.Expr:
 def _expand(scope: Scope, e: ast.Binary, left: x.Expr, right: x.Expr) -> x.Expr:
     if not (isinstance(left.type, t.Int) and isinstance(right.type, t.Int)):
         return POISON
-    if (
-        isinstance(e.right, ast.Negative)
-        and isinstance(e.right.value, ast.Number)
-        and right.type.low
-    ):
+    is_signed = isinstance(e.right, ast.Negative) and isinstance(e.right.value, ast.Number)
+    if is_signed and right.type.low < 0:  # a negative constant may be in code that never runs
         message = f"the {_name_right_operand(e)} of `{e.op}` cannot be negative"
         help = "divide with `div`" if e.op == "**" else "shift in the other direction"
         scope.problems.add("D326", e.right.span, message, help=help)
@@ -80,9 +77,8 @@ def _expand(scope: Scope, e: ast.Binary, left: x.Expr, right: x.Expr) -> x.Expr:
         capped = operators.apply(scope, (Form.FUNCTION, "min"), [right, x.number(bits)], NOWHERE)
         right = x.number(bits) if isinstance(right, x.Lit) else capped
     factor = _raise(scope, e, x.number(2), right, NOWHERE)
-    return operators.apply(
-        scope, (Form.INFIX, "*" if e.op == "<<" else "div"), [left, factor], e.span
-    )
+    sign = "*" if e.op == "<<" else "div"
+    return operators.apply(scope, (Form.INFIX, sign), [left, factor], e.span)
 
 
 def _raise(scope: Scope, e: ast.Binary, base: x.Expr, exponent: x.Expr, span: Span) -> x.Expr:
