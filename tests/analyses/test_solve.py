@@ -244,6 +244,12 @@ def test_command(spec: Write, tmp_path: Path) -> None:
     assert [n for n, shown in enumerate(traces) if shown] == [1, 3]
 
 
+def test_a_range_takes_the_numbers_of_a_spec(spec: Write) -> None:
+    path = spec("const N = 1\ninvariant small { N < 11 }")
+    result = CliRunner().invoke(main, ["solve", str(path), "--for", "N", "--range", "N=0xa..1_1"])
+    assert "N <= 10 (2 combinations)" in result.output
+
+
 def test_exit_codes(spec: Write) -> None:
     def code(*args: str) -> int:
         return CliRunner().invoke(main, ["solve", str(path), *args]).exit_code
