@@ -74,8 +74,13 @@ def can_enumerate(system: System, most: float = _MOST_COMBINATIONS) -> bool:
     """Return whether the explicit engines may get through every step. A state may still prove them wrong."""
     domains = (choice.domain for step in _list_steps(system) for choice in list_choices(*step))
     is_allowed = all(_count_fewest(domain) <= find_limit(domain) for domain in domains)
-    return is_allowed and all(
-        _count_combinations(param.domain for param in params) * _count_picks(block) <= most
+    return is_allowed and count_fixed_choices(system) <= most
+
+
+def count_fixed_choices(system: System) -> int:
+    """Return the most combinations of choices that one step has whatever the state."""
+    return max(
+        _count_combinations(param.domain for param in params) * _count_picks(block)
         for params, block in _list_steps(system)
     )
 

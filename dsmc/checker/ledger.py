@@ -257,6 +257,10 @@ class Ledger(Frozen):
             n for n, e in self.entries.items() if isinstance(e, RunFound) and not e.shortest
         )
 
+    def get_run_note(self, number: int) -> str:
+        """Return the remark on the run for a property, such as how it was found."""
+        return entry.note if isinstance(entry := self.entries.get(number), RunFound) else ""
+
     def select(self, numbers: Collection[int]) -> Ledger:
         """Keep the entries of some properties."""
         return Ledger({n: entry for n, entry in self.entries.items() if n in numbers})

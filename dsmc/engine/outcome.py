@@ -85,6 +85,13 @@ class Provenance(Frozen):
     recognise: Callable[..., bool] | None = None
 
 
+class PausedSearches:
+    """The state spaces of symbolic searches, which continue if the same search is opened again."""
+
+    def __init__(self) -> None:
+        self.spaces: dict[object, Any] = {}
+
+
 class SearchConfig(Frozen):
     """Which engine searches (`auto`, `python`, `c`, `symbolic`), and the settings of the C engine."""
 
@@ -102,6 +109,8 @@ class SearchConfig(Frozen):
     cluster: str = ""
     workers: int = 0
     provenance: Provenance = Provenance()
+    #: Keeps the states of the symbolic engine between its turns.
+    paused: PausedSearches | None = None
 
 
 class Run(Frozen):

@@ -8,7 +8,7 @@ and for any number of threads, and the search plan acts on nothing else.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from dsmc.base.frozen import Frozen
 from dsmc.engine.outcome import Run
@@ -47,6 +47,22 @@ class ObservedMilestone(Progress):
     """A milestone of a search whose calls of history observers are counted."""
 
     observer_calls: int = 0
+
+
+class Effort(NamedTuple):
+    """What a search with wide choices has done since it began, or since it last continued."""
+
+    transitions: int
+    #: The values of wide choices that the Python engine has tried.
+    values: int = 0
+    #: The work of the solver (see `base.work`).
+    solving: float = 0.0
+
+
+class WideProgress(Progress):
+    """Progress of a search whose transitions alone do not show its effort."""
+
+    effort: Effort = Effort(0)
 
 
 def find_next_milestone(transitions: int) -> int:

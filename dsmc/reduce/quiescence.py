@@ -6,7 +6,7 @@ its reductions, can decide them. docs/design/liveness-reductions.md has the argu
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
@@ -83,6 +83,32 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     return Reduced(result, (record,))
 
 
+@heeded()
+def restate_as_stalls(system: y.System, names: Collection[str], *, fair: bool) -> y.System:
+    """Return a system in which `quiescent` properties test some temporal ones where a fair run can end.
+
+    Runs need not end, so nothing follows if they hold. A violation suggests a counterexample. The system
+    has the variables of the original, and perhaps ghost variables after them.
+    """
+    ghosts, restated = _Ghosts(system), []
+    for prop in system.properties:
+        if isinstance(prop, y.Temporal) and prop.name in names:
+            clauses = _list_clauses(system, _weaken(prop.formula))
+            conditions = (ghosts.restate(_at_end(clause)) for clause in clauses)
+            restated.append(y.Quiescent(prop.name, conj(*conditions)).at(prop.span))
+    errors = [p for p in system.properties if isinstance(p, y.NoError | y.Assertion)]
+    actions = (_oblige(action, fair=fair) for action in ghosts.system.actions)
+    return replace(ghosts.system, actions=y.order_actions(actions), properties=(*restated, *errors))
+
+
+def _oblige(action: y.Action, *, fair: bool) -> y.Action:
+    """Make an action prevent quiescence if and only if it has a fairness constraint."""
+    if not fair or action.fairness is y.Fairness.NONE:
+        return _ignore_unfair(replace(action, fairness=y.Fairness.NONE))
+    kind = action.origin.kind if action.origin.kind.is_work else y.Kind.ACTION
+    return replace(action, origin=replace(action.origin, kind=kind))
+
+
 def can_restate(system: y.System, prop: y.Temporal) -> bool:
     """Return whether the last state of a run can show that the run satisfies a property."""
     return _is_decided_at_end(prop, _list_clauses(system, prop.formula))
@@ -130,6 +156,28 @@ def _normalise(formula: f.Formula, *, negated: bool = False) -> f.Formula:
                 return f.Now((conj if is_both else disj)(left.expr, right.expr))
             return (f.Both if is_both else f.Either)(left, right)
     return f.Not(formula) if negated else formula
+
+
+def _weaken(formula: f.Formula) -> f.Formula:
+    """Return a consequence of a formula that has no `until` and no `next`."""
+    match _normalise(formula):
+        case f.Until(_, goal) | f.Next(goal):
+            return f.Eventually(_weaken(goal))
+        case f.Not():
+            return f.Now(x.TRUE)
+        case (f.Always(of) | f.Eventually(of)) as outer:
+            return type(outer)(_weaken(of))
+        case (f.Both(left, right) | f.Either(left, right)) as outer:
+            return type(outer)(_weaken(left), _weaken(right))
+        case condition:
+            return condition
+
+
+def _at_end(clause: _Clause) -> _Clause:
+    """What is always true is true in the last state. A ghost variable says more about an obligation."""
+    if isinstance(clause.formula, f.Always) and not _match_obligation(clause.formula):
+        return replace(clause, formula=f.Always(f.Eventually(f.Always(clause.formula.of))))
+    return clause
 
 
 def _list_clauses(system: y.System, formula: f.Formula) -> list[_Clause]:

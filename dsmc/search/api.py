@@ -62,7 +62,14 @@ def open_space(
     if config.engine == "symbolic":
         from dsmc.search.symbolic.space import SymbolicSpace
 
-        yield SymbolicSpace(machine, goal, symmetric, requested)
+        spaces, key = (
+            config.paused.spaces if config.paused else {},
+            (machine.system, goal, symmetric),
+        )
+        if key not in spaces:
+            spaces[key] = SymbolicSpace(machine, goal, symmetric, requested)
+        spaces[key].requested = requested
+        yield spaces[key]
         return
     machine = machine.exact
     with ExitStack() as stack:
@@ -82,6 +89,7 @@ def open_space(
         if space is None:
             machine.prepare()
             space = PythonSpace(machine, goal, forms(machine, symmetric), requested, note)
+            stack.enter_context(machine.report_choices(space.count_values))
         yield space
 
 

@@ -22,6 +22,7 @@ from dsmc.engine.progress import (
     Progress,
     SliceProgress,
     Watcher,
+    WideProgress,
     find_next_milestone,
 )
 from dsmc.engine.stop import (
@@ -162,7 +163,11 @@ class _Loop(Control):
         if self._watch is not None:
             hit = frozenset(self._space.list_hits())
             find_run = self._find_run_early if self._space.is_local else None
-            self._watch(Progress(*counts, self._seconds, note, hit, find_run))
+            fields, effort = (
+                (*counts, self._seconds, note, hit, find_run),
+                self._space.measure_effort(),
+            )
+            self._watch(WideProgress(*fields, effort) if effort else Progress(*fields))
 
     @property
     def next_milestone(self) -> int:

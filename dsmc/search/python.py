@@ -15,12 +15,15 @@ from dsmc.engine.growing import Growing
 from dsmc.engine.judge import Expansion, judge_states
 from dsmc.engine.machine import Form, Machine, State
 from dsmc.engine.outcome import Engine, Pump, Run, Statistics
+from dsmc.engine.progress import Effort
 from dsmc.engine.pumps import Pumps
 from dsmc.search.goal import Goal
 from dsmc.search.space import Control, Counts, Event, StateSpace
 
 #: The number of states that are expanded between two checks of the limits.
 BATCH = 512
+#: They are also checked each time the wide choices have had this many values.
+_VALUES = 1 << 18
 
 
 class PythonSpace(StateSpace):
@@ -52,13 +55,16 @@ class PythonSpace(StateSpace):
         self._initial = self._transitions = self._levels = self._expanded_levels = 0
         #: The number of states that were dropped when memory ran out.
         self._released = 0
+        #: The values of the wide choices so far, and the loop while the machine makes states for it.
+        self._values = 0
+        self._served: Control | None = None
 
     # ------------------------------------------------------------ levels
 
     def begin(self, control: Control) -> Event:
         """Store and evaluate the initial states."""
         self.is_bounded = self._machine.is_within is not None
-        with self._release_if_out_of_memory():
+        with self._release_if_out_of_memory(), self._serve(control):
             initial, violated = self._machine.initial(Growing(partial(self._check_size, control)))
             for prop in violated:  # the initialisation failed, so the run has no state
                 self._runs.setdefault(prop, Run((), in_step=True))
@@ -74,7 +80,8 @@ class PythonSpace(StateSpace):
         level, self._frontier = self._frontier, []
         with self._release_if_out_of_memory():
             for start in range(0, len(level), BATCH):
-                self._expand(level[start : start + BATCH], control)
+                with self._serve(control):
+                    self._expand(level[start : start + BATCH], control)
                 control.end_batch(self.counts()._replace(frontier=len(level)))
             self._expanded_levels += 1
             return self._evaluate_frontier()
@@ -123,7 +130,26 @@ class PythonSpace(StateSpace):
         """
         is_power_of_two = len(generated).bit_count() == 1
         unstored = len(set(generated).difference(self._parents)) if is_power_of_two else 0
-        control.end_batch(self.counts()._replace(frontier=0), unstored=unstored)
+        self._pause_in_step(control, unstored)
+
+    def count_values(self, count: int) -> None:
+        """Count the values of a wide choice, so that the search pauses even if no value gives a state."""
+        if control := self._served:
+            before, self._values = self._values, self._values + count
+            if self._values // _VALUES > before // _VALUES:
+                self._pause_in_step(control)
+
+    def _pause_in_step(self, control: Control, unstored: int = 0) -> None:
+        with self._serve(None):  # others may use the machine during the pause
+            control.end_batch(self.counts()._replace(frontier=0), unstored=unstored)
+
+    @contextmanager
+    def _serve(self, control: Control | None) -> Iterator[None]:
+        outer, self._served = self._served, control
+        try:
+            yield
+        finally:
+            self._served = outer
 
     @contextmanager
     def _release_if_out_of_memory(self) -> Iterator[None]:
@@ -193,6 +219,10 @@ class PythonSpace(StateSpace):
         """Return the size of the search so far."""
         states = len(self._parents) or self._released
         return Counts(states, self._transitions, self._levels, len(self._frontier))
+
+    def measure_effort(self) -> Effort | None:
+        """Return the transitions and the values of wide choices so far, if there were any values."""
+        return Effort(self._transitions, self._values) if self._values else None
 
     def list_hits(self) -> list[int]:
         """Return the properties that have been hit, in the order of their discovery."""

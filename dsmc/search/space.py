@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, Protocol
 
 from dsmc.engine.outcome import Pump, Run, Statistics
-from dsmc.engine.progress import Progress
+from dsmc.engine.progress import Effort, Progress
 from dsmc.search.result import Store
 
 
@@ -113,6 +113,10 @@ class StateSpace(ABC):
 
     def count_observer_calls(self) -> int | None:
         """Return how often compiled code has called observers, if that is the same in every run."""
+        return None
+
+    def measure_effort(self) -> Effort | None:
+        """Return the effort of a search with wide choices, if its transitions do not show it."""
         return None
 
     def list_refused(self) -> Mapping[int, str]:

@@ -85,7 +85,7 @@ UNSUPPORTED = {
     [pytest.param(name, marks=[pytest.mark.slow] * ("close" in name)) for name in UNSUPPORTED],
 )
 def test_an_unsupported_step_is_unknown_with_its_line(run, operation):
-    report = run(UNSUPPORTED[operation] + "\ninvariant apart { x + y + n != TOP - 2 }")
+    report = run(UNSUPPORTED[operation] + "\ninvariant apart { x + y + n != TOP - 2 }", hunt=False)
     result = report.results[0]
     assert set(words(report).values()) == {"unknown"}
     assert report.statistics.cause is Cause.UNSUPPORTED

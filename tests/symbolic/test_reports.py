@@ -58,7 +58,7 @@ NOT_AT_END = "a formula that depends on more than the last state of a run"
         ("ltl p { eventually (rounds == 0) or eventually always (left < 0) }", {}, NOT_AT_END),
         ("eventually always p { left * other >= 0 }", {}, "a product of unknowns"),
         ("eventually p { rounds == 2 }\nexplore while rounds < 3 - left", {}, "`explore while`"),
-        ("eventually p { rounds == 2 }", {"fair": False}, "without fairness"),
+        ("eventually p { rounds == 0 }", {"fair": False}, "without fairness"),
         ("eventually p { rounds == 2 }", {"reductions": NO_REDUCTIONS}, "reduction `quiescence`"),
         (
             "var lit: bool\nfair action flip { lit := not lit }\neventually p { lit }",
@@ -87,7 +87,7 @@ action tick(ms in 1..1000) when now + ms <= TOP { now += ms }
 @pytest.mark.slow
 def test_a_search_that_gives_up_keeps_its_reason_after_an_earlier_attempt(run):
     text = CLOCK + "invariant early { now < 900000000 }\ninvariant fits { now + now <= 2 * TOP }"
-    report = run(text, engine="symbolic", reductions=Reductions(after=5))
+    report = run(text, engine="symbolic", reductions=Reductions(after=5), hunt=False)
     assert words(report) == {"early": "unknown", "fits": "holds"}
     assert report.result("early").verified
     assert "does not close" in report.result("early").note
@@ -105,7 +105,7 @@ def test_coverage_gives_up_counting_a_wide_space(run, monkeypatch):
 
 @pytest.mark.slow
 def test_coverage_enumerates_nothing_after_the_symbolic_engine_has_won(run, monkeypatch):
-    monkeypatch.setattr(race, "_STARTS", (race._Start(0, work=0.0, states=None, budget=10.0),))
+    monkeypatch.setattr(race, "HEAD_START", 0.0)
     report = run(CLOCK + "invariant started { now >= 0 }", coverage=True)
     engines = {
         one.statistics.engine.name

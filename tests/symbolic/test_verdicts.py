@@ -141,6 +141,7 @@ def test_widening_does_not_prove_what_fails_after_many_rounds(run):
         invariant early { now < 900000000 }
         invariant fits { now + now <= 2 * TOP }""",
         engine="symbolic",
+        hunt=False,
     )
     assert report.result("fits").verdict is Verdict.HOLDS
     assert "does not close" in report.result("early").note
@@ -172,10 +173,10 @@ MILLION = """var a: 0..1000000 = 0
 
 @pytest.mark.slow
 def test_the_symbolic_engine_takes_over_from_a_long_search(run, monkeypatch):
-    monkeypatch.setattr(race, "_STARTS", (race._Start(0, work=0.01, states=100_000, budget=5.0),))
+    monkeypatch.setattr(race, "HEAD_START", 0.01)
     report = run(MILLION)
     assert report.result("apart").verdict is Verdict.HOLDS
-    assert report.attempts[0].statistics.engine.name == "python"
+    assert "python" in [one.statistics.engine.name for one in report.attempts]
     assert report.statistics.engine.name == "symbolic"
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeAlias
 
 from dsmc.backends.codec import Register, low, mask, width
@@ -32,6 +32,14 @@ class Pool:
             name: value for name, value in vars(runtime).items() if not name.startswith("_")
         }
         self._names: dict[object, str] = {}
+        #: Receives the number of values of each wide choice, before they are tried.
+        self.on_wide_choice: Callable[[int], None] | None = None
+
+    def announce(self, values: Sequence[Register]) -> Sequence[Register]:
+        """Pass on the number of values of a wide choice, and return them. Generated code calls this."""
+        if self.on_wide_choice:
+            self.on_wide_choice(len(values))
+        return values
 
     def name(self, prefix: str, value: object, key: object = None) -> str:
         """The name of an object; objects of one key are the same."""

@@ -53,7 +53,7 @@ def choices(emit: Expressions, choice: Param | Pick) -> str:
         with emit.unnamed():
             return f"list_values(*{named}, {', '.join(map(emit.value, ends_of(domain) or ()))})"
     if not may_be_wide(domain):
-        return items(emit, domain, distinct=True)
+        return _announced(emit, domain)
     check = emit.pool.name("check", partial(check_count, span=domain.span), domain.span)
     with emit.unnamed():
         match domain:
@@ -63,7 +63,15 @@ def choices(emit: Expressions, choice: Param | Pick) -> str:
                 count = f"{emit.value(last)} - ({emit.value(first)}) + 1"
             case _:  # the values of the type are too many to list
                 return f"{check}({t.size(t.parts(domain.type)[0])}, {find_limit(domain)})"
-    return f"({check}({count}) or {items(emit, domain)})"
+    return f"({check}({count}) or {_announced(emit, domain)})"
+
+
+def _announced(emit: Expressions, domain: x.Expr) -> str:
+    """Return the distinct values of a choice. Those of a wide one are counted, so that a search can pause."""
+    if not (isinstance(domain, x.Apply) and is_wide_domain(domain)):
+        return items(emit, domain, distinct=True)
+    with emit.unnamed():
+        return f"polled({emit.pool.name('announce', emit.pool.announce)}({_items(emit, domain)}))"
 
 
 def _items(emit: Expressions, domain: x.Expr) -> str:

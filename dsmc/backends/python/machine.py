@@ -11,7 +11,7 @@ import functools
 import itertools
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, get_args
 
 from dsmc.backends.acting import actor
@@ -165,6 +165,15 @@ class PythonMachine:
     def exact(self) -> PythonMachine:
         """The machine that takes every step of the system. It has the same states."""
         return self
+
+    @contextmanager
+    def report_choices(self, listener: Callable[[int], None]) -> Iterator[None]:
+        """In the block, pass on the number of values of each wide choice before they are enumerated."""
+        outer, self._pool.on_wide_choice = self._pool.on_wide_choice, listener
+        try:
+            yield
+        finally:
+            self._pool.on_wide_choice = outer
 
     def for_system(self, system: System) -> PythonMachine:
         """Return a machine for a related system, which can make the choices of this one's runs."""

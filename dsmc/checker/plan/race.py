@@ -1,134 +1,138 @@
 """The plan for a system whose wide choices can be enumerated, although that may take too long.
 
-The explicit engines begin, so a system that they decide quickly keeps its counts. The symbolic engine is
-tried in their pauses, each time with a larger budget, and once more if a limit on states or memory stops
-them. Like the rest of the plan, this is pure.
+The explicit engines begin, so a system that they decide at once keeps its counts. Then they take turns with
+the symbolic engine, which continues where it has paused. Both get the same work, so the check takes about
+twice as long as the better one alone. Like the rest of the plan, this is pure.
 """
 
 from __future__ import annotations
 
 import math
-from typing import NamedTuple
 
-from dsmc.backends.choices import MAX_CHOICES
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
-from dsmc.checker.ledger import Ledger
+from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.plan.requests import (
     Advice,
     Attempt,
     Budget,
+    Preparation,
     Query,
+    Reason,
     Snapshot,
     Steps,
-    SymbolicCheck,
+    SymbolicTurn,
+    TurnResult,
 )
-from dsmc.engine.stop import Cause, cause_of
-from dsmc.reduce.plan import AFTER
+from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 
-
-class _Start(NamedTuple):
-    """When the symbolic engine is first tried, if the widest step has more than `width` choices.
-
-    That is after some `work` of the explicit searches, or once one has stored some `states`. The latter
-    is needed because a search does not pause within one step. The trial has a `budget` of work.
-    """
-
-    width: int
-    work: float
-    states: int | None
-    budget: float
-
-
-#: The C engine stores this many states in a second or two.
-_MANY_STATES = 3_000_000
-_STARTS = (
-    _Start(MAX_CHOICES, work=0.5, states=AFTER, budget=10.0),
-    _Start(20_000, work=0.5, states=_MANY_STATES, budget=10.0),
-    _Start(2_000, work=4.0, states=_MANY_STATES, budget=4.0),
-    _Start(0, work=4.0, states=None, budget=2.0),
-)
-#: The factor from one trial to the next.
-_GROWTH = 4
+#: The work of the explicit engines before the first symbolic turn.
+HEAD_START = 0.75
+#: Their work between two turns: at least this much, and this share of all so far.
+_LEAST_TURN, _TURN_SHARE = 0.5, 1 / 8
+#: The work that transitions do not show: to compile a system or to analyse it, to store a state, and for C
+#: to try one combination of choices.
+_COMPILING, _ANALYSING, _STATE, _COMBINATION = 0.15, 0.3, 5e-7, 1e-8
+#: C does not pause within a step. If one may give more new states than this, its search is stopped at
+#: that number, and starts again with a multiple.
+_MANY_STATES, _GROWTH = 3_000_000, 4
 _MAY_NEED_FEWER_STATES = (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
 def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
     """Follow the `explicit` plan for a query, unless the symbolic engine decides the query first."""
     rival, result = _Rival(query), None
-    while rival.decision is None:
+    while True:
         try:
             request = explicit.send(result)
         except StopIteration as end:
-            found: Outcome = end.value
-            if found.statistics.cause in _MAY_NEED_FEWER_STATES and rival.may_succeed:
-                rival.record((yield SymbolicCheck(None)))
-            return rival.decision or rival.add_to(found)
-        result = (
-            (yield from rival.accompany(request))
-            if isinstance(request, Attempt)
-            else (yield request)
-        )
-    return rival.decision
+            return (yield from rival.conclude(end.value))
+        # A check of liveness as quiescence has a race of its own.
+        if isinstance(request, Attempt) and request.reason is not Reason.QUIESCENCE:
+            result = yield from rival.accompany(request)
+        elif not (isinstance(request, Preparation) and (yield from rival.charge(_ANALYSING))):
+            result = yield request
+        if rival.has_won:
+            return rival.found
 
 
 class _Rival:
-    """Tries the symbolic engine, and abandons the explicit search once that has reached a `decision`."""
+    """Gives the symbolic engine its turns, and abandons the explicit search once that `has_won`."""
 
     def __init__(self, query: Query) -> None:
         self._query = query
-        _, self._due, self._states, self._budget = next(s for s in _STARTS if query.width > s.width)
-        self._runs = Ledger()
-        self._refusal = ""
-        self.decision: Outcome | None = None
+        #: The work of the explicit engines: of their transitions, and all other.
+        self._searched = self._charged = 0.0
+        self._due = HEAD_START
+        self._has_begun = self._has_ended = False
+        #: What the symbolic engine has found so far.
+        self.found = skip_search()
 
     @property
-    def may_succeed(self) -> bool:
-        """Whether a larger budget may help."""
-        return self._due < math.inf
+    def has_won(self) -> bool:
+        """Whether the symbolic plan has ended with all that the query needs."""
+        query, ledger = self._query, self.found.ledger
+        needed = (query.wanted - query.probes) | (query.temporal - query.temporal_probes)
+        is_enough = not query.stop_at_any.isdisjoint(ledger.runs)
+        is_finished = not self.found.statistics.stopped and needed <= ledger.decided
+        has_all_runs = bool(needed) and needed <= ledger.runs.keys()
+        return self._has_ended and (is_enough or is_finished or has_all_runs)
 
     def accompany(self, attempt: Attempt) -> Steps[Outcome]:
-        """Make an explicit attempt. If it is stopped for a trial that fails, it starts again."""
+        """Make an explicit attempt, with turns in its pauses. C is charged for one step in advance."""
         attempt = replace(attempt, supervisors=(self, *attempt.supervisors))
-        while (states := self._states) and states <= (attempt.budget.states or math.inf):
+        most, width = attempt.budget.states or math.inf, self._query.fixed_width
+        if attempt.config.engine != "python":
+            step = _COMBINATION * width + _STATE * min(width, most, _MANY_STATES)
+            if (yield from self.charge(_COMPILING + step)):
+                return self.found
+        states = _MANY_STATES
+        while not self._has_ended and states < min(self._query.width, most):
             found: Outcome = yield replace(attempt, budget=Budget(states, is_exact=True))
             if found.statistics.cause is not Cause.STATE_BUDGET:
                 return found
-            if self.may_succeed:
-                yield from self._try()
-            if self.decision or states == attempt.budget.states:
+            if (yield from self.charge(_STATE * states)):
                 return found
+            states *= _GROWTH
         whole: Outcome = yield attempt
         return whole
 
+    def charge(self, work: float) -> Advice:
+        """Count work of the explicit engines outside their searches. Return whether they have lost."""
+        self._charged += work
+        return (yield from self._catch_up(self._searched))
+
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        if now.work >= self._due:
-            yield from self._try()
-        return self.decision is not None
+        self._searched = now.work
+        return (yield from self._catch_up(max(now.work, _STATE * now.states)))
 
-    def _try(self) -> Advice:
-        budget = self._budget
-        self._due, self._budget = _GROWTH * max(self._due, budget), _GROWTH * budget
-        self._states = self._states and _GROWTH * max(self._states, _MANY_STATES)
-        self.record((yield SymbolicCheck(budget)))
-        return self.decision is not None
+    def _catch_up(self, searched: float) -> Advice:
+        if (work := searched + self._charged) >= self._due:
+            self._due = work + max(_LEAST_TURN, _TURN_SHARE * work)
+            yield from self._take_turn(work)
+        return self.has_won
 
-    def record(self, found: Outcome) -> None:
-        """Take the outcome of a trial."""
-        query, ledger = self._query, found.ledger
-        needed = (query.wanted - query.probes) | (query.temporal - query.temporal_probes)
-        is_enough = not query.stop_at_any.isdisjoint(ledger.runs)
-        is_finished = not found.statistics.stopped and needed <= ledger.decided
-        if is_enough or is_finished or (needed and needed <= ledger.runs.keys()):
-            self.decision = found
-        self._runs += ledger.select(ledger.runs)
-        if found.statistics.cause is not Cause.ABANDONED:
-            self._due, self._states = math.inf, None
-        refusals = (stop for stop in found.list_stops() if cause_of(stop) is Cause.UNSUPPORTED)
-        self._refusal = next(refusals, self._refusal)
+    def _take_turn(self, work: float) -> Advice:
+        if not self._has_ended:
+            result: TurnResult = yield SymbolicTurn(work)
+            self.found, self._has_ended, self._has_begun = result.found, result.has_ended, True
+        return self.has_won
 
-    def add_to(self, found: Outcome) -> Outcome:
-        """Add the runs of the trials, and say why they failed if the explicit search has failed too."""
-        notes = (self._refusal,) if self._refusal and found.statistics.stopped else ()
-        return replace(found.add(self._runs), notes=(*found.notes, *notes))
+    def conclude(self, explicit: Outcome) -> Steps[Outcome]:
+        """Join the outcomes. After a limit the symbolic engine goes on alone, if only to end its plan."""
+        cause = explicit.statistics.cause
+        may_go_on = cause in _MAY_NEED_FEWER_STATES or (cause in RESUMABLE and self._has_begun)
+        if may_go_on and (yield from self._take_turn(math.inf)):
+            return self.found
+        symbolic = self.found
+        if cause is None:
+            return explicit.add(symbolic.ledger.select(symbolic.ledger.runs))
+        ledger = explicit.ledger + symbolic.ledger.select(symbolic.ledger.decided)
+        refusals = [stop for stop in symbolic.list_stops() if cause_of(stop) is Cause.UNSUPPORTED]
+        is_further = symbolic.statistics.complete_depth > explicit.statistics.complete_depth
+        reported = symbolic if cause in RESUMABLE and is_further else explicit
+        statistics = replace(
+            reported.statistics, complete=False, stopped=explicit.statistics.stopped
+        )
+        notes = (*reported.notes, *refusals[:1])
+        return replace(explicit, ledger=ledger, statistics=statistics, notes=notes)

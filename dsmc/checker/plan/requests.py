@@ -69,6 +69,8 @@ class Query(Frozen):
     #: If the symbolic engine may take over from the explicit ones, the most choices that one
     #: step may have, and otherwise 0. The runner fills it in.
     width: int = 0
+    #: With a `width`, the choices that the widest step has in any state, before conditions reject some.
+    fixed_width: int = 0
     #: These three are passed on to the `Goal` of each search.
     stop_at_any: frozenset[int] = frozenset()
     probes: frozenset[int] = frozenset()
@@ -102,7 +104,16 @@ class Reason(enum.Enum):
     DEPTH_FIRST = "depth-first search"
     NO_FAULTS = "without faults"
     FEWER_FAULTS = "with fault budgets of 1"
+    BREADTH_FIRST = "breadth-first search"
+    STALLS = "liveness at rest"
     AUDIT = "audit"
+
+
+class Cut(enum.Enum):
+    """The values that a hunt keeps of each wide choice."""
+
+    ENDS = "ends of wide ranges"
+    CONSTANTS = "ends and constants in wide ranges"
 
 
 class Budget(Frozen):
@@ -195,19 +206,31 @@ class Attempt(Frozen):
 
 
 class Hunt(Frozen):
-    """An incomplete search for traces, of some `work`. `part` is what the paused search explores."""
+    """An incomplete search for traces, of some `work`. `part` is what the paused search explores.
+
+    With a `cut`, or for stalls, its outcome has an open entry for each property that more work would
+    not decide.
+    """
 
     reason: Reason
     properties: frozenset[int]
     work: float
     seed: int = 0
     part: Reduced | None = None
+    cut: Cut | None = None
 
 
-class SymbolicCheck(Frozen):
-    """Decide the query with the symbolic engine, within some `work` or else within the user's limits."""
+class SymbolicTurn(Frozen):
+    """Continue the symbolic plan for the query, until it ends or all its turns have done some `work`."""
 
-    work: float | None
+    work: float
+
+
+class TurnResult(Frozen):
+    """The outcome of the symbolic plan if it has ended, and otherwise its runs and counts so far."""
+
+    found: Outcome
+    has_ended: bool
 
 
 class Snapshot(Frozen):
@@ -230,9 +253,9 @@ class Snapshot(Frozen):
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
 Steps: TypeAlias = Generator[
-    Attempt | Preparation | Hunt | SymbolicCheck | Auditing | Incident | Announcement, Any, T
+    Attempt | Preparation | Hunt | SymbolicTurn | Auditing | Incident | Announcement, Any, T
 ]
-Advice: TypeAlias = Generator[Hunt | Preparation | SymbolicCheck, Any, bool]
+Advice: TypeAlias = Generator[Hunt | Preparation | SymbolicTurn, Any, bool]
 
 
 class Supervisor(Protocol):

@@ -45,6 +45,7 @@ from dsmc.checker.plan.supervisors import (
     SlowProperties,
     uses_switch,
 )
+from dsmc.checker.plan.wide_hunts import WideHunter
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, Stop, cause_of, is_over
@@ -89,7 +90,10 @@ def _check_explicitly(query: Query) -> Plan:
 
 
 def _check_symbolically(query: Query) -> Plan:
-    """Check safety with the static reductions, and liveness only where it reduces to quiescence."""
+    """Check safety with the static reductions, and liveness only where it reduces to quiescence.
+
+    Hunts look for the runs that these searches are slow to find, or cannot find.
+    """
     if query.only_hunt:
         return skip_search(Stop(Cause.ABANDONED))
     reductions = replace(
@@ -97,18 +101,22 @@ def _check_symbolically(query: Query) -> Plan:
         after=min(query.reductions.after, PYTHON_STATES),
         keep_lengths=query.reductions.keep_lengths or bool(query.shortest),
     )
+    hunter = WideHunter(query)
     query = replace(query, reductions=reductions, hunt=False, guest=None)
-    needs_liveness = bool(query.temporal - query.temporal_probes)
-    safety = replace(
-        query,
-        wanted=query.wanted | ({query.error} if needs_liveness else set()),
-        temporal=frozenset(),
+    wanted = query.wanted | ({query.error} if query.temporal - query.temporal_probes else set())
+    safety = replace(query, wanted=wanted, temporal=frozenset())
+    plain = Attempt(Reason.INITIAL, wanted, query.config, supervisors=query.supervisors)
+    may_reduce = reductions.any and not query.exhaustive
+    found = yield from hunter.accompany(
+        _check_safety(safety) if may_reduce else _search(safety, plain)
     )
-    if reductions.any and not query.exhaustive:
-        found = yield from _check_safety(safety)
-    else:
-        plain = Attempt(Reason.INITIAL, safety.wanted, query.config, supervisors=query.supervisors)
-        found = yield from _search(safety, plain)
+    rest = replace(query, temporal=query.temporal - found.ledger.decided)
+    return (yield from hunter.finish((yield from _add_symbolic_liveness(rest, found))))
+
+
+def _add_symbolic_liveness(query: Query, found: Outcome) -> Plan:
+    """Decide the temporal properties if every run ends, and otherwise record why they are open."""
+    needs_liveness = bool(query.temporal - query.temporal_probes)
     # Widening may exclude range errors, and give up on another property.
     may_go_on = found.statistics.cause is Cause.UNSUPPORTED and query.error in found.ledger.proved
     if not needs_liveness or (found.statistics.stopped and not may_go_on):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from dsmc.base.frozen import cache_on_node
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.results import LogEntry
-from dsmc.engine.progress import ObservedMilestone, Progress
+from dsmc.engine.progress import ObservedMilestone, Progress, WideProgress
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import System
@@ -17,8 +17,10 @@ from dsmc.ir.system import System
 _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
 #: If an observer's calls are counted: each of them, and in place of `_OBSERVER` the look in C's cache.
 _CALL, _CACHED = 4e-5, 2e-7
-#: One transition of the symbolic engine, with its share of the queries.
-_SYMBOLIC = 1e-4
+#: One transition of the symbolic engine, without the solver, and one value of a wide choice in Python.
+_SYMBOLIC, _VALUE = 1.5e-4, 5e-7
+#: A step of a random run in Python, which labels all successors.
+_PYTHON_STEP = 2e-4
 #: The factors for canonicalising a state, for selecting a stubborn set and for saturating a state.
 _SYMMETRY, _PARTIAL_ORDER, _SATURATION = 2.5, 4, 2
 #: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
@@ -39,6 +41,8 @@ def make_meter(attempt: Attempt, original: System) -> Callable[[Progress], float
     def measure(now: Progress) -> float:
         if isinstance(now, ObservedMilestone):
             return cost(_CACHED) * now.transitions + _CALL * now.observer_calls
+        if isinstance(now, WideProgress):
+            return cost(_OBSERVER) * now.effort.transitions + _VALUE * now.effort.values
         return cost(_OBSERVER) * now.transitions
 
     return measure
@@ -51,9 +55,12 @@ def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> f
     if attempt.config.engine == "symbolic":
         return _SYMBOLIC
     from dsmc.backends.c.codegen.layout import Layout
+    from dsmc.backends.c.codegen.support import find_obstacle
 
     part = attempt.part
     system = part.system if part else original
+    if find_obstacle(system):  # Python runs in place of C
+        return _PYTHON_STEP if attempt.reason is Reason.RANDOM else _PYTHON
     layout = Layout(system)
     entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
     cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed) + _ENTRY * entries

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.backends.choices import can_enumerate
+from dsmc.backends.choices import can_enumerate, count_fixed_choices
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
@@ -20,7 +20,9 @@ def choose_engine(system: System, query: Query) -> tuple[Query, tuple[str, ...]]
     if query.config.engine != "auto" or not list_wide_choices(system):
         return replace(query, width=0), ()
     if can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
-        return replace(query, width=most_choices(system)), ()
+        return replace(
+            query, width=most_choices(system), fixed_width=count_fixed_choices(system)
+        ), ()
     return switch_to_symbolic(query)
 
 
@@ -39,4 +41,6 @@ def switch_to_symbolic(query: Query) -> tuple[Query, tuple[str, ...]]:
         "searches breadth-first": config.depth_first,
     }
     notes = tuple(f"the symbolic engine {does}" for does, is_set in ignored.items() if is_set)
-    return replace(query, config=SearchConfig(engine="symbolic"), width=0), notes
+    return replace(
+        query, config=SearchConfig(engine="symbolic", paused=config.paused), width=0
+    ), notes

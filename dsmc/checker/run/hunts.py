@@ -1,14 +1,18 @@
-"""The ingredients of bug hunts: systems with fewer faults, and random runs."""
+"""The ingredients of bug hunts: systems with fewer faults, random runs, and minimisation."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import is_witness
 from dsmc.checker.plan.requests import Reason
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Progress, Watcher, list_milestones
 from dsmc.engine.simulate import Plan
-from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, time_limit
+from dsmc.engine.stop import Abandoned, Cause, Stop, catch_stop, cause_of, time_limit
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -88,3 +92,15 @@ def run_randomly(
     counts = (runs.states, runs.steps, runs.initial, runs.longest, 0, runs.seconds)
     statistics = Statistics(*counts, False, stopped, runs.engine)
     return SearchResult(Unfinished(stopped), frozenset(runs.decided), runs.decided, statistics)
+
+
+def minimise_runs(machine: PythonMachine, found: Outcome, notice: Callable[[str], None]) -> Outcome:
+    """Minimise the counterexamples of a hunt. `notice` receives a stop, which leaves a run as it is."""
+    runs = found.ledger.runs
+    for number, run in runs.items():
+        if not is_witness(machine.system.properties[number]):
+            with catch_stop(notice):
+                from dsmc.traces.minimal import minimal
+
+                runs[number] = minimal(machine, number, run).run
+    return replace(found, ledger=found.ledger.with_runs(runs))

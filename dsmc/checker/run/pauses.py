@@ -14,13 +14,13 @@ from dsmc.checker.plan.requests import (
     Preparation,
     Snapshot,
     Supervisor,
-    SymbolicCheck,
+    SymbolicTurn,
     follow,
 )
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.costs import estimate_overhead, make_meter
 from dsmc.checker.run.pacing import Pacer
-from dsmc.engine.progress import Progress
+from dsmc.engine.progress import Progress, WideProgress
 from dsmc.ir.system import System
 
 #: The largest budget of states that is kept exactly.
@@ -62,13 +62,14 @@ class Pauses:
         self,
         totals: Totals,
         system: System,
-        run: Callable[[Hunt | Preparation | SymbolicCheck], Any],
+        run: Callable[[Hunt | Preparation | SymbolicTurn], Any],
         *,
         is_wide: bool = False,
     ) -> None:
         self._totals, self._system, self._run = totals, system, run
         self._is_wide = is_wide
-        self._searched = self._hunted = self._side = 0.0
+        self._searched = self._solved = self._hunted = self._side = 0.0
+        self._turns = 0
         self._allowed = totals.seconds_left() or math.inf
         #: The wall time of all pauses so far. The runner adds to it.
         self.seconds = 0.0
@@ -82,12 +83,19 @@ class Pauses:
         self._hunted += work
         self._caught |= caught
 
+    def add_turn(self) -> None:
+        """Count a turn of the symbolic engine. It is no side work, so it leaves that budget alone."""
+        self._turns += 1
+
     def supervise(
-        self, attempt: Attempt, needed: frozenset[int], pacer: Pacer | None
+        self, attempt: Attempt, needed: frozenset[int] | None, pacer: Pacer | None
     ) -> Callable[[Progress], bool]:
-        """Return the function that acts at each milestone of a search, and says whether to abandon it."""
+        """Return the function that acts at each milestone of a search, and says whether to abandon it.
+
+        Its supervisors are consulted until it has hit the `needed` properties, or with None to its end.
+        """
         growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
-        before, measure = self._searched, make_meter(attempt, self._system)
+        before, solved, measure = self._searched, self._solved, make_meter(attempt, self._system)
         has_levels, self.is_over_budget = not attempt.config.depth_first, False
 
         def pause(now: Progress) -> bool:
@@ -105,12 +113,15 @@ class Pauses:
             if attempt.supervisors:  # a resumed check may skip the first attempt, which has none
                 self._totals.searched += before + work - self._searched
                 self._searched = before + work
+                self._solved = solved + (now.effort.solving if isinstance(now, WideProgress) else 0)
             if pacer:
                 snapshot = replace(self._take_snapshot(now, growth), work=before + work)
                 self._side += pacer.pause(work, snapshot)
                 if pacer.ends_search(now.decided):
                     return True
-            supervisors = () if needed <= now.decided else attempt.supervisors
+            supervisors = (
+                () if needed is not None and needed <= now.decided else attempt.supervisors
+            )
             return any(self._consult(one, attempt, now, growth) for one in supervisors)
 
         return pause
@@ -119,7 +130,7 @@ class Pauses:
         return Snapshot(
             now.states,
             growth,
-            self._searched,
+            self._searched + self._solved,
             self._hunted,
             now.decided,
             self._caught,
@@ -130,12 +141,12 @@ class Pauses:
 
     def _consult(self, one: Supervisor, attempt: Attempt, now: Progress, growth: float) -> bool:
         """Follow a supervisor's advice, and return whether to abandon the search."""
-        totals, hunted = self._totals, self._hunted
+        totals, hunted, turns = self._totals, self._hunted, self._turns
         logged, before = len(totals.log), totals.searched + measure_work()
         abandons = follow(one.advise(attempt, self._take_snapshot(now, growth)), self._run)
         if self._hunted > hunted:
             self._side += self._hunted - hunted + estimate_overhead(self._system, ())
-        elif entries := totals.log[logged:]:
+        elif self._turns == turns and (entries := totals.log[logged:]):
             self._side += totals.searched + measure_work() - before
             self._side += estimate_overhead(self._system, entries)
         return abandons

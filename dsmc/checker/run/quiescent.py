@@ -64,6 +64,7 @@ def check_quiescence(
         wanted=frozenset(wanted - {machine.error}),
         error=machine.error,
         config=attempt.config,
+        supervisors=(*query.supervisors, *attempt.supervisors),
         reductions=replace(query.reductions, after=0),
         stop_at_any=frozenset({machine.error}),
         probes=aside,
@@ -83,7 +84,7 @@ def check_quiescence(
         for n in restated.intersection(runs) - aside:
             states = follow_to_end(original, machine, runs[n])
             if lasso := find_lasso_among(original, properties[n].name, states).run:
-                ledger += record_runs({numbers[n]: lasso})
+                ledger += record_runs({numbers[n]: lasso}, found.ledger.get_run_note(n))
     asked, has_error = query.temporal - query.temporal_probes, machine.error in runs
     unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
     if attempt.config.engine == "symbolic":  # no other search follows, so these reasons are final

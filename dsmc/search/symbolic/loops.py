@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.backends.symbolic.machine import SymbolicMachine
-from dsmc.base.work import measure_work
 from dsmc.ir import types as t
 from dsmc.search.symbolic.store import Node, Store
 
@@ -32,7 +31,7 @@ class Loops:
     """Examines the runs to the new states of one search."""
 
     def __init__(self, machine: SymbolicMachine, store: Store) -> None:
-        self._store, self._began = store, measure_work()
+        self._store = store
         variables = list(enumerate(machine.system.variables))
         self._unbounded = {
             n for n, v in variables if v.name in machine.flow.variables and t.size(v.type) is None
@@ -48,13 +47,16 @@ class Loops:
             and _count_rounds(node) >= WIDENING_ROUNDS
         )
 
-    def find_open_loop(self, node: Node) -> OpenLoop | None:
-        """Return a loop on the run to a state that keeps giving new values or new unknowns."""
+    def find_open_loop(self, node: Node, work: float) -> OpenLoop | None:
+        """Return a loop on the run to a state that keeps giving new values or new unknowns.
+
+        `work` is that of the solver in this search so far.
+        """
         if self._store.effort[node.shape] > MOST_EFFORT:
             rounds = _count_rounds(node)
             if rounds >= MOST_ROUNDS:
                 return OpenLoop(f"a loop that does not close within {rounds} rounds", node.action)
-        if self._unbounded and measure_work() - self._began > MOST_WORK and _adds_blanks(node):
+        if self._unbounded and work > MOST_WORK and _adds_blanks(node):
             control = [node.shape[n] for n in self._control]
             run = filter(_adds_blanks, node.list_ancestors())
             alike = (one for one in run if [one.shape[n] for n in self._control] == control)

@@ -6,6 +6,7 @@ it could execute every step, and if the audit has passed.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -15,8 +16,10 @@ from dsmc.backends.symbolic.flow import find_unused_after_init
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values, describe_unsupported
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Explorer, Path, UnsupportedError
 from dsmc.base.source import NOWHERE, Span
+from dsmc.base.work import measure_work
 from dsmc.engine.judge import expand, judge_states
 from dsmc.engine.outcome import Engine, Pump, Run, Statistics
+from dsmc.engine.progress import Effort
 from dsmc.engine.pumps import Pumps
 from dsmc.engine.stop import Cause, Stop, Stopped
 from dsmc.ir import expr as x
@@ -34,8 +37,8 @@ from dsmc.search.symbolic.store import Node, Source, Store
 from dsmc.search.symbolic.widening import WideningStore
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
-#: The number of states that are expanded between two checks of the limits.
-BATCH = 32
+#: The limits are checked after so many states are expanded, or after this much work of the solver.
+BATCH, _BATCH_WORK = 32, 0.25
 #: So many of the states with the most messages are made concrete, to look for unbounded growth.
 _SUSPECTS = 4
 #: The number in place of an action's for the initialisation.
@@ -47,7 +50,8 @@ class SymbolicSpace(StateSpace):
     """The visited symbolic states of the system of a `concrete` machine, which also takes their runs.
 
     Tests lower `narrow`, to make unknowns of choices that the reference engine can enumerate. A space that
-    `widens` serves another one, which takes only its proofs.
+    `widens` serves another one, which takes only its proofs. A search that was abandoned in a pause
+    continues if it is begun again.
     """
 
     has_fixed_batches = True
@@ -88,11 +92,21 @@ class SymbolicSpace(StateSpace):
         #: Why the search has ended with those proofs, although it needs others too.
         self._gave_up = ""
         self._initial = self._transitions = self._levels = self._expanded_levels = 0
+        #: The states of the level that is being expanded, as far as they still wait, and its size.
+        self._waiting: deque[Node] = deque()
+        self._level_size = 0
+        self._has_begun = self._is_widening = False
+        #: The solver's work up to the last pause, and the meter at the end of that pause.
+        self._solving, self._metered = 0.0, measure_work()
+        self._earlier = Effort(0)
 
     # ------------------------------------------------------------ levels
 
     def begin(self, control: Control) -> Event:
-        """Store and evaluate the initial states."""
+        """Store and evaluate the initial states, unless that has been done."""
+        self._metered, self._earlier = measure_work(), self._sum_effort()
+        if self._has_begun:
+            return Event.PAUSED
         variables = self._system.variables
         for path in self._sort_out(None, _INIT, self.machine.list_initial()):
             *values, reported = path.result[0]
@@ -101,23 +115,40 @@ class SymbolicSpace(StateSpace):
             self._store(None, _INIT, path, (*kept, reported))
             self._initial += 1
             if self._initial % BATCH == 0:
-                control.end_batch(self.counts())
+                self._pause(control)
+        self._has_begun = True
         return self._begin_level()
 
     def advance(self, control: Control) -> Event:
         """Expand one level in batches, and evaluate the next."""
-        if self._wants_widening and not (self._widens or self._widened):
-            self._widen(control)
-        if self._proved and (self._unsupported or self._list_needed() <= self._proved):
-            return self._take_proofs()
-        self._stop_if_unsupported()
-        level, self._frontier = self._frontier, []
-        for start in range(0, len(level), BATCH):
-            for node in level[start : start + BATCH]:
-                self._expand(self.states.open(node))
-            control.end_batch(self.counts()._replace(frontier=len(level)))
+        if not self._level_size:
+            if self._is_widening or (self._wants_widening and not (self._widens or self._widened)):
+                self._widen(control)
+            if self._proved and (self._unsupported or self._list_needed() <= self._proved):
+                return self._take_proofs()
+            self._stop_if_unsupported()
+            self._waiting, self._level_size = deque(self._frontier), len(self._frontier)
+            self._frontier = []
+        while self._waiting:
+            for _ in range(min(BATCH, len(self._waiting))):
+                self._expand(self.states.open(self._waiting.popleft()))
+                if measure_work() - self._metered > _BATCH_WORK:
+                    break
+            self._pause(control)
+        self._level_size = 0
         self._expanded_levels += not self._unsupported
         return self._begin_level()
+
+    def _pause(self, control: Control) -> None:
+        """Report progress. The work that others do meanwhile is not that of this search."""
+        self._solving += measure_work() - self._metered
+        control.end_batch(self.counts()._replace(frontier=self._level_size))
+        self._metered = measure_work()
+
+    def _sum_effort(self) -> Effort:
+        widened = self._widened
+        transitions = widened._transitions if widened and self._is_widening else self._transitions
+        return Effort(transitions, solving=self._solving + (widened._solving if widened else 0))
 
     def _expand(self, source: Source) -> None:
         node, state, _ = source
@@ -174,7 +205,8 @@ class SymbolicSpace(StateSpace):
             state = self.states.load(node.shape, node.region)
             self._judge.judge_state(node, state)
             self._wants_widening = self._wants_widening or self._loops.may_need_widening(node)
-            if not self._unsupported and (loop := self._loops.find_open_loop(node)):
+            work = self._sum_effort().solving + measure_work() - self._metered
+            if not self._unsupported and (loop := self._loops.find_open_loop(node, work)):
                 self._refuse(UnsupportedError(loop.description), loop.action)
             loads.append(self.machine.count_messages(state))
         self._judge.end_level()
@@ -195,17 +227,28 @@ class SymbolicSpace(StateSpace):
 
     def _widen(self, control: Control) -> None:
         """Search again with widening. That proves what it does not hit, unless it has a range error."""
-        goal = Goal(self._judge.list_open())
-        space = self._widened = SymbolicSpace(
-            self._concrete, goal, self._symmetric, self.requested, self.machine.narrow, widens=True
-        )
-        space._transitions = self._transitions
+        self._solving += measure_work() - self._metered
+        if (space := self._widened) is None:
+            goal = Goal(self._judge.list_open())
+            space = self._widened = SymbolicSpace(
+                self._concrete,
+                goal,
+                self._symmetric,
+                self.requested,
+                self.machine.narrow,
+                widens=True,
+            )
+            space._transitions, self._is_widening = self._transitions, True
         event = space.begin(control)
         while event is not Event.EXHAUSTED and space._can_prove(self._list_needed()):
             if event is Event.CROWDED and space.find_pump(control.seconds_left):
                 break
             event = space.advance(control)
-        self._transitions = space._transitions
+        self._transitions, self._is_widening, self._metered = (
+            space._transitions,
+            False,
+            measure_work(),
+        )
         if event is Event.EXHAUSTED and self.error not in space._judge.hits:
             self._proved = space._judge.list_open() | {self.error}
 
@@ -258,6 +301,11 @@ class SymbolicSpace(StateSpace):
     def counts(self) -> Counts:
         """Return the size of the search so far."""
         return Counts(self.states.count, self._transitions, self._levels, len(self._frontier))
+
+    def measure_effort(self) -> Effort:
+        """Return the transitions and the solver's work since the search began or continued."""
+        now, earlier = self._sum_effort(), self._earlier
+        return Effort(now.transitions - earlier.transitions, solving=now.solving - earlier.solving)
 
     def list_hits(self) -> list[int]:
         """Return the properties that have been hit, in the order of their discovery."""

@@ -1,0 +1,90 @@
+"""Runs a hunt in a system whose wide choices are cut to boundary values (see `cutting`).
+
+A run counts only if the validator accepts it for the system itself. That rejects a state which is at rest
+only because the values that move it were cut.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from dsmc.backends.choices import TooManyChoices
+from dsmc.backends.python.machine import Event, PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import record_runs, record_stop
+from dsmc.checker.plan.requests import Attempt, Budget, Cut, Hunt, Query, Reason
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.run.cutting import PICKED, choose_boundaries, cut_choices, measure_step
+from dsmc.engine.outcome import Run, SearchConfig
+from dsmc.ir.system import AT_REST
+from dsmc.ir.types import Type, Value
+from dsmc.ir.width import has_wide_integer
+from dsmc.traces.runs.steps import ReplayError, steps_of
+from dsmc.traces.runs.validate import validate
+
+FOUND = "found by trying boundary values; may not be the shortest"
+#: In one unit of work, C stores so many states, or tries so many choices that give none.
+_STATES, _CHOICES = 1_000_000, 100_000_000
+#: The work that is counted for a step of a random run covers so many choices.
+_CHOICES_PER_STEP = 64
+
+
+def hunt_boundaries(
+    original: PythonMachine,
+    query: Query,
+    hunt: Hunt,
+    explore: Callable[[PythonMachine, Query, Attempt], Outcome],
+) -> Outcome:
+    """Return the validated runs of a hunt, and an open entry for each property that it cannot decide."""
+    system, hopeless = original.system, record_stop(hunt.properties, "")
+    kept = choose_boundaries(system, has_constants=hunt.cut is Cut.CONSTANTS)
+    if kept is None:
+        return skip_search().add(hopeless)
+    at_rest = {n for n, prop in enumerate(system.properties) if isinstance(prop, AT_REST)}
+    query = replace(query, stop_at_any=query.stop_at_any - at_rest, exhaustive=False)
+    try:
+        attempt = _plan_attempt(hunt, measure_step(system, kept))
+        found = explore(PythonMachine(cut_choices(system, kept)), query, attempt)
+    except TooManyChoices:  # of a kind that is not cut, such as subsets
+        return skip_search().add(hopeless)
+    hits = found.ledger.select(hunt.properties | {query.error}).runs
+    ledger = hopeless if found.statistics.complete else hopeless.select(hits)
+    with overtime():  # the runs would be lost
+        marked = PythonMachine(cut_choices(system, kept, marks_picks=True))
+        for number, run in hits.items():
+            _offer_choices(original, marked, number, run)
+        for number, run in hits.items():
+            with suppress(ReplayError):
+                validate(original, number, run)
+                ledger += record_runs({number: run}, FOUND)
+    return Outcome(ledger, found.statistics)
+
+
+def _plan_attempt(hunt: Hunt, step: int) -> Attempt:
+    """Counted work does not show the choices that a step tries, so wider steps get fewer transitions."""
+    is_random = hunt.reason is Reason.RANDOM
+    config = SearchConfig(threads=1, engine="c", depth_first=is_random)
+    work = hunt.work * min(1, _CHOICES_PER_STEP / step) if is_random else hunt.work
+    states = max(step + 1, int(hunt.work * min(_STATES, _CHOICES / step)))
+    budget = Budget() if is_random else Budget(states, is_exact=True)
+    return Attempt(
+        hunt.reason, hunt.properties, config, budget, supervisors=(Deadline(work),), seed=hunt.seed
+    )
+
+
+def _offer_choices(original: PythonMachine, marked: PythonMachine, number: int, run: Run) -> None:
+    """Let the original make the choices of a run. It cannot find those that need an unsupported operation."""
+    steps = steps_of(marked, marked.system.properties[number], run)
+    start = marked.starts[run.states[0]] if run.states else ()
+    original.offer(_list_picked(start))
+    for step in steps:
+        wide = {param.name for param in step.action.params if has_wide_integer(param.type)}
+        arguments = (label for label in step.labels if label[0] in wide)
+        original.offer((*arguments, *_list_picked(step.events)))
+
+
+def _list_picked(events: Sequence[Event]) -> list[tuple[str, Value, Type]]:
+    return [(one.text, one.values[0], one.types[0]) for one in events if one.kind == PICKED]

@@ -1,0 +1,201 @@
+"""Cuts each wide choice of a system to a few boundary values, so that the explicit engines can hunt in it.
+
+The cut system has the variables and properties of the original, and some of its steps. So its runs are runs
+of the original. But it may come to rest where the original can still move, and it proves nothing.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Iterator
+from typing import NamedTuple, TypeAlias
+
+from dsmc.backends.narrow import narrow, staged
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import head_of, list_conditions
+from dsmc.ir.build import conj
+from dsmc.ir.joining import ends_of
+from dsmc.ir.ops import OPS, Op
+from dsmc.ir.system import Action, Param, System
+from dsmc.ir.width import (
+    count_elements,
+    count_widest_fold,
+    has_wide_integer,
+    is_wide_domain,
+    is_wide_integer,
+    most_choices,
+)
+
+Choice: TypeAlias = "Param | s.Pick"
+
+#: The largest `measure_step` of a cut system. C cannot pause within a step.
+LONGEST_STEP = 1 << 18
+_COMPARING = frozenset({Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.LEAST, Op.GREATEST})
+_DIVIDING = frozenset({Op.DIV, Op.MOD})
+#: The kind of the mark that records the value of a `pick`. Its text is the name.
+PICKED = "boundary value"
+
+
+class Boundaries(NamedTuple):
+    """The values to keep of a range: so many at its low and at its high end, and some constants."""
+
+    lowest: int
+    highest: int
+    constants: tuple[int, ...] = ()
+
+    def select(self, low: int, high: int) -> list[int]:
+        """Return the values of a range in ascending order."""
+        ends = (*range(low, low + self.lowest), *range(high - self.highest + 1, high + 1))
+        return sorted({value for value in (*ends, *self.constants) if low <= value <= high})
+
+
+def choose_boundaries(system: System, *, has_constants: bool) -> Boundaries | None:
+    """Return the values for a hunt, or None if even the fewest would make a step too long."""
+    options = [Boundaries(2, 1), Boundaries(1, 1)]
+    if has_constants:
+        constants = sorted(set(_list_constants(system)))
+        around = sorted({constant + step for constant in constants for step in (-1, 0, 1)})
+        options = [Boundaries(2, 2, tuple(values)) for values in (around, constants, ())]
+    return next((one for one in options if measure_step(system, one) <= LONGEST_STEP), None)
+
+
+def _count_most_rounds(system: System) -> int:
+    blocks = (system.init, *(action.body for action in system.actions))
+    loops = (one for block in blocks for one in s.walk(block) if isinstance(one, s.For))
+    return max([count_widest_fold(system), *(count_elements(loop.domain) for loop in loops)])
+
+
+def _list_constants(system: System) -> Iterator[int]:
+    """Yield the numbers that wide integers are compared with or divided by.
+
+    A quotient that is rounded to the nearest changes at half of the divisor.
+    """
+    roots = [*list_conditions(system), *s.all_exprs(system.init)]
+    roots += (function.body for function in system.functions)
+    for action in system.actions:
+        roots += (*head_of(action), *s.all_exprs(action.body))
+    for e in (part for root in roots for part in x.walk(root)):
+        if not (isinstance(e, x.Apply) and e.op in _COMPARING | _DIVIDING):
+            continue
+        for side, other in itertools.permutations(e.args, 2):
+            if isinstance(side, x.Lit) and is_wide_integer(other.type):
+                yield side.value
+                if e.op in _DIVIDING:
+                    yield side.value // 2
+
+
+def measure_step(system: System, kept: Boundaries) -> int:
+    """Return the most choices of a step of the cut system, times the most rounds of a loop or quantifier."""
+
+    def stand_in(choice: Choice, _: x.Expr) -> x.Expr:
+        values = itertools.islice(_list_values(choice.type, kept), LONGEST_STEP + 1)
+        return x.whole(t.Int(1, sum(1 for _ in values)))
+
+    return most_choices(_replace_domains(system, stand_in)) * _count_most_rounds(system)
+
+
+def cut_choices(system: System, kept: Boundaries, *, marks_picks: bool = False) -> System:
+    """Return the system in which each wide choice has only some values."""
+
+    def cut(choice: Choice, is_reached: x.Expr) -> x.Expr:
+        of = t.Seq(choice.type)
+        match ends_of(choice.domain):
+            case None:
+                return x.Lit(tuple(_list_values(choice.type, kept)), of)
+            case x.Lit(low), x.Lit(high):
+                return x.Lit(tuple(kept.select(low, high)), of)
+            case first, last:
+                values = x.Make(of, tuple(_select_between(first, last, choice.type, kept)))
+                has_values = conj(is_reached, _apply(Op.LE, first, last))
+        return x.Cond(has_values, values, x.Lit((), of), of)
+
+    return _replace_domains(system, cut, marks_picks=marks_picks)
+
+
+def _replace_domains(
+    system: System, cut: Callable[[Choice, x.Expr], x.Expr], *, marks_picks: bool = False
+) -> System:
+    """Give each wide choice the domain that `cut` returns.
+
+    That gets the choice with its range narrowed by its conditions, such as `cents <= balance`, and the
+    condition under which the ends of this range may be evaluated.
+    """
+    narrowing = replace(system, tries_all=False)
+
+    def cut_block(block: s.Block) -> s.Block:
+        statements: list[s.Statement] = []
+        for one in block:
+            if isinstance(one, s.Pick) and is_wide_domain(one.domain):
+                (narrowed,) = narrow((one,), narrowing)
+                assert isinstance(narrowed, s.Pick)
+                is_wide = is_wide_domain(narrowed.domain)
+                statements.append(
+                    replace(one, domain=cut(narrowed, x.TRUE)) if is_wide else narrowed
+                )
+                statements += [
+                    s.Mark(PICKED, (x.Local(one.name, one.type),), one.name)
+                ] * marks_picks
+            else:
+                statements.append(s.map_parts(one, lambda e: e, cut_block))
+        return tuple(statements)
+
+    def cut_action(action: Action) -> Action:
+        stages, params = staged(action, narrowing), []
+        is_reached = stages.first
+        for param, narrowed in zip(action.params, stages.action.params, strict=True):
+            domain = param.domain
+            if is_wide_domain(narrowed.domain):
+                domain = cut(narrowed, is_reached)
+            elif is_wide_domain(domain):
+                domain = _list_if(is_reached, narrowed)
+            params.append(replace(param, domain=domain))
+            is_reached = conj(is_reached, narrowed.where)
+        return replace(action, params=tuple(params), body=cut_block(action.body))
+
+    actions = tuple(map(cut_action, system.actions))
+    return replace(system, init=cut_block(system.init), actions=actions)
+
+
+def _list_if(condition: x.Expr, choice: Choice) -> x.Expr:
+    """Return the values of a choice as a sequence, which is empty unless a condition holds."""
+    of, each = t.Seq(choice.type), x.Binder(choice.name, choice.type, choice.domain, x.TRUE)
+    values = x.Fold(x.Quantifier.SEQ, (each,), x.Local(choice.name, choice.type), of)
+    return x.Cond(condition, values, x.Lit((), of), of)
+
+
+def _select_between(first: x.Expr, last: x.Expr, of: t.Type, kept: Boundaries) -> Iterator[x.Expr]:
+    """Yield the values of a range that depends on the state, and is not empty. Some may be equal."""
+    assert isinstance(of, t.Int)
+    values = [_apply(Op.ADD, first, x.number(n)) for n in range(kept.lowest)]
+    values += (x.number(value) for value in kept.constants if of.low < value < of.high)
+    values += (_apply(Op.SUB, last, x.number(n)) for n in reversed(range(kept.highest)))
+    for value in values:
+        yield x.Convert(_apply(Op.GREATEST, first, _apply(Op.LEAST, value, last)), of)
+
+
+def _apply(op: Op, left: x.Expr, right: x.Expr) -> x.Expr:
+    signature = OPS[op].rule((left.type, right.type))
+    assert signature is not None
+    return x.Apply(op, (left, right), signature.result)
+
+
+def _list_values(of: t.Type, kept: Boundaries) -> Iterator[t.Value]:
+    """Yield the values of a type in which each wide integer is a boundary value."""
+    match of:
+        case _ if not has_wide_integer(of):
+            yield from t.values(of)
+        case t.Int(low, high):
+            yield from kept.select(low, high)
+        case t.Map(key, value):
+            yield from itertools.product(_list_values(value, kept), repeat=t.size(key) or 0)
+        case t.Seq(element, bound) | t.Bag(element, bound):
+            for length in range((bound or 0) + 1):
+                yield from itertools.product(_list_values(element, kept), repeat=length)
+        case _:
+            assert isinstance(of, t.VARIANTS)
+            for case in range(len(t.cases(of))):
+                fields = (_list_values(field, kept) for field in t.field_types(of, case))
+                yield from ((case, *values) for values in itertools.product(*fields))

@@ -1,0 +1,68 @@
+"""Looks for a run that comes to rest and violates a temporal property, whether or not every run ends.
+
+A run may stutter forever in a state that enables no fair step, so a safety search can find such a lasso.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import Ledger, record_runs, record_stop
+from dsmc.checker.plan.requests import Query
+from dsmc.engine.outcome import Run
+from dsmc.engine.stop import Cause
+from dsmc.reduce.plan import AFTER
+from dsmc.reduce.quiescence import restate_as_stalls
+from dsmc.traces.record.choices import share_choices
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
+
+
+def find_stalls(
+    original: PythonMachine, query: Query, decide: Callable[[PythonMachine, Query], Outcome]
+) -> Outcome:
+    """Return validated lassos for the `wanted` properties of a query, which are temporal ones.
+
+    Unless the search was abandoned, the other properties get an open entry. It begins without reductions,
+    because Z3 more often leaves the queries of a reduced system open.
+    """
+    numbers = sorted(query.wanted)
+    names = [query.names[number] for number in numbers]
+    machine = original.for_system(restate_as_stalls(original.system, names, fair=query.fair))
+    safety = Query(
+        frozenset(range(len(numbers))),
+        machine.error,
+        query.config,
+        replace(query.reductions, after=AFTER),
+        query.limits,
+        hunt=query.hunt,
+        minimise=False,
+        supervisors=query.supervisors,
+        shorten=False,
+        is_variant=True,
+    )
+    found = decide(machine, safety)
+    is_abandoned, ledger = found.statistics.cause is Cause.ABANDONED, Ledger()
+    for own, number in enumerate(numbers):
+        if run := found.ledger.runs.get(own):
+            with suppress(ReplayError), overtime():
+                lasso = _make_lasso(original, machine, run)
+                validate(original, number, lasso, fair=query.fair)
+                ledger += record_runs({number: lasso}, found.ledger.get_run_note(own))
+        if run or not is_abandoned:
+            ledger += record_stop([number], "")
+    return Outcome(ledger, found.statistics)
+
+
+def _make_lasso(original: PythonMachine, restated: PythonMachine, run: Run) -> Run:
+    """Return the run without its ghost variables, stuttering in its last state."""
+    share_choices(restated, run.path)
+    names = [variable.name for variable in original.system.variables]
+    states = map(restated.decode, run.states)
+    path = tuple(original.encode({name: values[name] for name in names}) for values in states)
+    return Run(path, start=len(path) - 1)

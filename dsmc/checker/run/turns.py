@@ -1,0 +1,105 @@
+"""Follows the symbolic plan for a query a little at a time, in the pauses of the explicit searches."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from dsmc.base.frozen import replace
+from dsmc.base.work import measure_work
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import Ledger
+from dsmc.checker.plan.requests import (
+    Advice,
+    Announcement,
+    Attempt,
+    Snapshot,
+    Steps,
+    TurnResult,
+)
+from dsmc.checker.results import LogEntry
+from dsmc.engine.outcome import PausedSearches
+from dsmc.engine.stop import Cause
+
+
+class Accounts(Protocol):
+    """The attempts of a whole check, and the work of their transitions."""
+
+    log: list[LogEntry]
+    searched: float
+
+
+class SymbolicTurns:
+    """A plan that can pause, also within a search. `run` runs its requests.
+
+    It announces no proof, because the explicit plan may go on and find a range error.
+    """
+
+    def __init__(self, plan: Steps[Outcome], run: Callable[[Any], Any], accounts: Accounts) -> None:
+        self._plan, self._run, self._accounts = plan, run, accounts
+        self._request: object = next(plan)
+        #: The work of all turns so far, and the reading of the meter at which the present one ends.
+        self._spent = self._end = 0.0
+        self._is_paused = False
+        #: The states of the search that is paused, and its entry in the log.
+        self._paused = PausedSearches()
+        self._entry: LogEntry | None = None
+        self._found = skip_search()
+
+    def proceed(self, work: float) -> TurnResult:
+        """Follow the plan until it ends, or until all turns together have done some `work`."""
+        began = self._measure()
+        self._end, self._is_paused = began + work - self._spent, False
+        try:
+            while self._measure() < self._end and not self._is_paused:
+                result = self._take_request()
+                if not self._is_paused:
+                    self._request = self._plan.send(result)
+        except StopIteration as end:
+            return TurnResult(self._keep_counts(end.value), has_ended=True)
+        self._spent += self._measure() - began
+        return TurnResult(self._found, has_ended=False)
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        yield from ()
+        self._is_paused = self._measure() >= self._end
+        return self._is_paused
+
+    def _measure(self) -> float:
+        return self._accounts.searched + measure_work()
+
+    def _take_request(self) -> object:
+        request = self._request
+        if not isinstance(request, Attempt):
+            return None if isinstance(request, Announcement) else self._run(request)
+        config = replace(request.config, paused=self._paused)
+        supervisors = (*request.supervisors, self)
+        found = self._add_earlier_time(
+            self._run(replace(request, config=config, supervisors=supervisors))
+        )
+        self._is_paused &= found.statistics.cause is Cause.ABANDONED
+        if self._is_paused:
+            self._entry = self._accounts.log[-1]
+        else:
+            self._paused, self._entry = PausedSearches(), None
+        runs: Ledger = self._found.ledger + found.ledger.select(found.ledger.runs)
+        self._found = self._keep_counts(Outcome(runs, found.statistics))
+        return found
+
+    def _add_earlier_time(self, found: Outcome) -> Outcome:
+        """Report and log all turns of a search as one."""
+        log, earlier = self._accounts.log, self._entry
+        if earlier is None or earlier.statistics is None or log[-1] is earlier:
+            return found
+        log[:] = [entry for entry in log if entry is not earlier]
+        log[-1] = replace(log[-1], seconds=log[-1].seconds + earlier.seconds)
+        seconds = found.statistics.seconds + earlier.seconds
+        return replace(found, statistics=replace(found.statistics, seconds=seconds))
+
+    def _keep_counts(self, found: Outcome) -> Outcome:
+        """Give a stopped outcome the counts of an earlier search or turn that got further."""
+        before, s = self._found.statistics, found.statistics
+        if s.stopped and s.complete_depth < before.complete_depth:
+            found = replace(found, statistics=replace(before, complete=False, stopped=s.stopped))
+        return found.add(self._found.ledger)
