@@ -52,6 +52,12 @@ MECHANISMS = (
         states=5_000_000,
     ),
     Mechanism(
+        "boundary values",
+        {"dsmc.checker.plan.wide_hunts.WideHunter._list_targets": lambda *_: frozenset()},
+        Case("payments with a bug", _FOLDER / "payments.dsm", "bug"),
+        states=20_000,
+    ),
+    Mechanism(
         "smaller instances",
         {"dsmc.checker.api.Schedule": lambda *_: None},
         Case(

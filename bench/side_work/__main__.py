@@ -1,5 +1,5 @@
-"""`python -m bench.side_work`: measure what the lookahead, hunts, smaller instances and checks of
-fewer properties gain.
+"""`python -m bench.side_work`: measure what the lookahead, hunts, boundary values, smaller instances and
+checks of fewer properties gain.
 """
 
 from __future__ import annotations

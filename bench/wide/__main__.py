@@ -16,6 +16,7 @@ from bench.peers.dsmc_check import CHECK, prepare, reported
 from bench.peers.machine import Others, heading
 from bench.peers.page import put, render_section, table
 from bench.peers.workloads import ROOT
+from bench.wide import engines
 
 _SHIPPED = ("approval_threshold", "commit_wait_ms", "refund_rounding")
 #: The file with the models of each design.
@@ -23,8 +24,6 @@ FILES = {path.stem: path for path in Path(__file__).parent.glob("*.dsm")}
 FILES |= {name: ROOT / "models" / f"{name}.dsm" for name in _SHIPPED}
 #: The models of real width. Each file also has scaled-down ones, which are not measured.
 MODELS = ("bug", "fixed")
-#: Seconds that dsmc gets to write its report after its own time limit.
-_GRACE = 30
 _COLUMNS = ("Design", "Model", "Verdict", "Symbolic states", "Pruned branches", "Seconds")
 _NOTES = """{decided} of {count} models are decided. The median time of all is {median:.1f} s.
 A model with a violation counts as decided only if its other expectations are met too.
@@ -59,7 +58,7 @@ def measure(design: str, model: str, prepared: Path, limit: float) -> Row:
     command = [*CHECK, str(FILES[design]), "--model", model, "--max-time", f"{limit:g}", "--json"]
     with TemporaryDirectory(prefix="bench-") as folder:
         cache = shutil.copytree(prepared, Path(folder, "cache"))
-        ran, report = reported(command, cache, limit + _GRACE)
+        ran, report = reported(command, cache, limit + engines.GRACE)
     if report is None or "properties" not in report:
         return Row(design, model, Outcome.FAILED, "no report", ran.seconds)
     symbolic = report.get("symbolic", {})
@@ -92,16 +91,23 @@ def main() -> None:
     args = parser.parse_args()
     cases = [(design, model) for design in sorted(FILES) for model in MODELS]
     selected = [case for case in cases if args.only.search(" ".join(case))]
-    if not selected:
+    raced = [case for case in engines.CASES if args.only.search(f"engines {case.name}")]
+    if not (selected or raced):
         sys.exit("no row matches the selection")
-    others, rows = Others(), []
+    others, rows, comparisons = Others(), [], []
     with TemporaryDirectory(prefix="bench-") as folder:
         prepare(Path(folder), 600)
         for design, model in selected:
             rows.append(measure(design, model, Path(folder), args.limit))
             print(*rows[-1].list_cells(), sep="  ", flush=True)
+        for case in raced:
+            comparisons.append(engines.compare(case, Path(folder), args.limit))
+            print(*comparisons[-1].list_cells(), sep="  ", flush=True)
     method = [*heading(None), f"limit per model: {args.limit:g} s", str(others)]
-    put(args.output, render(rows, method))
+    if rows:
+        put(args.output, render(rows, method))
+    if comparisons:
+        put(args.output, engines.render(comparisons, method))
     failed = [row for row in rows if row.outcome in (Outcome.WRONG, Outcome.FAILED)]
     sys.exit("\n".join(f"{row.design} {row.model}: {row.outcome}" for row in failed) or 0)
 

@@ -80,3 +80,11 @@ def test_a_row_compares_the_two_runs(name):
     assert model.startswith(mechanism.case.name)
     assert limit == "30 s" if name == "lookahead" else limit.endswith(",000 states")
     assert cells == ["safe holds", "nothing", "1,000", "9,000", "2.0", "30.0"]
+
+
+def test_boundary_values_can_be_disabled(spec):
+    text = "var x: 0..2**30 = 0\naction put(d in 1..2**30) { x := 2**30 div d }\ninvariant p { x != 1 }"
+    (job,) = load(spec(text))
+    assert describe_verdicts(check(job, Options(threads=1), on_smaller=None)) == "p violated"
+    with disable(BY_NAME["boundary values"]):
+        assert describe_verdicts(check(job, Options(threads=1), on_smaller=None)) == "nothing"

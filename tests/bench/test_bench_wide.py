@@ -39,3 +39,9 @@ def test_a_wrong_verdict_fails(tmp_path, monkeypatch):
     )
     monkeypatch.setitem(wide.FILES, "wrong", spec)
     assert run(monkeypatch, tmp_path / "page.md", "wrong fixed") == "wrong fixed: wrong verdict"
+
+
+def test_the_default_is_compared_with_the_better_engine():
+    case = wide.engines.CASES[0]
+    assert wide.engines.Comparison(case, 3.0, 8.0, 2.0).list_cells()[-2:] == ["1.5", "5.0"]
+    assert wide.engines.Comparison(case, 3.0, None, None).list_cells()[-3:] == ["-", "-", "-"]
