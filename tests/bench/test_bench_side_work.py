@@ -82,6 +82,7 @@ def test_a_row_compares_the_two_runs(name):
     assert cells == ["safe holds", "nothing", "1,000", "9,000", "2.0", "30.0"]
 
 
+@pytest.mark.slow
 def test_boundary_values_can_be_disabled(spec):
     text = "var x: 0..2**30 = 0\naction put(d in 1..2**30) { x := 2**30 div d }\ninvariant p { x != 1 }"
     (job,) = load(spec(text))

@@ -94,7 +94,9 @@ def test_an_unsupported_step_is_unknown_with_its_line(run, operation):
 
 
 def test_an_unsupported_property_leaves_the_others_decided(run):
-    report = run(f"invariant product {{ x * y != 7 * TOP + 1 }}\n{LONG.replace('40', '2')}")
+    report = run(
+        f"invariant product {{ x * y != 7 * TOP + 1 }}\n{LONG.replace('40', '2')}", hunt=False
+    )
     assert words(report) == {"product": "unknown", "differ": "holds"}
     assert f"a product of unknowns at spec.dsm:{LINE}" in report.results[0].note
 

@@ -71,6 +71,7 @@ action split(a in 0..60000, b in 0..60000) when a * 3 div 100 + b * 97 div 100 >
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "prop", ["invariant p { not overpaid }", "eventually always p { not overpaid }", ""]
 )
@@ -90,6 +91,7 @@ invariant p { seen <= now }
 """
 
 
+@pytest.mark.slow
 def test_a_search_in_many_turns_equals_one_that_is_never_paused(run, begins_early, monkeypatch):
     alone = run(LOOP, engine="symbolic")
     assert any("widened" in note for note in alone.notes)
