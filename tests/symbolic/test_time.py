@@ -102,3 +102,21 @@ def test_a_guard_without_test_points_does_not_stall_the_warnings(spec):
 def test_generated_specs():
     seeds = range(500 if is_evening() else 20)
     assert_no_difference({n: run_trial(n, write_timed_amounts(Random(n))) for n in seeds})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("top", [10**9, 2**64])
+def test_the_hunt_among_boundary_values_uses_test_points(spec, top):
+    """The symbolic engine cannot divide by `parts`."""
+    (job,) = load(
+        spec(f"""role Till {{
+          var balance: 0..{top} in 0..{top}
+          var share: 0..{top} = 1
+          var paid: bool = false
+          timer day: 0..1 = 1
+          deadline pay(c in 1..{top}) when not paid and c mod 2 == 1 and c <= balance {{ paid := true }}
+          action split(parts in 1..{top}) when day == 0 and paid {{ share := balance div parts }}
+        }}
+        invariant shared {{ Till.1.share > 0 }}""")
+    )
+    assert words(check(job, Options(threads=1), on_smaller=None))["shared"] == "violated"

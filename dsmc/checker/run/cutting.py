@@ -17,6 +17,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, list_conditions
 from dsmc.ir.build import conj
+from dsmc.ir.elimination.quantifiers import restrict_system
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
 from dsmc.ir.system import Action, Param, System
@@ -65,7 +66,8 @@ def choose_boundaries(system: System, *, has_constants: bool) -> Boundaries | No
 def _count_most_rounds(system: System) -> int:
     blocks = (system.init, *(action.body for action in system.actions))
     loops = (one for block in blocks for one in s.walk(block) if isinstance(one, s.For))
-    return max([count_widest_fold(system), *(count_elements(loop.domain) for loop in loops)])
+    widest = count_widest_fold(restrict_system(system))
+    return max([widest, *(count_elements(loop.domain) for loop in loops)])
 
 
 def _list_constants(system: System) -> Iterator[int]:
@@ -98,7 +100,7 @@ def measure_step(system: System, kept: Boundaries) -> int:
 
 
 def cut_choices(system: System, kept: Boundaries, *, marks_picks: bool = False) -> System:
-    """Return the system in which each wide choice has only some values."""
+    """Return the system in which each wide choice has only some values, and quantifiers their test points."""
 
     def cut(choice: Choice, is_reached: x.Expr) -> x.Expr:
         of = t.Seq(choice.type)
@@ -112,7 +114,7 @@ def cut_choices(system: System, kept: Boundaries, *, marks_picks: bool = False) 
                 has_values = conj(is_reached, _apply(Op.LE, first, last))
         return x.Cond(has_values, values, x.Lit((), of), of)
 
-    return _replace_domains(system, cut, marks_picks=marks_picks)
+    return restrict_system(_replace_domains(system, cut, marks_picks=marks_picks))
 
 
 def _replace_domains(
