@@ -340,8 +340,20 @@ SYMBOLIC = {
         Edit("search.symbolic.rest", "if outcome.result is not True:", "if True:"),
     ),
     "symbolic rest: one choice stands for all": Fault(
-        _name_case("hidden_choices_at_rest"),
-        Edit("search.symbolic.rest", "if u >= start.fresh", "if False"),
+        _name_case("products_at_rest"),
+        Edit("smt.linear.exclusions", "(described, quantified, ", "(described, (), "),
+    ),
+    "symbolic rest: a lower bound is rounded down": Fault(
+        _name_case("own_choices_at_rest"),
+        Edit("smt.linear.exclusions", "abs(weight) - (one.relation is not DIFFERENT)", "0"),
+    ),
+    "products: a factor is eliminated like any unknown": Fault(
+        _name_case("hidden_factors"),
+        Edit("smt.linear.projection", " - in_slots - factors", " - in_slots"),
+    ),
+    "products: a remainder may equal its divisor": Fault(
+        _name_case("unknown_divisors"),
+        Edit("backends.symbolic.paths", ".plus(Linear((), 1)), AT_MOST", ", AT_MOST"),
     ),
     "symbolic rest: a fault is work": Fault(
         _name_case("faults_at_rest"),

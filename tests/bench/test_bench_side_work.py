@@ -84,7 +84,10 @@ def test_a_row_compares_the_two_runs(name):
 
 @pytest.mark.slow
 def test_boundary_values_can_be_disabled(spec):
-    text = "var x: 0..2**30 = 0\naction put(d in 1..2**30) { x := 2**30 div d }\ninvariant p { x != 1 }"
+    text = """const SQUARES = [k: k * k for k in 0..299]
+        var x: 0..2**30 = 0
+        action put(d in 1..2**30) { x := SQUARES[d mod 300] }
+        invariant p { x != 1 }"""
     (job,) = load(spec(text))
     assert describe_verdicts(check(job, Options(threads=1), on_smaller=None)) == "p violated"
     with disable(BY_NAME["boundary values"]):

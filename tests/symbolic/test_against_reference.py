@@ -64,6 +64,31 @@ CASES = {
         quiescent halved { n == 2 }
         quiescent odd { n == 2 or x mod 2 == 1 }
         quiescent not_two { n == 2 or x != 2 }""",
+    "own choices at rest": """
+        action put(v in Amount) when n == 0 { n := 1; x := v }
+        action above(v in -4..2) when n == 1 and 2 * v > x and 3 * v != x + 4 and 3 * v <= x + 6 { n := 2 }
+        quiescent zero_moves { n == 2 or x != 0 }
+        quiescent one_moves { n == 2 or x != 1 }
+        quiescent two_stays { n == 2 or x != 2 }
+        quiescent only_high { n == 2 or x >= 2 }""",
+    "products at rest": """
+        action put(v in Amount) when n == 0 { n := 1; x := v }
+        action root(v in Amount) when n == 1 and v * v == x { n := 2 }
+        quiescent squares_move { n == 2 or not (x in {0, 1, 4}) }
+        quiescent two_stays { n == 2 or x != 2 }""",
+    "hidden factors": """
+        action put(v in 2..4, w in -2..2) when n == 0 and v * w in Amount { n := 1; x := v * w }
+        action square(v in Amount) when n == 1 and v * v + x in Amount { n := 2; y := v * v + x }
+        invariant not_one { x != 1 }
+        reachable three { x == 3 and y == 4 }""",
+    "stored factors": """
+        action put(v in Amount, w in Amount) when n == 0 and v * w == 2 * v + 2 { n := 1; x := v + 1; y := w }
+        action cube when n == 1 and x * y * (x - y) in Amount { n := 2; x := x * y * (x - y) }""",
+    "high degrees": """
+        action put(v in -2..2) when n == 0 { n := 1; x := v; y := v * v * v * v * v mod 5 }""",
+    "unknown divisors": """
+        action split(v in Amount, w in Amount) when n == 0 and w != 0 { n := 1; x := v div w; y := v mod w }
+        action share(w in Amount) when n == 1 and w != 0 and y == 3 { n := 2; x := (-3) div w }""",
     "faults at rest": """
         role R { stable z: Amount = 0; action put(v in 1..4) when z == 0 { z := v } }
         faults { crash R at most 1 }

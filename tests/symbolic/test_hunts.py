@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc import Limits, Options, check, load
+from dsmc.backends.symbolic.paths import Explorer, UnsupportedError
 from dsmc.checker.plan import wide_hunts
 from dsmc.checker.run import boundaries
 from dsmc.engine.stop import Cause, cause_of
@@ -13,8 +14,18 @@ from tests.support.common import words
 from tests.support.interrupts import interrupted
 
 HEAD = "const TOP = 1000000000\ntype Money = 0..TOP\nvar x: Money = 0\nvar n: 0..2 = 0\n"
-#: The symbolic engine gives up at once, because the divisor is an unknown.
+#: The symbolic engine gives up at once, because of `refuse_wide_divisors`.
 DIVIDES = "var y: Money = 0\naction divide(d in 1..TOP) when y == 0 { y := TOP div d }\n"
+
+
+@pytest.fixture(autouse=True)
+def refuse_wide_divisors(monkeypatch):
+    """Stand in for a query that Z3 leaves open, which would take seconds."""
+
+    def refuse(_, operands, few, span):
+        raise UnsupportedError("a wide divisor", span)
+
+    monkeypatch.setattr(Explorer, "settle_operand", refuse)
 
 
 @pytest.fixture

@@ -14,6 +14,7 @@ from tests.support.interrupts import interrupted
 
 HEAD = """spec wide
 const TOP = 1000000000
+const SQUARES = [k: k * k for k in 0..299]
 var x: 0..TOP = 0
 var y: 0..TOP = 0
 var n: 0..40 = 0
@@ -61,18 +62,17 @@ def test_a_moderate_range_keeps_its_explicit_counts(run, top):
 @pytest.mark.slow
 @pytest.mark.parametrize("to_the_end", [False, True])
 def test_a_condition_on_the_first_choice_can_leave_few_combinations(run, to_the_end):
-    text = "action put(v in 0..70000, w in 0..70000) when n == 0 and v * v == 49 { n := 1; x := w mod 2 }\n"
+    text = """action put(v in 0..70000, w in 0..70000)
+        when n == 0 and SQUARES[v mod 300] == 49 and v < 300 { n := 1; x := w mod 2 }\n"""
     report = run(text + "invariant low { x < 2 }", to_the_end=to_the_end)
     assert words(report) == {"low": "holds"}
     assert size(report) == (3, 70_001)
 
 
 UNSUPPORTED = {
-    "a product of unknowns": "action put(v in 0..TOP, w in 0..TOP) when v * w <= 7 { x := v }",
     "a loop or quantifier over": (
         "action put(v in 0..TOP) when (exists w in 0..TOP: w * w == v) { x := v }"
     ),
-    "as a divisor": "action put(v in 1..TOP) { x := 7 div v }",
     "does not close": (
         "action add(v in 0..TOP) when x + 1 < TOP and (n == 0 or v == x + 1) and (n > 0 or v == 0)"
         " { n := 1; x := v }"
@@ -94,11 +94,10 @@ def test_an_unsupported_step_is_unknown_with_its_line(run, operation):
 
 
 def test_an_unsupported_property_leaves_the_others_decided(run):
-    report = run(
-        f"invariant product {{ x * y != 7 * TOP + 1 }}\n{LONG.replace('40', '2')}", hunt=False
-    )
-    assert words(report) == {"product": "unknown", "differ": "holds"}
-    assert f"a product of unknowns at spec.dsm:{LINE}" in report.results[0].note
+    root = "invariant root { exists k in 0..40000: k * k >= x }"
+    report = run(f"{root}\n{LONG.replace('40', '2')}", hunt=False)
+    assert words(report) == {"root": "unknown", "differ": "holds"}
+    assert f"a loop or quantifier over 40,001 values at spec.dsm:{LINE}" in report.results[0].note
 
 
 def test_an_open_query_is_unknown_with_its_line(run, monkeypatch):

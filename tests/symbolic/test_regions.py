@@ -1,5 +1,6 @@
 """Projection and covering agree with trying every value, on random constraints."""
 
+import math
 from itertools import product
 from random import Random
 
@@ -7,7 +8,17 @@ import pytest
 
 from dsmc.backends.symbolic.paths import Condition
 from dsmc.search.symbolic.regions import Regions
-from dsmc.smt.linear.constraints import AT_LEAST, AT_MOST, Linear, Relation, constrain
+from dsmc.smt.linear.constraints import (
+    AT_LEAST,
+    AT_MOST,
+    EQUAL,
+    Constraint,
+    Linear,
+    Relation,
+    constrain,
+)
+from dsmc.smt.linear.exclusions import exclude_solutions
+from dsmc.smt.linear.products import list_factors, number_product
 from dsmc.smt.linear.projection import project
 from dsmc.smt.linear.solver import LinearSolver
 from tests.support.common import is_evening
@@ -22,11 +33,17 @@ def draw_sum(rng, unknowns, weights=(0, 0, 1, 1, -1, 2, -2, 3)):
     return Linear(tuple(item for item in form if item[1]), rng.randint(-2, 2))
 
 
-def draw_problem(rng, unknowns, slots, most_tests):
+def draw_polynomial(rng, unknowns, weights=(0, 0, 1, 1, -1, 2)):
+    """Return a sum that may have one product."""
+    number = number_product(rng.choices(range(unknowns), k=rng.choice((2, 2, 3))))
+    return draw_sum(rng, unknowns, weights).plus(Linear(((number, 1),)), rng.choice((0, 0, 1, -2)))
+
+
+def draw_problem(rng, unknowns, slots, most_tests, draw=draw_sum):
     """Return satisfiable constraints, and the values that the slots take under them."""
     while True:
         count = rng.randint(0, most_tests)
-        tests = [(draw_sum(rng, unknowns), rng.choice(list(Relation))) for _ in range(count)]
+        tests = [(draw(rng, unknowns), rng.choice(list(Relation))) for _ in range(count)]
         for unknown in range(unknowns):
             tests += [(Linear(((unknown, 1),), -VALUES[0]), AT_LEAST)]
             tests += [(Linear(((unknown, 1),), -VALUES[-1]), AT_MOST)]
@@ -40,7 +57,8 @@ def draw_problem(rng, unknowns, slots, most_tests):
 
 
 def evaluate(value, solution):
-    return value.offset + sum(weight * solution[unknown] for unknown, weight in value.form)
+    terms = (w * math.prod(solution[u] for u in list_factors(number)) for number, w in value.form)
+    return value.offset + sum(terms)
 
 
 def compare(number, relation):
@@ -55,10 +73,34 @@ def test_projection_keeps_exactly_the_values():
         slots = [draw_sum(rng, unknowns, (0, 0, 0, 1, 1, -1, 2)) for _ in range(rng.randint(1, 2))]
         constraints, expected = draw_problem(rng, unknowns, slots, 4)
         parts = project(slots, constraints)
-        assert set().union(*(list_points(*part) for part in parts)) == expected, seed
+        assert set().union(*(list_points(*part[:2]) for part in parts)) == expected, seed
         split += len(parts) > 1
         hidden += any(part.count_unknowns() > len(slots) for part in parts)
     assert min(hidden, split) > len(SEEDS) / 40
+
+
+def test_projection_keeps_exactly_the_values_of_products():
+    for seed in SEEDS[::2]:
+        rng = Random(seed)
+        unknowns = rng.randint(1, 3)
+        slots = [draw_polynomial(rng, unknowns) for _ in range(rng.randint(1, 2))]
+        constraints, expected = draw_problem(rng, unknowns, slots, 3, draw_polynomial)
+        parts = project(slots, constraints)
+        assert set().union(*(list_points(*part[:2]) for part in parts)) == expected, seed
+
+
+@pytest.mark.parametrize("draw", [draw_sum, draw_polynomial])
+def test_exclusions_leave_exactly_the_values_without_a_solution(draw):
+    solver, first, defined = LinearSolver(), Linear(((0, 1),)), 0
+    for seed in SEEDS[::2]:
+        rng = Random(seed)
+        constraints, solvable = draw_problem(rng, rng.randint(2, 3), [first], 4, draw)
+        exclusions = list(exclude_solutions(constraints, [0]))
+        defined += any(one.defined for one in exclusions)
+        for value in VALUES:
+            is_left = solver.has_solution([Constraint(first.form, EQUAL, value), *exclusions])
+            assert is_left == ((value,) not in solvable), (seed, value)
+    assert defined
 
 
 def list_region_points(regions):

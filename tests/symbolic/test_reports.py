@@ -56,7 +56,11 @@ NOT_AT_END = "a formula that depends on more than the last state of a run"
         ("ltl p { (left > 0) until (rounds == 2) }", {}, NOT_AT_END),
         ("ltl p { next (rounds == 1) }", {}, NOT_AT_END),
         ("ltl p { eventually (rounds == 0) or eventually always (left < 0) }", {}, NOT_AT_END),
-        ("eventually always p { left * other >= 0 }", {}, "a product of unknowns"),
+        (
+            "eventually always p { exists k in 0..5000: k * k <= left }",
+            {},
+            "a loop or quantifier",
+        ),
         ("eventually p { rounds == 2 }\nexplore while rounds < 3 - left", {}, "`explore while`"),
         ("eventually p { rounds == 0 }", {"fair": False}, "without fairness"),
         ("eventually p { rounds == 2 }", {"reductions": NO_REDUCTIONS}, "reduction `quiescence`"),

@@ -24,6 +24,7 @@ MONEY = "const TOP = 1000000000\ntype Money = 0..TOP\nrecord Order { id: 0..1, c
 BANK = (
     MONEY
     + """const CHECKED = false
+const SQUARES = [k: k * k for k in 0..299]
 var balance: Money
 var fee: Money = 0
 var paid: Money = 0
@@ -111,7 +112,10 @@ def test_a_counterexample_is_drawn_and_saved_as_a_scenario(spec):
         ("{ order; charge; pay(5) }", "impossible"),
         ("impossible { order; charge; pay(500000) }", "violated"),
         ("impossible { ...; never }", "holds"),
-        ("impossible { order; charge; expect paid * fee == 1000003 * 1009 }", "unknown"),
+        (
+            "impossible { order; charge; expect SQUARES[paid mod 300] == 7 }",
+            "unknown",
+        ),
     ],
 )
 def test_a_scenario_is_judged_for_all_values(spec, script, verdict):
@@ -256,12 +260,15 @@ def test_a_run_of_a_smaller_instance_is_replayed_by_its_choices(spec):
         (10**9, "m > x * 100 and m < TOP", False),
         (10_000, "m * m == 10000", False),
         (10_000, "m * m == 10001", True),
+        (10_000, "m < 300 and SQUARES[m] == 10000", False),
+        (10_000, "m < 300 and SQUARES[m] == 10001", True),
         (10**9, "m > TOP + x", True),
     ],
 )
 def test_a_lasso_must_be_fair_to_the_values_that_are_not_sampled(spec, top, guard, is_fair):
     path = spec(
         f"""const TOP = {top}
+        const SQUARES = [k: k * k for k in 0..299]
         var x: 3..4 = 3
         var done: bool = false
         fair action flip when not done {{ x := 7 - x }}
@@ -275,8 +282,9 @@ def test_a_lasso_must_be_fair_to_the_values_that_are_not_sampled(spec, top, guar
 
 def test_an_unfair_action_is_named_although_no_sampled_value_enables_it(spec):
     (job,) = load(
-        spec("""var done: bool = false
-        action finish(m in 0..5000) when m * m == 49 { done := true }
+        spec("""const SQUARES = [k: k * k for k in 0..299]
+        var done: bool = false
+        action finish(m in 0..5000) when m < 300 and SQUARES[m] == 49 { done := true }
         ltl ends { eventually done }""")
     )
     text = check(job).results[0].trace.render("text")
@@ -284,10 +292,11 @@ def test_an_unfair_action_is_named_although_no_sampled_value_enables_it(spec):
 
 
 @pytest.mark.slow
-def test_a_smaller_instance_finds_a_bug_behind_a_product(spec):
+def test_a_smaller_instance_finds_a_bug_behind_an_unsupported_step(spec):
     text = """const TOP = 1000000
+        const SQUARES = [k: k * k for k in 0..299]
         var area: 0..TOP * TOP = 0
-        action size(w in 0..TOP, h in 0..TOP) when area == 0 { area := w * h }
+        action size(w in 0..TOP, h in 0..TOP) when area == 0 { area := w * SQUARES[h mod 300] }
         invariant other { area != 1 }"""
     assert words(check_text(spec, text, first=True))["other"] == "violated"
 

@@ -12,7 +12,7 @@ class Chooser:
     """Records each wide choice with the explorer, so that a concrete run can repeat it."""
 
     def __init__(self, explorer: Explorer, narrow: int) -> None:
-        self._explorer, self._narrow = explorer, narrow
+        self._explorer, self.narrow = explorer, narrow
         self.pick = explorer.pick
 
     def choose_integer(self, name: str, of: Type, most: int, low: Number, high: Number) -> Number:
@@ -32,7 +32,7 @@ class Chooser:
         return value
 
     def _build(self, of: Type) -> Value:
-        if not has_wide_integer(of, self._narrow):
+        if not has_wide_integer(of, self.narrow):
             return self.pick(tuple(rank_values(of)))
         match of:
             case t.Int(low, high):

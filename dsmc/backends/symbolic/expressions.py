@@ -53,11 +53,12 @@ _LOOP, _ENABLED = "a loop or quantifier", "a test whether a step is enabled, wit
 class Expressions:
     """Writes the expressions of one system. A type of at most `narrow` integers holds no terms.
 
-    `observe` is called with the observer's variable, the number of an event and its arguments.
+    A factor or divisor with at most `few` values forks. `observe` is called with the observer's variable,
+    the number of an event and its arguments.
     """
 
-    def __init__(self, system: System, narrow: int, observe: Callable[..., int]) -> None:
-        self.narrow = narrow
+    def __init__(self, system: System, narrow: int, few: int, observe: Callable[..., int]) -> None:
+        self.narrow, self._few = narrow, str(few)
         self.namespace: dict[str, Any] = {}
         self._observe = observe
         self._functions = {function.name: function for function in system.functions}
@@ -177,9 +178,10 @@ class Expressions:
                 return test if e.op is Op.EQ else f"(not {test})"
             case Op.MUL:
                 is_ordered = (t.size(types[0]) or 0) <= (t.size(types[1]) or 0)
-                return self.call(run.multiply, *(values if is_ordered else values[::-1]), span)
+                factors = values if is_ordered else values[::-1]
+                return self.call(run.multiply, *factors, self._few, span)
             case Op.DIV | Op.MOD:
-                both = self.call(run.divide, *values, self.refer(types[0]), span)
+                both = self.call(run.divide, *values, self.refer(types[0]), self._few, span)
                 return f"{both}[{int(e.op is Op.MOD)}]"
             case Op.CONTAINS | Op.BAG_HAS:
                 return self.call(run.contains, self.refer(types[0]), *values)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dsmc.backends.symbolic.statements import make_block
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.access import head_of, list_conditions, looked_at
 from dsmc.ir.ops import Op
 from dsmc.ir.system import System
@@ -18,16 +19,23 @@ _COUNTS = (Op.LEN, Op.BAG_LEN, Op.COUNT, Op.MAJORITY)
 
 
 class Flow:
-    """The names of the `variables` that may hold terms, and of the `observers` that may receive them."""
+    """The names of the `variables` that may hold terms, and of the `observers` that may receive them.
 
-    def __init__(self, system: System, narrow: int) -> None:
-        self._narrow = narrow
+    A choice among more than `narrow` integers is a term. So is a narrower result, such as that of
+    `min(cents, 30)`, if its type has more than `few` integers.
+    """
+
+    def __init__(self, system: System, narrow: int, few: int) -> None:
+        self._narrow, self._few = narrow, few
+        self._functions = {function.name: function for function in system.functions}
+        #: A type of at most so many integers holds no terms.
+        self.termless = narrow
         self.variables: set[str] = set()
         self.observers: set[str] = set()
         blocks = [system.init, *map(make_block, system.actions)]
-        known = -1
-        while known < len(self.variables):
-            known = len(self.variables)
+        known = None
+        while known != (len(self.variables), self.termless):
+            known = len(self.variables), self.termless
             for block in blocks:
                 self._follow(block)
 
@@ -43,17 +51,36 @@ class Flow:
                 case s.Assign(place, value) if self._may_have_terms(value, tainted):
                     self.variables.add(place.base.name)
             for e in s.exprs_of(statement):
+                self._admit_narrow_results(e, tainted, set())
                 events = (part for part in x.walk(e) if isinstance(part, x.Observe))
                 for event in events:
                     bound = tainted.union(x.bound_in(e))
                     if any(self._may_have_terms(arg, bound) for arg in event.args):
                         self.observers.add(event.observer)
 
+    def _admit_narrow_results(self, e: x.Expr, tainted: set[str], entered: set[str]) -> None:
+        """Lower `termless` below each type to which an expression, or a function in it, narrows a term."""
+        names = tainted.union(x.bound_in(e))
+        for part in x.walk(e):
+            match part:
+                case x.Apply(type=t.Int(low, high)) | x.Convert(type=t.Int(low, high)) if (
+                    self._few <= high - low < self.termless
+                ):
+                    operands = (one for one in x.children(part) if isinstance(one.type, t.Int))
+                    if any(self._may_have_terms(one, names) for one in operands):
+                        self.termless = high - low
+                case x.Call(name, args) if name not in entered:
+                    function = self._functions[name]
+                    if any(self._may_have_terms(arg, names) for arg in args):
+                        entered.add(name)
+                        parameters = {parameter for parameter, _ in function.parameters}
+                        self._admit_narrow_results(function.body, parameters, entered)
+
     def _may_have_terms(self, e: x.Expr, tainted: set[str]) -> bool:
         """A name that the expression binds gets its terms from a part of it, which counts as well."""
         if isinstance(e, x.Observe) or (isinstance(e, x.Apply) and e.op in _COUNTS):
             return False
-        if not has_wide_integer(e.type, self._narrow):
+        if not has_wide_integer(e.type, self.termless):
             return False
         match e:
             case x.Local(name):

@@ -31,13 +31,16 @@ Test: TypeAlias = Callable[..., list[Path]]
 _QUOTED = 60
 #: States with at most so many terms are compared term by term, which seldom needs Z3.
 _FEW_TERMS = 8
+#: A computed value forks if it has at most this fraction of the values of a narrow choice: 8 of 64.
+_FEW_IN_NARROW = 8
 
 
 class SymbolicMachine:
     """Enumerates the paths through the steps of a system.
 
     The result of a path is the next state with the properties whose assertions have failed, or else an
-    error. A type of at most `narrow` integers holds no unknowns. Tests lower that number.
+    error. A choice among at most `narrow` integers forks. Tests lower that number. If the explorer is
+    eager, so does every other value whose type is that narrow.
     """
 
     def __init__(
@@ -48,11 +51,12 @@ class SymbolicMachine:
         observe: Callable[..., int] | None = None,
     ) -> None:
         self.system, self.explorer, self.narrow = system, explorer, narrow
-        self.flow = Flow(system, narrow)
+        few = max(1, narrow // _FEW_IN_NARROW)
+        self.flow = Flow(system, narrow, narrow if explorer.is_eager else few)
         self.reported = reported = Reported(system, self.flow.observers, narrow)
         #: The type of each item of a state.
         self.types = (*(variable.type for variable in system.variables), reported.type)
-        expressions = Expressions(system, narrow, observe or reported.observe)
+        expressions = Expressions(system, self.flow.termless, few, observe or reported.observe)
         self._compiler = Compiler(system, expressions, Chooser(explorer, narrow), reported)
         self._actions: dict[int, Code] = {}
         numbered = enumerate(system.variables)
@@ -77,6 +81,10 @@ class SymbolicMachine:
         """Return the function that lists the paths through a condition, with its truth values."""
         code, explore = self._compiler.compile_condition(expr), self.explorer.explore
         return lambda state, condition, before=None: explore(condition, code, state, before)
+
+    def could_fork(self) -> bool:
+        """Return whether an eager explorer would have forked where this one has kept an unknown."""
+        return self.flow.termless < self.narrow or self.explorer.could_fork()
 
     def count_messages(self, state: Values) -> int:
         """Return the number of messages in the unbounded channels of a state."""

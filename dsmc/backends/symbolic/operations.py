@@ -19,12 +19,15 @@ from dsmc.ir.evaluate import convert, make
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import is_wide_integer
+from dsmc.smt.linear.products import list_factors
 
 Change: TypeAlias = Callable[[Value], Value]
 
 #: A division forks on its result if the type of the dividend leaves at most so many. Otherwise the
 #: quotient becomes an unknown, which is harder to eliminate later.
 _FEW_QUOTIENTS = 4
+#: The most unknowns that a factor itself multiplies.
+_MOST_DEGREE = 2
 
 
 # ---------------------------------------------------------------- integers
@@ -41,34 +44,53 @@ def settle(value: Value, use: str, span: Span) -> Value:
     return map_terms(value, settle_term)
 
 
-def multiply(narrower: Number, wider: Number, span: Span) -> Number:
-    """Multiply two numbers. If both are terms, one of them must have few values."""
-    if not isinstance(narrower, Term):
-        return wider * narrower
-    if not isinstance(wider, Term):
+def multiply(narrower: Number, wider: Number, few: int, span: Span) -> Number:
+    """Multiply two numbers. If both are terms, it forks on one that has at most `few` values."""
+    if not (isinstance(narrower, Term) and isinstance(wider, Term)):
         return narrower * wider
-    for factor, other in ((narrower, wider), (wider, narrower)):
-        if (values := factor.explorer.list_values(factor)) is not None:
-            return other * factor.explorer.settle(factor, values)
-    raise UnsupportedError("a product of unknowns", span)
+    if settled := narrower.explorer.settle_operand((narrower, wider), few, span):
+        index, value = settled
+        return (wider, narrower)[index] * value
+    return _limit_degree(narrower) * _limit_degree(wider)
 
 
-def divide(dividend: Number, divisor: Number, of: t.Int, span: Span) -> tuple[Number, Number]:
-    """Return the quotient, rounded down, and the remainder. `of` is the type of the dividend."""
+def _limit_degree(factor: Term) -> Term:
+    """Replace a factor by an equal unknown if it has a high degree, which repeated products would double."""
+    degree = len(list_factors(factor.linear.form[-1][0]))
+    return factor.explorer.divide(factor, 1) if degree > _MOST_DEGREE else factor
+
+
+def divide(
+    dividend: Number, divisor: Number, of: t.Int, few: int, span: Span
+) -> tuple[Number, Number]:
+    """Return the quotient, rounded down, and the remainder. `of` is the type of the dividend.
+
+    It forks on a divisor that has at most `few` values.
+    """
     if divisor == 0:
         raise RangeError("division by zero")
-    known: int = settle(divisor, "a divisor", span)
-    if not isinstance(dividend, Term):
-        return divmod(dividend, known)
-    if known < 0:
-        quotient, remainder = divide(-dividend, -known, t.Int(-of.high, -of.low), span)
+    if isinstance(divisor, Term) and (one := divisor.explorer.settle_operand([divisor], few, span)):
+        _, divisor = one
+    if divisor < 0:
+        quotient, remainder = _divide_by_positive(-dividend, -divisor, t.Int(-of.high, -of.low))
         return quotient, -remainder
-    least, most = of.low // known, of.high // known
-    if most - least < _FEW_QUOTIENTS:
-        quotient = next((q for q in range(least, most) if dividend < (q + 1) * known), most)
+    return _divide_by_positive(dividend, divisor, of)
+
+
+def _divide_by_positive(dividend: Number, divisor: Number, of: t.Int) -> tuple[Number, Number]:
+    quotient: Number
+    if isinstance(divisor, Term):
+        divisor = _limit_degree(divisor)
+        quotient = divisor.explorer.divide(dividend, divisor)
+    elif isinstance(dividend, Term):
+        least, most = of.low // divisor, of.high // divisor
+        if most - least < _FEW_QUOTIENTS:
+            quotient = next((q for q in range(least, most) if dividend < (q + 1) * divisor), most)
+        else:
+            quotient = dividend.explorer.divide(dividend, divisor)
     else:
-        quotient = dividend.explorer.divide(dividend, known)
-    return quotient, dividend - quotient * known
+        quotient = dividend // divisor
+    return quotient, dividend - quotient * divisor
 
 
 def is_between(value: Number, low: Number, high: Number) -> bool:

@@ -7,6 +7,7 @@ feasible. If both are, it takes one, and later runs the code again from its star
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from dsmc.base.limits import due, poll
@@ -22,9 +23,12 @@ from dsmc.smt.linear.constraints import (
     Relation,
     collect_intervals,
     constrain,
+    estimate_interval,
+    has_product,
     name_unknown,
     select_connected,
 )
+from dsmc.smt.linear.exclusions import Quotient
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 T = TypeVar("T")
@@ -49,16 +53,35 @@ class BlockedError(Exception):
     """A choice has no value, so the path is no step."""
 
 
+class Choice(NamedTuple):
+    """An unknown that stands for every integer of a range."""
+
+    unknown: int
+    low: Linear
+    high: Linear
+
+
 class Condition:
     """A satisfiable conjunction of constraints. It remembers the conditions that extend it."""
 
-    __slots__ = ("constraints", "fresh", "known")
+    __slots__ = ("constraints", "fresh", "known", "origins")
 
-    def __init__(self, constraints: tuple[Constraint, ...] = (), fresh: int = 0) -> None:
+    def __init__(
+        self,
+        constraints: tuple[Constraint, ...] = (),
+        fresh: int = 0,
+        origins: tuple[Choice | Quotient, ...] = (),
+    ) -> None:
         self.constraints = constraints
         #: The lowest number from which on no unknown is in use.
         self.fresh = fresh
+        #: What the unknowns stand for that code has introduced, in the order of their numbers.
+        self.origins = origins
         self.known: dict[object, Any] = {}
+
+    def extend(self, *added: Constraint) -> Condition:
+        """Return the condition that has some more constraints."""
+        return Condition((*self.constraints, *added), self.fresh, self.origins)
 
 
 class _Fork(NamedTuple):
@@ -88,11 +111,14 @@ class Path(NamedTuple):
 class Explorer:
     """Enumerates the paths through code that calls its methods, directly or through terms.
 
-    With `trusts_intervals`, Z3 is not asked about constraints that all bound one unknown.
+    With `trusts_intervals`, Z3 is not asked about constraints that all bound one unknown. If it is
+    `eager`, a product or a division forks on an operand wherever that has at most `MOST_VALUES` values.
     """
 
-    def __init__(self, solver: LinearSolver, *, trusts_intervals: bool = False) -> None:
-        self.solver, self._trusts_intervals = solver, trusts_intervals
+    def __init__(
+        self, solver: LinearSolver, *, trusts_intervals: bool = False, eager: bool = False
+    ) -> None:
+        self.solver, self._trusts_intervals, self.is_eager = solver, trusts_intervals, eager
         self.condition = Condition()
         self.chosen: tuple[Chosen, ...] = ()
         #: The number of branches that Z3 has shown to be infeasible.
@@ -101,10 +127,29 @@ class Explorer:
         self._taken: list[int] = []
         self._counts: list[int] = []
         self._passed = self._forks = 0
-        self._quotients: dict[tuple[Linear, int], Term] = {}
+        self._quotients: dict[tuple[Linear, Linear], Term] = {}
+        #: The place of the last nonlinear operation on the current path.
+        self._nonlinear = NOWHERE
+        #: For the place of each nonlinear operation, its first condition and the operands to fork on.
+        self._operands: dict[Span, tuple[Condition, Sequence[Term]]] = {}
 
     def explore(self, condition: Condition, code: Callable[..., Any], *args: Any) -> list[Path]:
-        """Run code along each feasible path. Paths on which it returns None are left out."""
+        """Run code along each feasible path. Paths on which it returns None are left out.
+
+        If Z3 leaves a query about a product open, the code runs again eagerly.
+        """
+        paths = self._list_paths(condition, code, args)
+        if self._nonlinear is not NOWHERE and paths and _is_open(paths[-1]) and self.could_fork():
+            self.is_eager = True
+            try:
+                paths = self._list_paths(condition, code, args)
+            finally:
+                self.is_eager = False
+        return paths
+
+    def _list_paths(
+        self, condition: Condition, code: Callable[..., Any], args: Sequence[Any]
+    ) -> list[Path]:
         paths: list[Path] = []
         self._taken, self._counts = [], []
         taken, counts = self._taken, self._counts
@@ -112,6 +157,7 @@ class Explorer:
             if due:
                 poll()
             self.condition, self.chosen, self._passed, self._forks = condition, (), 0, 0
+            self._nonlinear = NOWHERE
             if self._quotients:
                 self._quotients = {}
             try:
@@ -123,7 +169,8 @@ class Explorer:
             except UnsupportedError as error:
                 return [*paths, Path(error, self.condition, self.chosen)]
             except OpenQueryError:
-                return [*paths, Path(UnsupportedError(OPEN_QUERY), self.condition, self.chosen)]
+                result = UnsupportedError(OPEN_QUERY, self._nonlinear)
+                return [*paths, Path(result, self.condition, self.chosen)]
             if result is not None:
                 paths.append(Path(result, self.condition, self.chosen))
             while taken and taken[-1] + 1 == counts[-1]:
@@ -174,14 +221,14 @@ class Explorer:
         sides: list[Condition | None] = []
         for side in (constraint, constraint.negate()):
             if None in sides or self._is_feasible([*connected, side]):
-                sides.append(Condition((*condition.constraints, side), condition.fresh))
+                sides.append(condition.extend(side))
             else:
                 sides.append(None)
         return _Fork(sides[0], sides[1], not self._trusts_intervals)
 
     def _is_feasible(self, constraints: Sequence[Constraint]) -> bool:
         intervals = collect_intervals(constraints)
-        if len(intervals) == 1:
+        if len(intervals) == 1 and not has_product(constraints[0].form):
             (interval,) = intervals.values()
             if self._trusts_intervals or not interval.is_empty:
                 return not interval.is_empty
@@ -193,39 +240,66 @@ class Explorer:
         if key not in condition.known:
             constraint = constrain(value, relation)
             added = (constraint,) if isinstance(constraint, Constraint) else ()
-            condition.known[key] = Condition((*condition.constraints, *added), condition.fresh)
+            condition.known[key] = condition.extend(*added)
         self.condition = condition.known[key]
 
-    def _introduce(self) -> Term:
+    def _introduce(self, kind: type[Choice | Quotient], *operands: Linear) -> Term:
         """Return an unknown without constraints."""
-        condition = self.condition
-        if None not in condition.known:
-            condition.known[None] = Condition(condition.constraints, condition.fresh + 1)
-        self.condition = condition.known[None]
+        condition, key = self.condition, (kind, *operands)
+        if key not in condition.known:
+            origins = (*condition.origins, kind(condition.fresh, *operands))
+            condition.known[key] = Condition(condition.constraints, condition.fresh + 1, origins)
+        self.condition = condition.known[key]
         return Term(name_unknown(condition.fresh), self)
 
     def choose_between(self, low: Number, high: Number) -> Term:
         """Return an unknown that stands for every integer of a range."""
         if low > high:
             raise BlockedError
-        unknown = self._introduce()
+        unknown = self._introduce(Choice, linearise(low), linearise(high))
         self.assume(unknown.linear.plus(linearise(low), -1), AT_LEAST)
         self.assume(unknown.linear.plus(linearise(high), -1), AT_MOST)
         return unknown
 
-    def divide(self, dividend: Term, divisor: int) -> Term:
+    def divide(self, dividend: Number, divisor: Number) -> Term:
         """Return an unknown for the quotient by a positive number, rounded down."""
-        key = dividend.linear, divisor
+        key = above, below = linearise(dividend), linearise(divisor)
         if key not in self._quotients:
-            self._quotients[key] = quotient = self._introduce()
-            remainder = dividend.linear.plus(quotient.linear, -divisor)
+            self._quotients[key] = quotient = self._introduce(Quotient, above, below)
+            remainder = above.plus(quotient.linear.multiply(below), -1)
             self.assume(remainder, AT_LEAST)
-            self.assume(remainder.plus(Linear((), 1 - divisor)), AT_MOST)
+            self.assume(remainder.plus(below, -1).plus(Linear((), 1)), AT_MOST)
         return self._quotients[key]
+
+    def settle_operand(
+        self, operands: Sequence[Term], few: int, span: Span
+    ) -> tuple[int, int] | None:
+        """Fork on one operand of a nonlinear operation, if that is better than to keep them all unknown.
+
+        Return its index and its value. Unless the explorer is eager, it must plainly have at most `few`.
+        """
+        intervals = collect_intervals(self.condition.constraints)
+        for index, term in enumerate(operands):
+            low, high, _ = estimate_interval(term.linear.form, intervals)
+            if (self.is_eager or high - low < few) and (values := self.list_values(term)):
+                return index, self.settle(term, values)
+        self._nonlinear = span
+        self._operands.setdefault(span, (self.condition, operands))
+        return None
+
+    def could_fork(self) -> bool:
+        """Return whether an eager explorer would have avoided some nonlinear operation."""
+        for condition, operands in () if self.is_eager else self._operands.values():
+            with suppress(OpenQueryError):
+                if any(self._list_values(term, condition) for term in operands):
+                    return True
+        return False
 
     def list_values(self, term: Term) -> list[int] | None:
         """Return the values that a term can have on this path, or None if there are too many."""
-        condition = self.condition
+        return self._list_values(term, self.condition)
+
+    def _list_values(self, term: Term, condition: Condition) -> list[int] | None:
         if term.linear.form not in condition.known:
             plain = Linear(term.linear.form)
             values = self.solver.list_values(condition.constraints, plain, MOST_VALUES + 1)
@@ -238,6 +312,10 @@ class Explorer:
         value = self.pick(values)
         self.assume(term.linear.plus(Linear((), -value)), EQUAL)
         return value
+
+
+def _is_open(path: Path) -> bool:
+    return isinstance(path.result, UnsupportedError) and path.result.operation == OPEN_QUERY
 
 
 class Term:
@@ -273,7 +351,9 @@ class Term:
     def __neg__(self) -> Number:
         return self * -1
 
-    def __mul__(self, factor: int) -> Number:
+    def __mul__(self, factor: Number) -> Number:
+        if isinstance(factor, Term):
+            return self._wrap(self.linear.multiply(factor.linear))
         return self._wrap(self.linear.times(factor))
 
     __rmul__ = __mul__

@@ -44,7 +44,13 @@ from dsmc.ir.history import UNDECIDED
 from dsmc.ir.system import Fairness, System
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import WideChoices, chooses_widely, has_wide_integer, is_wide_domain
-from dsmc.smt.linear.constraints import Linear, collect_intervals, estimate_interval, is_finite
+from dsmc.smt.linear.constraints import (
+    Linear,
+    collect_intervals,
+    estimate_interval,
+    is_finite,
+    unpack_form,
+)
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The random values of each choice in each state, and in the initialisation.
@@ -104,7 +110,12 @@ class SampledMachine(PythonMachine):
     def aim(self, state: State | None, values: Mapping[str, Value]) -> None:
         """See `PythonMachine`. If no step gives all the variables their values, each is tried alone."""
         variables = self.system.variables
-        wide = [n for n, v in enumerate(variables) if v.name in values and has_wide_integer(v.type)]
+        termless = self._symbolic.flow.termless
+        wide = [
+            n
+            for n, v in enumerate(variables)
+            if v.name in values and has_wide_integer(v.type, termless)
+        ]
         wanted, paths = tuple(values.get(v.name) for v in variables), self._list_paths(state)
 
         def list_agreeing(numbers: Sequence[int]) -> list[Path]:
@@ -322,7 +333,7 @@ class SampledMachine(PythonMachine):
     def _find_smallest(self, condition: Condition, unknowns: Sequence[Linear]) -> Iterator[int]:
         """Most paths only bound each unknown, which needs no solver."""
         intervals = collect_intervals(condition.constraints)
-        if all(len(form) == 1 for form in intervals):
+        if all(len(unpack_form(form)) == 1 for form in intervals):
             return (intervals[unknown.form].find_smallest() for unknown in unknowns)
         values = self._symbolic.explorer.solver.minimise(condition.constraints, unknowns)
         assert values is not None

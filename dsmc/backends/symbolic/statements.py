@@ -145,7 +145,7 @@ class Compiler:
     def _pick(self, pick: s.Pick) -> Iterator[str]:
         e, chooser = self._e, self._chooser
         named = (self._e.refer(pick.name), self._e.refer(pick.type))
-        if not is_wide_domain(pick.domain, e.narrow):
+        if not is_wide_domain(pick.domain, chooser.narrow):
             yield f"elements = {e.list_elements(pick.domain, is_ordered=False)}"
             yield "if not elements: return None"
             value = e.call(chooser.pick, "elements")

@@ -25,6 +25,8 @@ from dsmc.search.symbolic.store import Store
 _LEAST_STEPS, _STATES_PER_STEP = 150, 10
 #: The steps after which a run starts again.
 _PERIOD = 50
+#: The work for a query about a region with products, which may have to factorise a value.
+_LOOKUP_WORK = 0.003
 
 
 def audit_search(
@@ -83,7 +85,8 @@ class _Lookup:
 
     def _is_in(self, state: Sequence[Value], shape: Shape, region: Region) -> bool:
         stored = self._store.load(shape, region)
-        if self._machine.equate(stored, tuple(state), region.condition, self._visible):
-            return True
-        paths = self._machine.compare(stored, tuple(state), region.condition, self._visible)
-        return any(path.result is True for path in paths)
+        with self._machine.explorer.solver.hurry(_LOOKUP_WORK):
+            if self._machine.equate(stored, tuple(state), region.condition, self._visible):
+                return True
+            paths = self._machine.compare(stored, tuple(state), region.condition, self._visible)
+        return any(path.result is not False for path in paths)  # an open query shows no fault

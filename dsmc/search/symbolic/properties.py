@@ -9,7 +9,7 @@ from dsmc.backends.symbolic.paths import OPEN_QUERY, Path, UnsupportedError
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.search.goal import Goal
-from dsmc.search.symbolic.rest import exclude_moves
+from dsmc.search.symbolic.rest import exclude_moves, has_rest
 from dsmc.search.symbolic.runs import Hit
 from dsmc.search.symbolic.store import Node, Source
 from dsmc.smt.linear.solver import OpenQueryError
@@ -124,8 +124,6 @@ class Judge:
         if (exclusions := exclude_moves(self._machine, state, condition, moves)) is None:
             return None
         for path in self._list_deciding(number, self._tests[number](state, condition)):
-            if self._machine.explorer.solver.has_solution(
-                [*path.condition.constraints, *exclusions]
-            ):
+            if has_rest(self._machine.explorer.solver, path.condition, exclusions):
                 return Hit(node, path, exclusions=exclusions)
         return None

@@ -7,8 +7,9 @@ from it is cached.
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
 from dsmc.backends.symbolic.paths import Condition
 from dsmc.base.caching import cached_property
@@ -21,16 +22,23 @@ from dsmc.smt.linear.constraints import (
     Interval,
     collect_intervals,
     estimate_interval,
+    has_product,
+    is_nonlinear,
     list_unknowns,
     name_unknown,
+    select_connected,
+    unpack_form,
 )
+from dsmc.smt.linear.exclusions import Exclusion
 from dsmc.smt.linear.projection import Polyhedron, project
-from dsmc.smt.linear.solver import Exclusion, LinearSolver, OpenQueryError
+from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The work of projecting one constraint or slot, and of comparing two regions without Z3.
 _PROJECTING, _COMPARING = 2e-5, 1e-5
-#: The `effort` of such a comparison.
-_WITHOUT_SOLVER = 0.05
+#: The `effort` of such a comparison, and of one by Z3 that has products.
+_WITHOUT_SOLVER, _WITH_PRODUCTS = 0.05, 50
+#: The work for a query with products whose answer can only save states or constraints.
+_OPTIONAL_WORK = 0.05
 
 
 class _Overlap(enum.Enum):
@@ -39,6 +47,13 @@ class _Overlap(enum.Enum):
     APART = enum.auto()
     INSIDE = enum.auto()
     UNCLEAR = enum.auto()
+
+
+class _Core(NamedTuple):
+    """A part of the projection onto the distinct terms of a state, and the condition for its constraints."""
+
+    part: Polyhedron
+    condition: Condition
 
 
 class Region:
@@ -58,16 +73,21 @@ class Region:
         """The constraints in which unknown `i` stands for blank `i`. Higher unknowns are hidden."""
         numbers: dict[int, int] = {}
         for index, slot in enumerate(self.slots):
-            if slot.form and slot == name_unknown(slot.form[0][0]):
+            if slot.form and slot == name_unknown(unpack_form(slot.form)[0]):
                 numbers.setdefault(slot.form[0][0], index)
         used = list_unknowns(self.condition.constraints).union(
-            *map(dict, (s.form for s in self.slots))
+            *(unpack_form(slot.form) for slot in self.slots)
         )
         numbers |= {u: len(self.slots) + n for n, u in enumerate(sorted(used - numbers.keys()))}
         renamed = (one.rename(numbers) for one in self.condition.constraints)
         return Polyhedron(
             tuple(slot.rename(numbers) for slot in self.slots), tuple(renamed)
         ).describe()
+
+    @cached_property
+    def has_products(self) -> bool:
+        """Whether it multiplies unknowns."""
+        return is_nonlinear(self.description)
 
     @cached_property
     def intervals(self) -> dict[Form, Interval]:
@@ -83,7 +103,7 @@ class Regions:
         self._conditions: dict[tuple[tuple[Constraint, ...], int], Condition] = {}
         self._regions: dict[tuple[Slots, Condition], Region] = {}
         self._projected: dict[tuple[Slots, Condition], list[Region]] = {}
-        self._cores: dict[tuple[Slots, Condition], list[tuple[Slots, Condition]]] = {}
+        self._cores: dict[tuple[Slots, Condition], list[_Core]] = {}
         self._tidied: dict[Condition, Condition] = {}
         self._covered: dict[tuple[Region, ...], bool] = {}
         #: The effort of `is_covered` so far. A region that is passed to Z3 counts as 1.
@@ -100,32 +120,43 @@ class Regions:
     def project(self, slots: Slots, condition: Condition) -> list[Region]:
         """Return regions whose union has exactly the values that the slots take under a condition."""
         if (regions := self._projected.get((slots, condition))) is None:
-            terms = tuple(dict.fromkeys([slot for slot in slots if slot.form]))
-            regions = []
-            for values, projected in self._project_terms(terms, condition):
-                new = dict(zip(terms, values, strict=True))
+            terms, regions = _list_terms(slots), []
+            for part, projected in self._project_terms(terms, condition):
+                new = dict(zip(terms, part.slots, strict=True))
                 regions.append(self._get_region(tuple([new.get(s, s) for s in slots]), projected))
             self._projected[slots, condition] = regions
         return regions
 
-    def _project_terms(self, terms: Slots, condition: Condition) -> list[tuple[Slots, Condition]]:
+    def _project_terms(self, terms: Slots, condition: Condition) -> list[_Core]:
         if (cores := self._cores.get((terms, condition))) is None:
             add_work(_PROJECTING * (len(terms) + len(condition.constraints)))
-            parts = project(terms, condition.constraints)
+            parts = project(terms, _drop_unrelated(condition.constraints, terms))
             if len(parts) > 1:
                 parts = [part for part in parts if self._solver.is_satisfiable(part.constraints)]
             cores = self._cores[terms, condition] = [
-                (part.slots, self._get_condition(part.constraints, part.count_unknowns()))
+                _Core(part, self._get_condition(part.constraints, part.count_unknowns()))
                 for part in parts
             ]
         return cores
+
+    def trace_hidden(self, slots: Slots, condition: Condition, region: Region) -> dict[int, int]:
+        """Return the unknown of a condition that each hidden one of its projection has come from.
+
+        The result is empty if the region is no such projection.
+        """
+        terms = _list_terms(slots)
+        cores = self._project_terms(terms, condition)
+        for own, core in zip(self.project(slots, condition), cores, strict=True):
+            if region in (own, own.tidied):
+                return dict(enumerate(core.part.sources, len(terms)))
+        return {}
 
     def tidy(self, region: Region) -> Region:
         """Return the same values without redundant constraints, which would multiply in later steps."""
         condition = region.condition
         if condition not in self._tidied:
             constraints = condition.constraints
-            with suppress(OpenQueryError):
+            with suppress(OpenQueryError), self._solver.hurry(_OPTIONAL_WORK):
                 constraints = self._solver.drop_implied(constraints)
             tidied = self._tidied[condition] = self._get_condition(constraints, condition.fresh)
             self._tidied[tidied] = tidied
@@ -152,10 +183,25 @@ class Regions:
         if key not in self._covered:
             outside: list[Constraint | Exclusion] = [Exclusion(o.description) for o in unclear]
             self._covered[key] = False
-            self.effort += len(unclear)
-            with suppress(OpenQueryError):
+            has_products = any(one.has_products for one in key)
+            self.effort += len(unclear) * (_WITH_PRODUCTS if has_products else 1)
+            with suppress(OpenQueryError), self._solver.hurry(_OPTIONAL_WORK):
                 self._covered[key] = not self._solver.has_solution([*region.description, *outside])
         return self._covered[key]
+
+
+def _list_terms(slots: Slots) -> Slots:
+    return tuple(dict.fromkeys([slot for slot in slots if slot.form]))
+
+
+def _drop_unrelated(constraints: Sequence[Constraint], terms: Slots) -> Sequence[Constraint]:
+    """Leave out the products that have nothing to do with some terms, as projection would keep them.
+
+    The constraints must be satisfiable.
+    """
+    if not is_nonlinear(constraints):
+        return constraints
+    return select_connected(constraints, tuple(sorted(item for t in terms for item in t.form)))
 
 
 def _compare(region: Region, other: Region) -> _Overlap:
@@ -164,7 +210,7 @@ def _compare(region: Region, other: Region) -> _Overlap:
     for form, wanted in other.intervals.items():
         own = region.intervals.get(form, UNBOUNDED)
         low, high = own.low, own.high
-        if len(form) > 1:
+        if len(form) > 1 or has_product(form):
             implied = estimate_interval(form, region.intervals)
             low, high = max(low, implied.low), min(high, implied.high)
         if high < wanted.low or low > wanted.high:

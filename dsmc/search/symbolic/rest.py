@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
+from operator import attrgetter
 
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
-from dsmc.backends.symbolic.paths import Condition, Path, UnsupportedError
+from dsmc.backends.symbolic.paths import Choice, Condition, Path, UnsupportedError
 from dsmc.ir.ops import RangeError
-from dsmc.smt.linear.constraints import list_unknowns, name_unknown
-from dsmc.smt.linear.projection import project
-from dsmc.smt.linear.solver import Exclusion
+from dsmc.smt.linear.constraints import (
+    Constraint,
+    select_connected,
+)
+from dsmc.smt.linear.exclusions import Exclusion, Quotient, exclude_solutions
+from dsmc.smt.linear.solver import LinearSolver
 
 
 def exclude_moves(
@@ -35,20 +39,62 @@ def exclude_moves(
     return exclusions if all(one.constraints for one in exclusions) else None
 
 
+def has_rest(solver: LinearSolver, condition: Condition, exclusions: Sequence[Exclusion]) -> bool:
+    """Return whether a condition has a solution that no step moves. Raises `OpenQueryError`.
+
+    Quantifiers are hard for Z3, and the exclusions without them often suffice.
+    """
+    plain = [one for one in exclusions if not one.quantified]
+    return solver.has_solution([*condition.constraints, *plain]) and (
+        len(plain) == len(exclusions) or solver.has_solution([*condition.constraints, *exclusions])
+    )
+
+
 def _exclude(move: Condition, start: Condition) -> list[Exclusion]:
-    """Say that no choices let a step take a path. Most choices can be projected out."""
+    """Say that no choices let a step take a path. Most choices can be projected out.
+
+    If some stay quantified, add the instances for the ends of their ranges, which Z3 may not think of.
+    """
     if Exclusion not in move.known:
-        if move.fresh == start.fresh:
-            parts = [move.constraints]
-        else:
-            own = [name_unknown(unknown) for unknown in range(start.fresh)]
-            parts = [part.describe() for part in project(own, move.constraints)]
-        move.known[Exclusion] = [
-            Exclusion(
-                tuple(one for one in part if one not in start.constraints),
-                tuple(sorted(u for u in list_unknowns(part) if u >= start.fresh)),
+        origins = [one for one in move.origins if one.unknown >= start.fresh]
+        exclusions = _project_choices(move, start, origins)
+        if any(one.quantified for one in exclusions):
+            added = _list_added(move.constraints, start)
+            exclusions += (Exclusion(added, (), ends) for ends in _choose_ends(origins))
+        move.known[Exclusion] = exclusions
+    known: list[Exclusion] = move.known[Exclusion]
+    return known
+
+
+def _list_added(constraints: Iterable[Constraint], start: Condition) -> tuple[Constraint, ...]:
+    return tuple(one for one in constraints if one not in start.constraints)
+
+
+def _project_choices(
+    move: Condition, start: Condition, origins: Sequence[Choice | Quotient]
+) -> list[Exclusion]:
+    """Exclude a path in terms of the state, and of the quotients that the state determines."""
+    if not origins:
+        return [Exclusion(_list_added(move.constraints, start))]
+    numbers = {unknown: unknown for unknown in range(start.fresh)}
+    defined = []
+    for one in origins:
+        if isinstance(one, Quotient) and numbers.keys() >= one.list_operands():
+            numbers[one.unknown] = number = len(numbers)
+            defined.append(
+                Quotient(number, one.dividend.rename(numbers), one.divisor.rename(numbers))
             )
-            for part in parts
-        ]
-    exclusions: list[Exclusion] = move.known[Exclusion]
-    return exclusions
+    # The path is feasible, so constraints that have nothing to do with the state can be satisfied.
+    related = select_connected(move.constraints, tuple((unknown, 1) for unknown in numbers))
+    return [
+        Exclusion(_list_added(case.constraints, start), case.quantified, (*defined, *case.defined))
+        for case in exclude_solutions(related, list(numbers))
+    ]
+
+
+def _choose_ends(origins: Sequence[Choice | Quotient]) -> Iterator[tuple[Quotient, ...]]:
+    """Yield definitions of all unknowns of a step: with each choice at its low end, and at its high end."""
+    for end in (attrgetter("low"), attrgetter("high")):
+        yield tuple(
+            Quotient(one.unknown, end(one)) if isinstance(one, Choice) else one for one in origins
+        )

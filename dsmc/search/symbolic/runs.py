@@ -17,8 +17,9 @@ from dsmc.ir.types import Value
 from dsmc.reduce.symmetry.permute import Named, Permutation, permuted
 from dsmc.search.space import LostTraceError
 from dsmc.search.symbolic.store import Node, Store
-from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain
-from dsmc.smt.linear.solver import Exclusion, OpenQueryError
+from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain, shift_form
+from dsmc.smt.linear.exclusions import Exclusion
+from dsmc.smt.linear.solver import OpenQueryError
 
 
 class Hit(NamedTuple):
@@ -83,7 +84,7 @@ class RunBuilder:
                 for c in path.condition.constraints
             )
         for node, before, after in zip(nodes, starts, starts[1:], strict=False):
-            for result, slot in zip(node.slots, node.region.slots, strict=True):
+            for result, slot in self._store.list_links(node):
                 link = constrain(_shift(result, before).plus(_shift(slot, after), -1), EQUAL)
                 facts += [link] if isinstance(link, Constraint) else []
         targets = [
@@ -151,7 +152,7 @@ class RunBuilder:
 
 
 def _shift(value: Linear, by: int) -> Linear:
-    return Linear(tuple((unknown + by, weight) for unknown, weight in value.form), value.offset)
+    return Linear(shift_form(value.form, by), value.offset)
 
 
 def _compose_inverse(undo: Permutation, applied: Permutation) -> Permutation:

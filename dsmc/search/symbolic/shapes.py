@@ -128,7 +128,9 @@ class Shapes:
 
     def _make_blanker(self, of: Type, may_have_terms: bool) -> _Blanker | None:
         """Return None if the values of a type need neither blanks nor sorting."""
-        if not (has_bag(of) or (may_have_terms and has_wide_integer(of, self._machine.narrow))):
+        if not (
+            has_bag(of) or (may_have_terms and has_wide_integer(of, self._machine.flow.termless))
+        ):
             return None
         if isinstance(of, t.Int):
             return _blank_integer

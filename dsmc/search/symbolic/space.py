@@ -44,6 +44,10 @@ _SUSPECTS = 4
 #: The number in place of an action's for the initialisation.
 _INIT = -1
 _WIDENED = "the values of a loop were widened, so the states include some that may be unreachable"
+_STARTED_OVER = (
+    "the symbolic engine met {}, so it started over and tried each value of the factors, divisors and"
+    " results that have few"
+)
 
 
 class SymbolicSpace(StateSpace):
@@ -51,7 +55,7 @@ class SymbolicSpace(StateSpace):
 
     Tests lower `narrow`, to make unknowns of choices that the reference engine can enumerate. A space that
     `widens` serves another one, which takes only its proofs. A search that was abandoned in a pause
-    continues if it is begun again.
+    continues if it is begun again. An `eager` one forks on each factor, divisor and narrow value that it can.
     """
 
     has_fixed_batches = True
@@ -65,22 +69,32 @@ class SymbolicSpace(StateSpace):
         narrow: int = NARROW,
         *,
         widens: bool = False,
+        eager: bool = False,
     ) -> None:
         self._goal, self._symmetric, self._widens = goal, symmetric, widens
         self._concrete, self._system = concrete, concrete.system
         self.error, self.requested = concrete.error, requested
         self.is_bounded = self._system.within != x.TRUE
-        self.machine = SymbolicMachine(self._system, Explorer(LinearSolver()), narrow)
-        self.states = (WideningStore if widens else Store)(self.machine, symmetric)
-        self._judge = Judge(self.machine, goal)
-        self._is_within = self.machine.compile_test(self._system.within)
         #: These would keep the initial values alive, and with them a relation that no loop can cover.
         self._unused = find_unused_after_init(self._system)
         #: The variables whose values differ from those in a concrete run.
         self.hidden = self._unused | {observer.variable for observer in self._system.observers}
-        self._runs = RunBuilder(self.machine, self.states, concrete, self.hidden)
-        self._loops = Loops(self.machine, self.states)
         self._pumps = Pumps(concrete)
+        #: What the engine could not do before it started over eagerly, and the builders of the runs to its
+        #: hits until then.
+        self._obstacle = ""
+        self._earlier_runs: dict[int, RunBuilder] = {}
+        self._transitions = 0
+        self._prepare(narrow, eager=eager)
+
+    def _prepare(self, narrow: int, *, eager: bool) -> None:
+        """Set up a search without states."""
+        self.machine = SymbolicMachine(self._system, Explorer(LinearSolver(), eager=eager), narrow)
+        self.states = (WideningStore if self._widens else Store)(self.machine, self._symmetric)
+        self._judge = Judge(self.machine, self._goal)
+        self._is_within = self.machine.compile_test(self._system.within)
+        self._runs = RunBuilder(self.machine, self.states, self._concrete, self.hidden)
+        self._loops = Loops(self.machine, self.states)
         self._frontier: list[Node] = []
         self._crowded: list[Node] = []
         #: Why some successor is missing. The search then ends with its level.
@@ -91,7 +105,7 @@ class SymbolicSpace(StateSpace):
         self._proved: frozenset[int] = frozenset()
         #: Why the search has ended with those proofs, although it needs others too.
         self._gave_up = ""
-        self._initial = self._transitions = self._levels = self._expanded_levels = 0
+        self._initial = self._levels = self._expanded_levels = 0
         #: The states of the level that is being expanded, as far as they still wait, and its size.
         self._waiting: deque[Node] = deque()
         self._level_size = 0
@@ -105,8 +119,9 @@ class SymbolicSpace(StateSpace):
     def begin(self, control: Control) -> Event:
         """Store and evaluate the initial states, unless that has been done."""
         self._metered, self._earlier = measure_work(), self._sum_effort()
-        if self._has_begun:
-            return Event.PAUSED
+        return Event.PAUSED if self._has_begun else self._store_initial(control)
+
+    def _store_initial(self, control: Control) -> Event:
         variables = self._system.variables
         for path in self._sort_out(None, _INIT, self.machine.list_initial()):
             *values, reported = path.result[0]
@@ -124,6 +139,8 @@ class SymbolicSpace(StateSpace):
         if not self._level_size:
             if self._is_widening or (self._wants_widening and not (self._widens or self._widened)):
                 self._widen(control)
+            if self._should_start_over():
+                return self._start_over(control)
             if self._proved and (self._unsupported or self._list_needed() <= self._proved):
                 return self._take_proofs()
             self._stop_if_unsupported()
@@ -198,7 +215,8 @@ class SymbolicSpace(StateSpace):
         """Evaluate the state properties on the new states, and look for signs of an endless search."""
         self._frontier = self.states.end_level()
         if not self._frontier:
-            return Event.EVALUATED if self._unsupported else self._finish()
+            goes_on = self._unsupported or self._should_start_over()
+            return Event.EVALUATED if goes_on else self._finish()
         self._levels += 1
         loads = []
         for node in self._frontier:
@@ -220,6 +238,31 @@ class SymbolicSpace(StateSpace):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
         return Event.EXHAUSTED
 
+    # ------------------------------------------------------------ forking as a last resort
+
+    def _find_obstacle(self) -> str:
+        """Return what keeps the search from deciding a needed property, or an empty string."""
+        refused = (what for n, what in self._judge.refused.items() if n not in self._goal.probes)
+        is_proved = self._proved and self._list_needed() <= self._proved
+        return ("" if is_proved else self._unsupported) or next(refused, "")
+
+    def _should_start_over(self) -> bool:
+        return bool(self._find_obstacle()) and not self._widens and self.machine.could_fork()
+
+    def _start_over(self, control: Control) -> Event:
+        """Start an eager search, which has more states but simpler regions. The hits so far remain."""
+        self._obstacle, hits = self._find_obstacle(), self._judge.hits
+        self._earlier_runs = dict.fromkeys(hits, self._runs)
+        transitions = self._earlier.transitions
+        spent = self.measure_effort().solving + measure_work() - self._metered
+        self._prepare(self.machine.narrow, eager=True)
+        self._earlier = Effort(
+            transitions, solving=-spent
+        )  # so that the effort of this turn goes on
+        self._judge.hits.update(hits)
+        self._judge.end_level()
+        return self._store_initial(control)
+
     # ------------------------------------------------------------ widening
 
     def _list_needed(self) -> frozenset[int]:
@@ -237,6 +280,7 @@ class SymbolicSpace(StateSpace):
                 self.requested,
                 self.machine.narrow,
                 widens=True,
+                eager=self.machine.explorer.is_eager,
             )
             space._transitions, self._is_widening = self._transitions, True
         event = space.begin(control)
@@ -316,8 +360,10 @@ class SymbolicSpace(StateSpace):
         return {n: Stop(Cause.UNSUPPORTED, detail=what) for n, what in self._judge.refused.items()}
 
     def list_notes(self) -> tuple[str, ...]:
-        """Say if the counts are those of the search with widening, or lack some symmetry."""
+        """Say if the counts are those of a search with widening or of an eager one, or lack some symmetry."""
         notes = [_WIDENED] if self.is_widened else []
+        if self._obstacle:
+            notes.append(_STARTED_OVER.format(self._obstacle))
         if names := ", ".join(self.states.shapes.unpermuted):
             notes.append(f"the symmetry of {names} was not used: it has too many permutations")
         return tuple(notes)
@@ -329,7 +375,8 @@ class SymbolicSpace(StateSpace):
 
     def find_run(self, prop: int) -> Run:
         """Return a concrete run to a hit, with the fewest faults and the smallest choices."""
-        return self._runs.build(self._judge.hits[prop], partial(self._decides, prop))
+        runs = self._earlier_runs.get(prop, self._runs)
+        return runs.build(self._judge.hits[prop], partial(self._decides, prop))
 
     def _decides(self, prop: int, run: Run) -> bool:
         machine = self._concrete

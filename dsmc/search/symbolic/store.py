@@ -12,6 +12,7 @@ from dsmc.base.limits import polled
 from dsmc.reduce.symmetry.permute import Permutation, Symmetric
 from dsmc.search.symbolic.regions import Region, Regions
 from dsmc.search.symbolic.shapes import Arrangement, Piece, Shape, Shapes, Slots
+from dsmc.smt.linear.constraints import Linear, name_unknown
 
 
 class Node(NamedTuple):
@@ -95,6 +96,17 @@ class Store:
         if len(best) > 1:
             best.sort(key=lambda one: [r.number for r in self.regions.project(one, path.condition)])
         return best[0], options[best[0]]
+
+    def list_links(self, node: Node) -> list[tuple[Linear, Linear]]:
+        """Return pairs of equal values: one over the unknowns of a step, and one over those of its region.
+
+        Those of the blanks would do. But hidden factors are paired too, or Z3 would have to factorise.
+        """
+        links = list(zip(node.slots, node.region.slots, strict=True))
+        if node.region.has_products:
+            sources = self.regions.trace_hidden(node.slots, node.path.condition, node.region)
+            links += ((name_unknown(old), name_unknown(new)) for new, old in sources.items())
+        return links
 
     def add(self, node: Node) -> None:
         """Store a state for the next level, unless it is covered."""

@@ -19,9 +19,19 @@ from dsmc.smt.linear.constraints import (
     AT_MOST,
     EQUAL,
     Constraint,
+    Linear,
+    constrain,
+    estimate_product,
+    is_nonlinear,
+    list_unknowns,
     name_unknown,
     select_connected,
+    unpack_form,
 )
+from dsmc.smt.linear.products import UNKNOWNS, list_factors
+
+#: For so many rounds of a loop, a region only loses its hidden factors. That may be enough to close it.
+_GENTLE_ROUNDS = 8
 
 
 class WideningStore(Store):
@@ -39,14 +49,21 @@ class WideningStore(Store):
         if not earlier:
             super().keep(node)
             return
-        new, old, count = node.region, earlier[-1], len(node.slots)
-        equations = (c for c in new.description if c.relation is EQUAL and self._implies(old, c))
-        candidates = (*_split_equations(old), *equations, *self._list_type_bounds(node))
-        kept = [c for c in candidates if c.form[-1][0] < count and self._implies(new, c)]
-        blanks = tuple(map(name_unknown, range(count)))
-        for region in self.regions.project(blanks, Condition(tuple(kept), count)):
+        is_early = len(earlier) <= _GENTLE_ROUNDS and node.region.has_products
+        kept = _forget_factors(node.region) if is_early else None
+        if kept is None or is_nonlinear(kept):
+            kept = self._list_common(node, earlier[-1])
+        blanks = tuple(map(name_unknown, range(len(node.slots))))
+        for region in self.regions.project(blanks, Condition(tuple(kept), len(blanks))):
             if not self.regions.is_covered(region, self.visited[node.shape]):
                 super().keep(node._replace(region=region))
+
+    def _list_common(self, node: Node, old: Region) -> list[Constraint]:
+        """Return constraints on the blanks that hold for a state and for an earlier region of its shape."""
+        new, count = node.region, len(node.slots)
+        equations = (c for c in new.description if c.relation is EQUAL and self._implies(old, c))
+        candidates = (*_split_equations(old), *equations, *self._list_type_bounds(node))
+        return [c for c in candidates if max(unpack_form(c.form)) < count and self._implies(new, c)]
 
     def _implies(self, region: Region, constraint: Constraint) -> bool:
         if constraint in region.description:
@@ -58,6 +75,24 @@ class WideningStore(Store):
         for index, of in enumerate(self.shapes.list_blank_types(node.shape)):
             form = name_unknown(index).form
             yield from (Constraint(form, AT_LEAST, of.low), Constraint(form, AT_MOST, of.high))
+
+
+def _forget_factors(region: Region) -> list[Constraint]:
+    """Describe a region in which each product of hidden unknowns can be any integer between its bounds."""
+    count, description = len(region.slots), region.description
+    numbers = (number for one in description for number, _ in one.form)
+    products = {n for n in numbers if n > UNKNOWNS and min(list_factors(n)) >= count}
+    fresh = {n: u for u, n in enumerate(sorted(products), max(list_unknowns(description)) + 1)}
+    constraints = []
+    for one in description:
+        form = tuple(sorted((fresh.get(number, number), weight) for number, weight in one.form))
+        renamed = constrain(Linear(form, -one.bound), one.relation)
+        assert isinstance(renamed, Constraint)
+        constraints.append(renamed)
+    for product, unknown in fresh.items():
+        bounds = estimate_product(product, region.intervals)
+        constraints += bounds.list_constraints(name_unknown(unknown).form)
+    return constraints
 
 
 def _split_equations(region: Region) -> Iterator[Constraint]:

@@ -1,1 +1,1 @@
-"""Linear integer arithmetic for the symbolic engine: constraints, their projection, and Z3's answers."""
+"""Integer arithmetic for the symbolic engine: constraints, their projection, and Z3's answers."""

@@ -1,15 +1,22 @@
-"""Linear expressions over integer unknowns, and constraints on them in a normal form."""
+"""Linear expressions over integer unknowns, and constraints on them in a normal form.
+
+A product of unknowns counts as one more unknown in such an expression (see `products`). Reasoning that
+ignores its factors considers too many solutions, so it can show that there are none, but not the opposite.
+"""
 
 from __future__ import annotations
 
 import enum
+import functools
 import itertools
 import math
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple, TypeAlias
 
-#: A weighted sum of unknowns. Each item is the number of an unknown and its coefficient, which is not
-#: zero. The items are sorted.
+from dsmc.smt.linear.products import UNKNOWNS, list_factors, number_product
+
+#: A weighted sum of unknowns. Each item is the number of an unknown or of a product, and its coefficient,
+#: which is not zero. The items are sorted.
 Form: TypeAlias = tuple[tuple[int, int], ...]
 
 
@@ -34,12 +41,27 @@ class Linear(NamedTuple):
         form = tuple([(unknown, factor * weight) for unknown, weight in self.form if factor])
         return Linear(form, factor * self.offset)
 
+    def multiply(self, other: Linear) -> Linear:
+        """Return `self * other`, multiplied out."""
+        total = other.times(self.offset)
+        for unknown, weight in self.form:
+            own = list_factors(unknown)
+            products = ((number_product(own + list_factors(u)), w) for u, w in other.form)
+            total = total.plus(Linear(tuple(sorted(products))), weight)
+            total = total.plus(name_unknown(unknown), weight * other.offset)
+        return total
+
     def substitute(self, values: Mapping[int, Linear]) -> Linear:
         """Replace some unknowns by expressions, all at once."""
         weights: dict[int, int] = {}
         offset = self.offset
         for unknown, weight in self.form:
-            if (value := values.get(unknown)) is None:
+            if unknown > UNKNOWNS:
+                factors = (values.get(u) or name_unknown(u) for u in list_factors(unknown))
+                value = functools.reduce(Linear.multiply, factors)
+            elif unknown in values:
+                value = values[unknown]
+            else:
                 weights[unknown] = weights.get(unknown, 0) + weight
                 continue
             offset += weight * value.offset
@@ -49,12 +71,33 @@ class Linear(NamedTuple):
 
     def rename(self, numbers: Mapping[int, int]) -> Linear:
         """Give the unknowns other numbers. Those that are not listed keep theirs."""
+        if has_product(self.form):
+            return self.substitute({old: name_unknown(new) for old, new in numbers.items()})
         return Linear(tuple(sorted((numbers.get(u, u), w) for u, w in self.form)), self.offset)
 
 
 def name_unknown(unknown: int) -> Linear:
     """Return the expression that consists of one unknown."""
     return Linear(((unknown, 1),))
+
+
+def has_product(form: Form) -> bool:
+    """Return whether a form multiplies unknowns."""
+    return bool(form) and form[-1][0] > UNKNOWNS
+
+
+def unpack_form(form: Form) -> list[int]:
+    """Return the unknowns of a form in order, also the factors of its products. Some may repeat."""
+    if has_product(form):
+        return [factor for unknown, _ in form for factor in list_factors(unknown)]
+    return [unknown for unknown, _ in form]
+
+
+def shift_form(form: Form, by: int) -> Form:
+    """Add the same amount to the number of each unknown."""
+    if has_product(form):
+        return tuple([(number_product(f + by for f in list_factors(u)), w) for u, w in form])
+    return tuple([(unknown + by, weight) for unknown, weight in form])
 
 
 def find_weight(form: Form, unknown: int) -> int:
@@ -192,23 +235,42 @@ def estimate_interval(form: Form, intervals: Mapping[Form, Interval]) -> Interva
     high: float = 0
     for unknown, weight in form:
         own = intervals.get(((unknown, 1),), UNBOUNDED)
+        if unknown > UNKNOWNS:
+            implied = estimate_product(unknown, intervals)
+            own = Interval(max(own.low, implied.low), min(own.high, implied.high))
         low += weight * (own.low if weight > 0 else own.high)
         high += weight * (own.high if weight > 0 else own.low)
     return Interval(low, high)
 
 
+def estimate_product(product: int, intervals: Mapping[Form, Interval]) -> Interval:
+    """Return bounds of a product that follow from those of its factors."""
+    ends: list[float] = [1]
+    for factor in list_factors(product):
+        low, high, _ = intervals.get(((factor, 1),), UNBOUNDED)
+        if not (is_finite(low) and is_finite(high)):
+            return UNBOUNDED
+        ends = [end * own for end in (min(ends), max(ends)) for own in (low, high)]
+    return Interval(min(ends), max(ends))
+
+
+def is_nonlinear(constraints: Iterable[Constraint]) -> bool:
+    """Return whether some constraint multiplies unknowns."""
+    return any(has_product(one.form) for one in constraints)
+
+
 def list_unknowns(constraints: Iterable[Constraint]) -> set[int]:
     """Return the unknowns that occur in some constraints."""
-    return {unknown for constraint in constraints for unknown, _ in constraint.form}
+    return {unknown for constraint in constraints for unknown in unpack_form(constraint.form)}
 
 
 def select_connected(constraints: Iterable[Constraint], form: Form) -> list[Constraint]:
     """Return the constraints that share unknowns with a form, directly or through each other."""
-    reached, found, rest = {unknown for unknown, _ in form}, list[Constraint](), list(constraints)
+    reached, found, rest = set(unpack_form(form)), list[Constraint](), list(constraints)
     while True:
         known, apart = len(reached), []
         for constraint in rest:
-            unknowns = dict(constraint.form)
+            unknowns = unpack_form(constraint.form)
             if reached.isdisjoint(unknowns):
                 apart.append(constraint)
             else:

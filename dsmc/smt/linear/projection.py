@@ -3,13 +3,13 @@
 After a step, the integers of a state are expressions over the unknowns of all earlier choices. Projection
 restates their possible values in terms of the state alone, so that two states can be compared. It removes
 an unknown by substitution or by Fourier-Motzkin elimination, but only where that is exact for integers.
-Any other unknown stays, as a hidden one.
+Any other unknown stays, as a hidden one. So does a factor of a product, unless it can be substituted.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain, product
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from itertools import product
 from typing import NamedTuple
 
 from dsmc.base.limits import poll
@@ -26,30 +26,36 @@ from dsmc.smt.linear.constraints import (
     constrain,
     estimate_interval,
     find_weight,
+    has_product,
     list_unknowns,
     name_unknown,
+    shift_form,
+    unpack_form,
 )
+from dsmc.smt.linear.products import UNKNOWNS, list_factors
 
 #: An unknown stays hidden if its elimination would combine more pairs of bounds than this, or would
 #: split the result at more disequalities than that.
 _MOST_PAIRS, _MOST_SPLITS = 64, 3
 #: More than the number of any unknown.
-_OLD = 1 << 24
+_OLD = UNKNOWNS // 2
 
 
 class Polyhedron(NamedTuple):
     """The tuples of integers that the `slots` take where the constraints hold.
 
     An unknown whose number is an index of `slots` equals that slot. Those with higher numbers are hidden.
+    After a projection, `sources` has the number that each of these had before.
     """
 
     slots: tuple[Linear, ...]
     constraints: tuple[Constraint, ...]
+    sources: tuple[int, ...] = ()
 
     def count_unknowns(self) -> int:
         """Return the lowest number from which on no unknown occurs."""
-        forms = chain((slot.form for slot in self.slots), (one.form for one in self.constraints))
-        return max((form[-1][0] + 1 for form in forms if form), default=0)
+        forms = _list_forms(self.slots, self.constraints)
+        return max((max(unpack_form(form)) + 1 for form in forms if form), default=0)
 
     def describe(self) -> tuple[Constraint, ...]:
         """Return constraints in which unknown `i` stands for slot `i`, for every slot."""
@@ -71,17 +77,22 @@ def project(slots: Sequence[Linear], constraints: Iterable[Constraint]) -> list[
 
 def _make_old(form: Form) -> Form:
     """Make the unknowns negative, which sets them apart from those of the result."""
-    return tuple([(unknown - _OLD, weight) for unknown, weight in form])
+    return shift_form(form, -_OLD)
+
+
+def _list_forms(slots: Iterable[Linear], constraints: Iterable[Constraint]) -> list[Form]:
+    return [slot.form for slot in slots] + [one.form for one in constraints]
 
 
 def _eliminate(slots: list[Linear], given: Sequence[Constraint | bool]) -> Iterator[Polyhedron]:
     while (constraints := _tidy(given)) is not None:
         poll()
-        if solved := _solve_equation(constraints) or _solve_slots(slots):
+        factors = collect_factors(_list_forms(slots, constraints))
+        if solved := _solve_equation(constraints, factors) or _solve_slots(slots, factors):
             slots, given = _substitute(solved, slots, constraints)
             continue
         in_slots = {unknown for slot in slots for unknown, _ in slot.form}
-        unused = sorted(u for u in list_unknowns(constraints) - in_slots if u < 0)
+        unused = sorted(u for u in list_unknowns(constraints) - in_slots - factors if u < 0)
         bounds = [_collect_bounds(unknown, constraints) for unknown in unused]
         chosen = min(filter(_is_exact, bounds), key=_count_pairs, default=None)
         if chosen is None:
@@ -118,28 +129,45 @@ def _tidy(given: Sequence[Constraint | bool]) -> list[Constraint] | None:
 # ---------------------------------------------------------------- substitution
 
 
+def collect_factors(forms: Iterable[Form]) -> set[int]:
+    """Return the unknowns that occur in products."""
+    products = {u for form in filter(has_product, forms) for u, _ in form if u > UNKNOWNS}
+    return {factor for product in products for factor in list_factors(product)}
+
+
+def _list_solvable(form: Form, factors: set[int]) -> list[int]:
+    """Return the unknowns that an equation with this form can be solved for.
+
+    One of the `factors` is never replaced by a product, which could contain it or would raise the degree.
+    """
+    units = [unknown for unknown, weight in form if abs(weight) == 1]
+    return [u for u in units if u < UNKNOWNS and u not in factors] if has_product(form) else units
+
+
 def _isolate(zero: Linear, unknown: int) -> Linear:
     """Solve `zero == 0` for an unknown whose coefficient is 1 or -1."""
     return name_unknown(unknown).plus(zero, -find_weight(zero.form, unknown))
 
 
-def _solve_equation(constraints: Sequence[Constraint]) -> dict[int, Linear]:
+def _solve_equation(constraints: Sequence[Constraint], factors: set[int]) -> dict[int, Linear]:
     """Solve one equation for an old unknown, or else for that of the last slot."""
     for one in constraints:
-        if one.relation is EQUAL and (units := [u for u, w in one.form if abs(w) == 1]):
+        if one.relation is EQUAL and (units := _list_solvable(one.form, factors)):
             unknown = units[0] if units[0] < 0 else units[-1]
             return {unknown: _isolate(one.difference, unknown)}
     return {}
 
 
-def _solve_slots(slots: Sequence[Linear]) -> dict[int, Linear]:
+def _solve_slots(slots: Sequence[Linear], factors: set[int]) -> dict[int, Linear]:
     """Express old unknowns by those of the slots, in the order of the slots."""
     solved: dict[int, Linear] = {}
     has_old = False  # whether some solution has an old unknown
     for index, given in enumerate(slots):
         slot = given.substitute(solved)
-        if units := [u for u, weight in slot.form if u < 0 and abs(weight) == 1]:
+        if units := [u for u in _list_solvable(slot.form, factors) if u < 0]:
             found = {units[0]: _isolate(slot.plus(name_unknown(index), -1), units[0])}
+            if units[0] in factors:  # other unknowns become factors in its place
+                return solved or found
             if has_old:
                 solved = {unknown: value.substitute(found) for unknown, value in solved.items()}
             solved |= found
@@ -152,6 +180,23 @@ def _substitute(
 ) -> tuple[list[Linear], list[Constraint | bool]]:
     changed = [constrain(one.difference.substitute(solved), one.relation) for one in constraints]
     return [slot.substitute(solved) for slot in slots], changed
+
+
+def solve_equations(constraints: Iterable[Constraint], kept: Container[int]) -> dict[int, Linear]:
+    """Express as many unknowns as the linear equations allow by the others, except the `kept` ones."""
+    solved: dict[int, Linear] = {}
+    for one in constraints:
+        if one.relation is EQUAL and not has_product(
+            (zero := one.difference.substitute(solved)).form
+        ):
+            unknown = next(
+                (u for u, weight in zero.form if abs(weight) == 1 and u not in kept), None
+            )
+            if unknown is not None:
+                found = {unknown: _isolate(zero, unknown)}
+                users = [u for u, value in solved.items() if find_weight(value.form, unknown)]
+                solved |= {u: solved[u].substitute(found) for u in users} | found
+    return solved
 
 
 # ---------------------------------------------------------------- Fourier-Motzkin elimination
@@ -223,13 +268,15 @@ def _number_hidden(slots: list[Linear], constraints: list[Constraint]) -> Polyhe
     """Number the remaining old unknowns after the slots, in an order that their old numbers rarely affect."""
 
     def drop_numbers(one: Constraint) -> tuple[object, ...]:
-        return sorted((max(u, -1), abs(weight)) for u, weight in one.form), abs(one.bound)
+        return sorted(([max(f, -1) for f in list_factors(u)], abs(w)) for u, w in one.form), abs(
+            one.bound
+        )
 
-    forms = [slot.form for slot in slots]
-    if any(form and form[0][0] < 0 for form in chain(forms, (one.form for one in constraints))):
-        forms += (one.form for one in sorted(constraints, key=drop_numbers))
-        hidden = dict.fromkeys(unknown for form in forms for unknown, _ in form if unknown < 0)
+    hidden: dict[int, None] = {}
+    if any(form and min(unpack_form(form)) < 0 for form in _list_forms(slots, constraints)):
+        forms = _list_forms(slots, sorted(constraints, key=drop_numbers))
+        hidden = dict.fromkeys(u for form in forms for u in unpack_form(form) if u < 0)
         numbers = {unknown: len(slots) + n for n, unknown in enumerate(hidden)}
         slots = [slot.rename(numbers) for slot in slots]
         constraints = [one.rename(numbers) for one in constraints]
-    return Polyhedron(tuple(slots), tuple(sorted(constraints)))
+    return Polyhedron(tuple(slots), tuple(sorted(constraints)), tuple(u + _OLD for u in hidden))

@@ -1,4 +1,4 @@
-"""Asks Z3 about conjunctions of linear constraints.
+"""Asks Z3 about conjunctions of constraints.
 
 A search asks many thousands of small questions. So formulas and answers are cached, and the calls use
 Z3's C interface, because its Python classes would take longer than Z3 itself.
@@ -6,9 +6,11 @@ Z3's C interface, because its Python classes would take longer than Z3 itself.
 
 from __future__ import annotations
 
+import functools
+import operator
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any, NamedTuple
+from typing import Any
 
 import z3
 
@@ -25,27 +27,29 @@ from dsmc.smt.linear.constraints import (
     Linear,
     Relation,
     constrain,
+    has_product,
+    is_nonlinear,
     name_unknown,
     select_connected,
 )
+from dsmc.smt.linear.exclusions import Exclusion
+from dsmc.smt.linear.products import list_factors
+from dsmc.smt.linear.projection import solve_equations
 from dsmc.smt.translation import get_context, make_solver
 
 #: The work after which Z3 leaves a query open. It is counted, so the outcome is the same in every run.
 QUERY_WORK = 2.0
+#: The work for the first of two attempts at a query with products.
+_FIRST_WORK = 0.25
 #: The work of a typical query, and of each formula in it.
 _WORK_PER_QUERY, _WORK_PER_FORMULA = 1.5e-4, 2e-5
+#: The further work of a query with products, apart from what Z3 counts.
+_WORK_WITH_PRODUCTS = 1e-3
 _COMPARE = {AT_MOST: z3.Z3_mk_le, AT_LEAST: z3.Z3_mk_ge, EQUAL: z3.Z3_mk_eq}
 
 
 class OpenQueryError(Exception):
     """Z3 could not answer a query within `QUERY_WORK`."""
-
-
-class Exclusion(NamedTuple):
-    """The claim that no values of the `quantified` unknowns satisfy all the constraints."""
-
-    constraints: tuple[Constraint, ...]
-    quantified: tuple[int, ...] = ()
 
 
 class LinearSolver:
@@ -58,16 +62,38 @@ class LinearSolver:
         self._solver.set(rlimit=int(QUERY_WORK * RESOURCE_UNITS))
         self._sums: dict[Form, Any] = {}
         self._formulas: dict[Constraint | Exclusion, Any] = {}
-        self._answers: dict[frozenset[Constraint], bool] = {}
+        #: The answer to an open query is None.
+        self._answers: dict[frozenset[Constraint], bool | None] = {}
+        #: The solver that has answered the last query.
+        self._answering = self._solver
+        self._hurried_work = 0.0
+        #: Whether some query so far has multiplied unknowns, or divided by one.
+        self._is_nonlinear = False
         #: The number of queries that reached Z3.
         self.queries = 0
 
     def is_satisfiable(self, constraints: Iterable[Constraint]) -> bool:
         """Return whether some integers satisfy all the constraints."""
         key = frozenset(constraints)
-        if (answer := self._answers.get(key)) is None:
-            answer = self._answers[key] = self.has_solution(sorted(key))
+        if key not in self._answers:
+            try:
+                self._answers[key] = self.has_solution(sorted(key))
+            except OpenQueryError:
+                if self._is_nonlinear and not self._hurried_work:
+                    self._answers[key] = None
+                raise
+        if (answer := self._answers[key]) is None:
+            raise OpenQueryError
         return answer
+
+    @contextmanager
+    def hurry(self, work: float) -> Iterator[None]:
+        """Give the queries with products only one attempt, with this much work. That suits optional ones."""
+        outer, self._hurried_work = self._hurried_work, work
+        try:
+            yield
+        finally:
+            self._hurried_work = outer
 
     def has_solution(self, facts: Sequence[Constraint | Exclusion]) -> bool:
         """Return whether some integers satisfy all the facts. The answer is not cached."""
@@ -89,7 +115,7 @@ class LinearSolver:
         values: list[int] = []
         with self._assume(select_connected(constraints, of.form)):
             while len(values) < most and self._check():
-                values.append(self._read(of))
+                values.append(self._read(of, self._answering.model()))
                 self._add([_compare(of, DIFFERENT, values[-1])])
         return sorted(values)
 
@@ -101,33 +127,49 @@ class LinearSolver:
         The first is as near to zero as possible, then the second, and so on. A tie is won by the positive
         value.
         """
-        values = []
+        constraints = [one for one in facts if isinstance(one, Constraint)]
+        exclusions = [one for one in facts if isinstance(one, Exclusion)]
+        if is_nonlinear(constraints):  # Z3 is slow to see that products of equal unknowns are equal
+            solved = solve_equations(
+                constraints, {u for one in exclusions for u in one.list_used()}
+            )
+            changed = (constrain(c.difference.substitute(solved), c.relation) for c in constraints)
+            rest = [*exclusions, *dict.fromkeys(changed)]
+            return self._minimise_all(rest, [target.substitute(solved) for target in targets])
+        return self._minimise_all(facts, targets)
+
+    def _minimise_all(
+        self, facts: Sequence[Constraint | Exclusion | bool], targets: Sequence[Linear]
+    ) -> list[int] | None:
         with self._assume(facts):
             if not self._check():
                 return None
-            for target in targets:
-                values.append(self._minimise(target) if target.form else target.offset)
-        return values
+            model = self._answering.model()
+            for target in dict.fromkeys(targets):
+                model = self._minimise(target, model) if target.form else model
+            return [self._read(target, model) for target in targets]
 
-    def _minimise(self, target: Linear) -> int:
-        """Fix an expression at its value nearest to zero, by bisection."""
+    def _minimise(self, target: Linear, model: Any) -> Any:
+        """Fix an expression at its value nearest to zero, by bisection. Return a solution with that value."""
 
-        def find(*facts: Constraint | bool) -> int | None:
+        def find(*facts: Constraint | bool) -> Any:
             with self._assume(facts):
-                return self._read(target) if self._check() else None
+                return self._answering.model() if self._check() else None
 
-        best, low = find(), 0
-        assert best is not None
+        best, low = self._read(target, model), 0
         middle = abs(best) - 1  # the first value is often the only one
-        with suppress(OpenQueryError):  # a larger value is better than no solution
+        with suppress(OpenQueryError), self.hurry(_FIRST_WORK):  # a larger value will do
             while low < abs(best):
                 found = find(_compare(target, AT_MOST, middle), _compare(target, AT_LEAST, -middle))
-                best, low = (best, middle + 1) if found is None else (found, low)
+                if found is None:
+                    low = middle + 1
+                else:
+                    model, best = found, self._read(target, found)
                 middle = min((low + abs(best)) // 2, 256 * low)
-            if best < 0 and find(_compare(target, EQUAL, -best)) is not None:
-                best = -best
+            if best < 0 and (found := find(_compare(target, EQUAL, -best))) is not None:
+                model, best = found, -best
         self._add([_compare(target, EQUAL, best)])
-        return best
+        return model
 
     # ------------------------------------------------------------ Z3
 
@@ -147,20 +189,44 @@ class LinearSolver:
             z3.Z3_solver_assert(self._ref, self._solver.solver, self._translate(fact).ast)
 
     def _check(self) -> bool:
-        poll()
+        """Return whether the assumed facts have a solution.
+
+        With products, earlier queries can lead Z3 astray. So a new solver gets a second attempt.
+        """
         self.queries += 1
+        first_work = (self._hurried_work or _FIRST_WORK) if self._is_nonlinear else QUERY_WORK
+        answer = self._attempt(self._solver, first_work)
+        if answer is None and self._is_nonlinear and not self._hurried_work:
+            second = make_solver(z3.SimpleSolver)
+            second.add(self._solver.assertions())
+            answer = self._attempt(second, QUERY_WORK)
+        if answer is None:
+            raise OpenQueryError
+        return answer
+
+    def _attempt(self, solver: Any, work: float) -> bool | None:
+        """Run a solver with a limit on its work. Linear queries all count the same, unless they reach it."""
+        poll()
         add_work(_WORK_PER_QUERY)
-        with Interrupts(self._solver.interrupt):
-            answer = z3.Z3_solver_check(self._ref, self._solver.solver)
+        self._answering, before = solver, 0.0
+        if self._is_nonlinear:
+            solver.set(rlimit=int(work * RESOURCE_UNITS))
+            before = _read_meter(solver)
+        with Interrupts(solver.interrupt):
+            answer = z3.Z3_solver_check(self._ref, solver.solver)
         if answer == z3.Z3_L_UNDEF:
             poll()
-            add_work(QUERY_WORK)
-            raise OpenQueryError
+            add_work(work)
+            return None
+        if self._is_nonlinear:
+            add_work(_WORK_WITH_PRODUCTS + _read_meter(solver) - before)
         return bool(answer == z3.Z3_L_TRUE)
 
-    def _read(self, value: Linear) -> int:
-        """Return the value of an expression in the solution that the last check has found."""
-        found = self._solver.model().eval(self._make_sum(value.form), model_completion=True)
+    def _read(self, value: Linear, model: Any) -> int:
+        """Return the value of an expression in a solution."""
+        if not value.form:
+            return value.offset
+        found = model.eval(self._make_sum(value.form), model_completion=True)
         return int(found.as_long()) + value.offset
 
     def _translate(self, fact: Constraint | Exclusion | bool) -> Any:
@@ -185,6 +251,10 @@ class LinearSolver:
         parts = [self._translate(one).ast for one in exclusion.constraints]
         joined = z3.Z3_mk_and(self._ref, len(parts), (z3.Ast * len(parts))(*parts))
         formula = self._negate(z3.BoolRef(joined, self._context))
+        for unknown, dividend, divisor in reversed(exclusion.defined):
+            self._is_nonlinear |= bool(divisor.form)
+            quotient = self._make_value(dividend) / self._make_value(divisor)
+            formula = z3.substitute(formula, (self._make_value(name_unknown(unknown)), quotient))
         if not exclusion.quantified:
             return formula
         unknowns = [self._make_sum(name_unknown(u).form) for u in exclusion.quantified]
@@ -193,17 +263,32 @@ class LinearSolver:
     def _negate(self, formula: Any) -> Any:
         return z3.BoolRef(z3.Z3_mk_not(self._ref, formula.ast), self._context)
 
+    def _make_value(self, value: Linear) -> Any:
+        offset = z3.IntVal(value.offset, self._context)
+        if not value.form:
+            return offset
+        return self._make_sum(value.form) + offset if value.offset else self._make_sum(value.form)
+
     def _make_sum(self, form: Form) -> Any:
         if (found := self._sums.get(form)) is None:
             (unknown, weight), *others = form
             if others:
                 found = self._make_sum(form[:1]) + self._make_sum(form[1:])
-            elif weight == 1:
-                found = z3.Int(f"unknown.{unknown}", self._context)
-            else:
+            elif weight != 1:
                 found = weight * self._make_sum(name_unknown(unknown).form)
+            elif has_product(form):
+                self._is_nonlinear = True
+                factors = (self._make_sum(name_unknown(u).form) for u in list_factors(unknown))
+                found = functools.reduce(operator.mul, factors)
+            else:
+                found = z3.Int(f"unknown.{unknown}", self._context)
             self._sums[form] = found
         return found
+
+
+def _read_meter(solver: Any) -> float:
+    """Return the work that Z3 has counted so far."""
+    return float(getattr(solver.statistics(), "rlimit_count", 0) / RESOURCE_UNITS)
 
 
 def _compare(value: Linear, relation: Relation, bound: int) -> Constraint | bool:

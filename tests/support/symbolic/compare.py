@@ -47,7 +47,9 @@ def has_integer_choice(system):
     return any(is_wide_domain(one.domain, 1) for step in steps for one in list_choices(*step))
 
 
-def compare_engines(system, narrow=1, *, uses_symmetry=True, widens=False, max_states=MAX_STATES):
+def compare_engines(
+    system, narrow=1, *, uses_symmetry=True, widens=False, eager=False, max_states=MAX_STATES
+):
     """Return the symbolic space after its search. Raises `Mismatch` and `NotCompared`.
 
     Each choice among more than `narrow` integers becomes an unknown. `widens` applies to any loop.
@@ -60,15 +62,15 @@ def compare_engines(system, narrow=1, *, uses_symmetry=True, widens=False, max_s
     if not expected.statistics.complete:
         raise NotCompared("too large")
     group = symmetry(system).group if uses_symmetry else ()
-    space = SymbolicSpace(machine, goal, group, time.perf_counter(), narrow)
+    space = SymbolicSpace(machine, goal, group, time.perf_counter(), narrow, eager=eager)
 
     def stop_if_endless(_):
         is_deep = space.counts().levels > expected.statistics.depth + _SPARE_LEVELS
         if is_deep or space.machine.explorer.solver.queries > _QUERIES_PER_STATE * max_states:
             raise NotCompared("too much symbolic work")
 
-    eager = patch.multiple(loops, WIDENING_EFFORT=-1, WIDENING_ROUNDS=2)
-    with eager if widens else nullcontext():
+    at_once = patch.multiple(loops, WIDENING_EFFORT=-1, WIDENING_ROUNDS=2)
+    with at_once if widens else nullcontext():
         found = explore(space, goal, limits, stop_if_endless)
     has_error = machine.error in expected.hit
     if found.statistics.cause is Cause.UNSUPPORTED or found.refused:

@@ -47,6 +47,7 @@ def draw_settings(seed):
         "narrow": rng.choice((1, 2, 2)),
         "uses_symmetry": rng.random() < 0.8,
         "widens": rng.random() < 0.25,
+        "eager": rng.random() < 0.1,
     }
 
 

@@ -29,9 +29,18 @@ _TABLES = {
         "($name * ($name mod 2))",
         "($name div (1 + $name mod 2))",
         *("($name << 2)", "($name >> 1)", "($name * 2 ** ($name mod 3))"),
+        "$product",
         "min($int, $name)",
         "max($int, $constant)",
         "(if $bool then $name else $int)",
+    ),
+    "product": (
+        *("($name * $name)",) * 3,
+        "(($name + $constant) * ($name - $name))",
+        "($name * $name * $name)",
+        "($name * $name div $divisor)",
+        "($int div ($name - LOW + 1))",
+        "($name mod ($name - HIGH - 1))",
     ),
     "bool": (
         *("$int $compare $name", "$int $compare $constant") * 4,
@@ -60,6 +69,7 @@ _TABLES = {
         *("if true { let t = $int; require t in LOW..HIGH; $target := t }",) * 3,
         *("if true { let t = $divisor * $name + $constant; require t in LOW..HIGH; $target := t }",)
         * 2,
+        "if true { let t = $product; require t in LOW..HIGH; $target := t }",
         "require $name mod $divisor == 0; $step",
         "if $bool { $step } else { $step }",
         "either { $step } or { $step }",

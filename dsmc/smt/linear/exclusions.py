@@ -1,0 +1,123 @@
+"""States that some constraints have no solution, with as few quantifiers as possible.
+
+Z3 often fails on a quantified unknown that has no unit coefficient, such as a quotient. Projection cannot
+remove such an unknown either. But a few candidates for its value may stand for all of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import product
+from typing import NamedTuple
+
+from dsmc.smt.linear.constraints import (
+    AT_LEAST,
+    AT_MOST,
+    DIFFERENT,
+    Constraint,
+    Form,
+    Linear,
+    collect_intervals,
+    constrain,
+    find_weight,
+    list_unknowns,
+    name_unknown,
+    unpack_form,
+)
+from dsmc.smt.linear.projection import collect_factors, project
+
+#: The most changes of variables for one set of constraints.
+_MOST_CHANGES = 3
+
+
+class Quotient(NamedTuple):
+    """Defines an unknown as a quotient, rounded down. It is arbitrary unless the divisor is positive."""
+
+    unknown: int
+    dividend: Linear
+    divisor: Linear = Linear((), 1)
+
+    def list_operands(self) -> set[int]:
+        """Return the unknowns that the definition uses."""
+        return {*unpack_form(self.dividend.form), *unpack_form(self.divisor.form)}
+
+
+class Exclusion(NamedTuple):
+    """The claim that no values of the `quantified` unknowns satisfy all the constraints.
+
+    The `defined` unknowns are local to it too. Each of their definitions may use those before it.
+    """
+
+    constraints: tuple[Constraint, ...]
+    quantified: tuple[int, ...] = ()
+    defined: tuple[Quotient, ...] = ()
+
+    def list_used(self) -> set[int]:
+        """Return the unknowns that occur in it."""
+        return list_unknowns(self.constraints).union(*map(Quotient.list_operands, self.defined))
+
+
+def exclude_solutions(
+    constraints: Sequence[Constraint], known: Sequence[int], changes: int = _MOST_CHANGES
+) -> Iterator[Exclusion]:
+    """Yield exclusions that all hold exactly where no values of the other unknowns satisfy the constraints.
+
+    In the result, the `known` unknowns are numbered by their positions.
+    """
+    count = len(known)
+    for part in project(list(map(name_unknown, known)), constraints):
+        described = part.describe()
+        hidden = sorted(u for u in list_unknowns(described) if u >= count)
+        candidates = {unknown: _list_candidates(unknown, described, count) for unknown in hidden}
+        quantified = tuple(unknown for unknown in hidden if not candidates[unknown])
+        if changes and (changed := _merge_unknowns(described, quantified)):
+            yield from exclude_solutions(changed, range(count), changes - 1)
+        else:
+            for defined in product(*filter(None, candidates.values())):
+                yield Exclusion(described, quantified, defined)
+
+
+def _list_candidates(unknown: int, constraints: Sequence[Constraint], count: int) -> list[Quotient]:
+    """Return definitions of an unknown, of which one satisfies the constraints if any value does.
+
+    The least solution is at a lower bound, or just above an excluded value. The list is empty if the unknown
+    is a factor, has no lower bound, or is compared with one that is not among the first `count`.
+    """
+    candidates, is_bounded = [], False
+    for one in constraints:
+        if unknown not in unpack_form(one.form):
+            continue
+        weight = find_weight(one.form, unknown)
+        # The constraint compares `abs(weight) * unknown` with this value.
+        value = one.difference.plus(name_unknown(unknown), -weight).times(-1 if weight > 0 else 1)
+        if any(other >= count for other in unpack_form(value.form)):
+            return []
+        if one.relation is not (AT_MOST if weight > 0 else AT_LEAST):
+            is_bounded |= one.relation is not DIFFERENT
+            rounded_up = value.plus(Linear((), abs(weight) - (one.relation is not DIFFERENT)))
+            candidates.append(Quotient(unknown, rounded_up, Linear((), abs(weight))))
+    return candidates if is_bounded else []
+
+
+def _merge_unknowns(constraints: Sequence[Constraint], hidden: Sequence[int]) -> list[Constraint]:
+    """Change variables so that the tightest sum of several hidden unknowns has only one of them.
+
+    This is Euclid's algorithm on their coefficients, and maps their integer values one to one. The result is
+    empty if there is no such sum.
+    """
+    free = set(hidden) - collect_factors(one.form for one in constraints)
+
+    def list_free(form: Form) -> list[tuple[int, int]]:
+        return sorted((item for item in form if item[0] in free), key=lambda item: abs(item[1]))
+
+    intervals = collect_intervals(constraints).items()
+    sums = [(own.high - own.low, form) for form, own in intervals if len(list_free(form)) > 1]
+    if not sums:
+        return []
+    tightest, values = Linear(min(sums)[1]), [one.difference for one in constraints]
+    while len(items := list_free(tightest.form)) > 1:
+        (least, divisor), (other, weight), *_ = items
+        change = {least: name_unknown(least).plus(name_unknown(other), -(weight // divisor))}
+        tightest, values = tightest.substitute(change), [v.substitute(change) for v in values]
+    changed = (constrain(v, one.relation) for v, one in zip(values, constraints, strict=True))
+    return [one for one in changed if isinstance(one, Constraint)]
