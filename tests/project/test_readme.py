@@ -9,6 +9,7 @@ import pytest
 
 from dsmc.analyses.state_graph import MAX_STATES
 from dsmc.backends.limits import MAX_ROUNDS
+from dsmc.backends.symbolic.tokens import MOST_TOKENS
 from dsmc.checker.strategies.apart import SCENARIO_STATES as MAX_SCENARIO_STATES
 from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
 from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
@@ -108,6 +109,7 @@ def test_guide_output(path: Path) -> None:
         ("Iterations of a `while` in one step |", MAX_ROUNDS),
         ("States drawn by `dsmc graph` |", MAX_STATES),
         ("handled in one `synchronous` step |", MAX_DEPTH),
+        ("Distinct wide values in the history of one run |", MOST_TOKENS),
         ("States searched for a scenario |", MAX_SCENARIO_STATES),
         ("overshoot `--max-states` by up to", BATCH),
     ],

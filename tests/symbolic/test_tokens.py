@@ -1,8 +1,14 @@
 """Each guarantee that only compares values is decided for 32 distinct wide values, and is unknown beyond."""
 
+from itertools import combinations, product
+from random import Random
+
 import pytest
 
 from dsmc.checker.api import check, load
+from dsmc.smt.linear.constraints import AT_LEAST, AT_MOST, DIFFERENT, Constraint
+from dsmc.smt.linear.disequalities import drop_avoidable
+from dsmc.smt.linear.solver import LinearSolver
 from tests.support.common import words
 
 #: The rounds report the values `base + 1`, `base + 2` and so on. With `STALE`, the last one sees the first.
@@ -45,6 +51,11 @@ CASES = [
     ),
     ("broadcast<Amount>", "no_duplication", "h.send(v); h.deliver(seen)"),
     ("transactions<bool, Amount> = 0", "strict_serializable", TRANSACTION),
+    (
+        "saga",
+        "all_or_compensated",
+        "h.step(v); if n == 32 { h.compensate(seen); for k in 1..31 { h.compensate(v - k) } }",
+    ),
     ("replicas<Amount, bool>", "strong_convergence", "h.apply(seen); h.show(n mod 2 == 0)"),
 ]
 
@@ -67,3 +78,35 @@ def test_a_further_value_is_unknown(spec):
     result = judge(spec, CASES[0], 33).results[0]
     assert result.verdict.value == "unknown"
     assert "a history with more than 32 distinct wide values" in result.note
+
+
+@pytest.mark.slow
+def test_ten_writes_of_any_values(spec):
+    text = """history h: register<0..1000000000> = 0
+    var cell: 0..1000000000 = 0
+    var n: 0..10 = 0
+    role Client {
+      action put(v in 0..1000000000) when n < 10 { begin h.write(v); cell := v; n += 1; end h.write }
+      action get { begin h.read; end h.read -> cell }
+    }
+    guarantee linearizable(h)"""
+    assert words(check(load(spec(text))[0]))["linearizable"] == "holds"
+
+
+def test_dropping_disequalities_keeps_the_answer():
+    random, solver, outcomes = Random(0), LinearSolver(), set()
+    pairs = [((a, 1), (b, -1)) for a, b in combinations(range(5), 2)]
+    for _ in range(100):
+        constraints = [Constraint(form, DIFFERENT, 0) for form in pairs]
+        constraints += [Constraint(random.choice(pairs), AT_LEAST, 2)] * random.randrange(2)
+        for unknown, relation in product(range(5), (AT_LEAST, AT_MOST, DIFFERENT)):
+            bound = {
+                AT_LEAST: 0,
+                AT_MOST: random.choice((1, 2, 3, 4, 5)),
+                DIFFERENT: random.randint(1, 9),
+            }
+            constraints.append(Constraint(((unknown, 1),), relation, bound[relation]))
+        kept, answer = list(drop_avoidable(constraints)), solver.has_solution(constraints)
+        assert solver.has_solution(kept) == answer
+        outcomes.add((answer, len(kept) < len(constraints)))
+    assert outcomes >= {(True, True), (False, True), (False, False)}

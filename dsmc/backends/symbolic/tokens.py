@@ -28,7 +28,7 @@ from dsmc.ir.types import Type, Value
 from dsmc.ir.width import is_wide_integer
 
 #: The most distinct values of one type in a history. Tokens are never released.
-MOST_TOKENS = 8
+MOST_TOKENS = 32
 
 
 class _Table(NamedTuple):

@@ -29,6 +29,7 @@ from dsmc.smt.linear.constraints import (
     select_connected,
     unpack_form,
 )
+from dsmc.smt.linear.disequalities import list_many_disequalities
 from dsmc.smt.linear.exclusions import Exclusion
 from dsmc.smt.linear.projection import Polyhedron, project
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
@@ -120,7 +121,7 @@ class Regions:
     def project(self, slots: Slots, condition: Condition) -> list[Region]:
         """Return regions whose union has exactly the values that the slots take under a condition."""
         if (regions := self._projected.get((slots, condition))) is None:
-            terms, regions = _list_terms(slots), []
+            terms, regions = _list_terms(slots, condition), []
             for part, projected in self._project_terms(terms, condition):
                 new = dict(zip(terms, part.slots, strict=True))
                 regions.append(self._get_region(tuple([new.get(s, s) for s in slots]), projected))
@@ -144,7 +145,7 @@ class Regions:
 
         The result is empty if the region is no such projection.
         """
-        terms = _list_terms(slots)
+        terms = _list_terms(slots, condition)
         cores = self._project_terms(terms, condition)
         for own, core in zip(self.project(slots, condition), cores, strict=True):
             if region in (own, own.tidied):
@@ -190,8 +191,14 @@ class Regions:
         return self._covered[key]
 
 
-def _list_terms(slots: Slots) -> Slots:
-    return tuple(dict.fromkeys([slot for slot in slots if slot.form]))
+def _list_terms(slots: Slots, condition: Condition) -> Slots:
+    """Return the distinct terms, in the order in which a projection numbers them.
+
+    The many distinct values of a history end a state. If they come first, then states whose variables hold
+    different ones of them share a condition.
+    """
+    ordered = slots[::-1] if list_many_disequalities(condition.constraints) else slots
+    return tuple(dict.fromkeys([slot for slot in ordered if slot.form]))
 
 
 def _drop_unrelated(constraints: Sequence[Constraint], terms: Slots) -> Sequence[Constraint]:

@@ -96,7 +96,7 @@ class RunBuilder:
         for node, start in zip(nodes, starts, strict=False):
             targets += (_shift(slot, start) for slot in node.slots)
         targets += (term.linear for term in list_terms(hit.target))
-        if (values := self._machine.explorer.solver.minimise(facts, targets)) is None:
+        if (values := self._machine.explorer.solver.minimise(facts, targets, choices)) is None:
             raise LostTraceError
         actions = self._machine.system.actions
         faults = sum(not actions[node.action].origin.kind.is_own for node in nodes[1:])

@@ -32,6 +32,7 @@ from dsmc.smt.linear.constraints import (
     name_unknown,
     select_connected,
 )
+from dsmc.smt.linear.disequalities import drop_avoidable
 from dsmc.smt.linear.exclusions import Exclusion
 from dsmc.smt.linear.products import list_factors
 from dsmc.smt.linear.projection import solve_equations
@@ -74,7 +75,7 @@ class LinearSolver:
 
     def is_satisfiable(self, constraints: Iterable[Constraint]) -> bool:
         """Return whether some integers satisfy all the constraints."""
-        key = frozenset(constraints)
+        key = frozenset(drop_avoidable(frozenset(constraints)))
         if key not in self._answers:
             try:
                 self._answers[key] = self.has_solution(sorted(key))
@@ -101,9 +102,9 @@ class LinearSolver:
             return self._check()
 
     def drop_implied(self, constraints: Sequence[Constraint]) -> tuple[Constraint, ...]:
-        """Leave out each constraint on several unknowns that the others imply."""
+        """Leave out each constraint on several unknowns that the others imply, unless it is avoidable."""
         kept = list(constraints)
-        for one in constraints:
+        for one in drop_avoidable(constraints):
             if len(one.form) > 1:
                 others = select_connected((other for other in kept if other != one), one.form)
                 if not self.is_satisfiable((*others, one.negate())):
@@ -120,12 +121,15 @@ class LinearSolver:
         return sorted(values)
 
     def minimise(
-        self, facts: Sequence[Constraint | Exclusion], targets: Sequence[Linear]
+        self,
+        facts: Sequence[Constraint | Exclusion],
+        targets: Sequence[Linear],
+        count: int | None = None,
     ) -> list[int] | None:
         """Return the values of some expressions in a solution, or None if there is no solution.
 
         The first is as near to zero as possible, then the second, and so on. A tie is won by the positive
-        value.
+        value. With a `count`, the targets after that many are only evaluated.
         """
         constraints = [one for one in facts if isinstance(one, Constraint)]
         exclusions = [one for one in facts if isinstance(one, Exclusion)]
@@ -135,17 +139,22 @@ class LinearSolver:
             )
             changed = (constrain(c.difference.substitute(solved), c.relation) for c in constraints)
             rest = [*exclusions, *dict.fromkeys(changed)]
-            return self._minimise_all(rest, [target.substitute(solved) for target in targets])
-        return self._minimise_all(facts, targets)
+            return self._minimise_all(
+                rest, [target.substitute(solved) for target in targets], count
+            )
+        return self._minimise_all(facts, targets, count)
 
     def _minimise_all(
-        self, facts: Sequence[Constraint | Exclusion | bool], targets: Sequence[Linear]
+        self,
+        facts: Sequence[Constraint | Exclusion | bool],
+        targets: Sequence[Linear],
+        count: int | None,
     ) -> list[int] | None:
         with self._assume(facts):
             if not self._check():
                 return None
             model = self._answering.model()
-            for target in dict.fromkeys(targets):
+            for target in dict.fromkeys(targets[:count]):
                 model = self._minimise(target, model) if target.form else model
             return [self._read(target, model) for target in targets]
 
