@@ -190,4 +190,4 @@ class Sampling:
 
 
 def _is_between(value: Register, ends: Ends) -> bool:
-    return not ends or bool(ends[0] <= value <= ends[1])
+    return not ends or (isinstance(value, int) and ends[0] <= value <= ends[1])

@@ -5,7 +5,7 @@ They restate `matching` as expressions, so that the symbolic engine can evaluate
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -24,7 +24,7 @@ def build_part_condition(system: y.System, mark: s.Mark, line: y.Take) -> x.Expr
     if mark.kind == "receive" and line.sort == "message":
         if SELF in wanted:
             wanted["to"] = find_role(system, line).first + wanted[SELF]
-        return _fit_message(*mark.args, wanted | {"message": line.name})
+        return _fit_message(mark.args, wanted | {"message": line.name})
     word = "outage" if mark.kind == "outage" else "crash"
     is_named = line.sort == "fault" and line.name in (word, "fault") and line.role
     if not (mark.kind in STOPPING and is_named and mark.args[0].type == find_role(system, line)):
@@ -34,7 +34,7 @@ def build_part_condition(system: y.System, mark: s.Mark, line: y.Take) -> x.Expr
 
 def build_fault_condition(mark: s.Mark, line: y.Take) -> x.Expr:
     """Return that a mark is about the message that a line such as `lose` names."""
-    return _fit_message(*mark.args, dict(line.labels)) if mark.kind in OF_MESSAGES else x.FALSE
+    return _fit_message(mark.args, dict(line.labels)) if mark.kind in OF_MESSAGES else x.FALSE
 
 
 def build_flight_condition(system: y.System, line: y.Take) -> x.Expr:
@@ -50,21 +50,20 @@ def _search_channel(channel: y.Variable, wanted: Mapping[str, t.Value]) -> x.Exp
             sender, to, *content = (x.Field(entry, 0, n, of) for n, (_, of) in enumerate(fields))
             kind = t.Message((t.MessageKind(channel.subject, fields[2:]),))
             binders = [x.Binder(entry.name, record, read(channel), x.TRUE)]
-            test = _fit_message(sender, to, x.Make(kind, tuple(content), 0), wanted)
+            test = _fit_message((sender, to, x.Make(kind, tuple(content), 0)), wanted)
         case t.Map(nodes, t.Map(_, t.Seq(messages))):
             ends = [x.Local(own(name), nodes) for name in ("sender", "receiver")]
             entry = x.Local(own("entry"), messages)
             binders = [x.Binder(end.name, nodes, x.whole(nodes), x.TRUE) for end in ends]
             binders.append(x.Binder(entry.name, messages, read(channel, *ends), x.TRUE))
-            test = _fit_message(ends[0], ends[1], entry, wanted)
+            test = _fit_message((*ends, entry), wanted)
         case _:
             return x.FALSE
     return x.Fold(x.Quantifier.EXISTS, tuple(binders), test, t.BOOL)
 
 
-def _fit_message(
-    sender: x.Expr, to: x.Expr, message: x.Expr, wanted: Mapping[str, t.Value]
-) -> x.Expr:
+def _fit_message(parts: Sequence[x.Expr], wanted: Mapping[str, t.Value]) -> x.Expr:
+    sender, to, message = parts
     assert isinstance(message.type, t.Message)
     ends = (
         _is_node(e, wanted[name]) for name, e in (("from", sender), ("to", to)) if name in wanted
