@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -57,7 +58,8 @@ class Case:
     def write(self, folder: Path) -> Path:
         """Write the spec to check into a folder, and return its path."""
         text = self.spec.read_text(encoding="utf-8").replace(self.removed, "")
-        text = text.replace('\nimport "', f'\nimport "{self.spec.parent.resolve().as_posix()}/')
+        home = self.spec.parent.resolve().as_posix()
+        text = re.sub(r'\nimport "(?!std/)', lambda match: f"{match[0]}{home}/", text)
         if self.body:
             text += f"model {self.model} {{ {self.body} }}\n"
         path = folder / self.spec.name

@@ -37,6 +37,7 @@ class Case(NamedTuple):
 
 CASES = (
     Case(_FOLDER / "moderate" / "two_amounts.dsm", "fixed"),
+    Case(_FOLDER / "moderate" / "stride.dsm", "fixed"),
     Case(ROOT / "models" / "approval_threshold.dsm", "fixed", "MAX_CENTS=2000000"),
     Case(ROOT / "models" / "refund_rounding.dsm", "fixed"),
     Case(_FOLDER / "transfer_2pc.dsm", "fixed", "MAX_CENTS=1000"),
