@@ -347,9 +347,9 @@ SYMBOLIC = {
         _name_case("own_choices_at_rest"),
         Edit("smt.linear.exclusions", "abs(weight) - (one.relation is not DIFFERENT)", "0"),
     ),
-    "products: a factor is eliminated like any unknown": Fault(
+    "products: related constraints are dropped": Fault(
         _name_case("hidden_factors"),
-        Edit("smt.linear.projection", " - in_slots - factors", " - in_slots"),
+        Edit("search.symbolic.regions", "item for t in terms for item in t.form", "()"),
     ),
     "products: a remainder may equal its divisor": Fault(
         _name_case("unknown_divisors"),

@@ -8,10 +8,7 @@ from operator import attrgetter
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.paths import Choice, Condition, Path, UnsupportedError
 from dsmc.ir.ops import RangeError
-from dsmc.smt.linear.constraints import (
-    Constraint,
-    select_connected,
-)
+from dsmc.smt.linear.constraints import Constraint, select_connected
 from dsmc.smt.linear.exclusions import Exclusion, Quotient, exclude_solutions
 from dsmc.smt.linear.solver import LinearSolver
 
