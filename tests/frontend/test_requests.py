@@ -201,6 +201,12 @@ LOCAL = [
     (f"action spend when rounds < 1 {{ rounds += 1; {SPEND} }}", "holds"),
     (f"process {{ while rounds < 1 {{ rounds += 1; {SPEND} }} }}", "holds"),
     ("process { tx.begin; pick ok in bool; finish(ok) }", "holds"),
+    (f"action a when rounds < 1 {{ rounds += 1; send Balance(0) to self; {SPEND} }}", "holds"),
+    (
+        "action a when rounds < 1 { rounds += 1; tx.begin; send Balance(1) to self\n"
+        "if balance > 0 { tx.read(0, balance); tx.commit } else { tx.abort } }",
+        "violated",
+    ),
     ("process { tx.begin; finish(heard) }", "violated"),
     ("process { tx.begin; rounds := if heard then 1 else 0; finish(rounds > 0) }", "violated"),
     ("process { tx.begin; finish(balance > 0) }", "violated"),

@@ -17,7 +17,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.requests.blocking import Readiness, build_test
 from dsmc.frontend.lower.requests.context import Context, find_handler_context
-from dsmc.frontend.lower.requests.local import can_time_out, is_local
+from dsmc.frontend.lower.requests.local import can_time_out, is_event, is_local
 from dsmc.frontend.lower.requests.paths import Paths, is_injected
 from dsmc.frontend.lower.routines import Sending, is_periodic
 from dsmc.ir import expr as x
@@ -42,7 +42,7 @@ class _Outcome(Enum):
 
 def is_abort(statement: s.Statement, history: str) -> TypeGuard[s.Event]:
     """Return whether a statement aborts a transaction of a history, for whatever reason."""
-    return _is_event(statement, history, "abort")
+    return is_event(statement, history, "abort")
 
 
 def mark_aborts(program: Program, history: str) -> Program:
@@ -66,12 +66,6 @@ def mark_aborts(program: Program, history: str) -> Program:
     if not can_time_out(program):
         program = replace(program, codes=tuple(map(mark_role, program.codes)))
     return _Choices(program, history).mark_program()
-
-
-def _is_event(statement: s.Statement, history: str, method: str) -> bool:
-    if not isinstance(statement, s.Event):
-        return False
-    return statement.history == history and statement.method == method
 
 
 def _make_voluntary(abort: s.Event) -> s.Event:
@@ -162,7 +156,7 @@ class _Choices:
                 return one, facts
             if is_abort(one, self._history):
                 return _make_voluntary(one), facts - {_Outcome.PENDING} | {_Outcome.ABORTED}
-            if _is_event(one, self._history, "commit"):
+            if is_event(one, self._history, "commit"):
                 return one, facts - {_Outcome.PENDING} | {_Outcome.COMMITTED}
             return one, facts
 

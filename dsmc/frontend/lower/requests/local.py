@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from typing import TypeGuard
 
 from dsmc.frontend.lower.routines import is_periodic
 from dsmc.ir import expr as x
@@ -43,32 +44,46 @@ def is_local(routine: Process | RoleAction, program: Program, history: str) -> b
     """Return whether a process or action runs the transactions of a history alone.
 
     It must begin them and never wait. Its conditions may depend only on the variables that it reads
-    as the transaction's data, and on those that no other code assigns.
+    as the transaction's data, and on those that no other code assigns. A condition after a send may
+    poll for the answer, so for it only the earlier reads count.
     """
     if routine.is_task if isinstance(routine, Process) else routine.name == ON_START:
         return False
     statements = list(s.walk(routine.body))
     loops = [one.body for one in statements if isinstance(one, s.Loop | s.While)]
     # A loop inside a transaction may poll for a message.
-    if not all(_list_events(block, history, "begin") for block in (routine.body, *loops)):
-        return False
+    for block in (routine.body, *loops):
+        if not any(is_event(one, history, "begin") for one in s.walk(block)):
+            return False
     if any(isinstance(one, _WAITS) for one in statements):
         return False
 
-    conditions = [e for one in statements if isinstance(one, _DECISIONS) for e in s.exprs_of(one)]
-    if isinstance(routine, RoleAction):
-        conditions += [routine.when, *(e for p in routine.params for e in (p.domain, p.where))]
-    read = [e for event in _list_events(routine.body, history, "read") for e in event.args]
     others = (block for block in code_of(program) if block is not routine.body)
     foreign = {one.name for one in program.variables if one.purpose is not Purpose.DECLARED}
     foreign = foreign.union(*map(s.assigned, others))
-    data = _find_sources(read, statements, program)
-    return foreign.isdisjoint(_find_sources(conditions, statements, program) - data)
+
+    def tests_only_data(conditions: Iterable[x.Expr], code: Iterable[s.Statement]) -> bool:
+        reads = (one for one in code if is_event(one, history, "read"))
+        data = _find_sources((e for one in reads for e in one.args), statements, program)
+        return foreign.isdisjoint(_find_sources(conditions, statements, program) - data)
+
+    has_sent = False
+    for n, one in enumerate(statements):
+        has_sent |= isinstance(one, s.Send | s.Broadcast)
+        code = statements[:n] if has_sent else statements
+        if isinstance(one, _DECISIONS) and not tests_only_data(s.exprs_of(one), code):
+            return False
+    if isinstance(routine, Process):
+        return True
+    domains = (e for param in routine.params for e in (param.domain, param.where))
+    return tests_only_data([routine.when, *domains], statements)
 
 
-def _list_events(block: s.Block, history: str, method: str) -> list[s.Event]:
-    events = (one for one in s.walk(block) if isinstance(one, s.Event))
-    return [one for one in events if (one.history, one.method) == (history, method)]
+def is_event(statement: s.Statement, history: str, method: str) -> TypeGuard[s.Event]:
+    """Return whether a statement reports a given event of a history."""
+    if not isinstance(statement, s.Event):
+        return False
+    return (statement.history, statement.method) == (history, method)
 
 
 def _find_sources(
