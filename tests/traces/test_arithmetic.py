@@ -57,6 +57,11 @@ SHOWN = {
     "out := min(n * 2 ** k, 1_00)": "`min(n * 2 ** k, 1_00)` is min(19 * 2 ** 3, 100) = 100",
     "n := 21; out := n div 2": "then `n div 2` is 21 div 2 = 10",
     "out := sum(n div i for i in 1..2)": "`n div i` is 19 div 2 = 9 (with i = 2)",
+    "out := if n > 10 then 10 else n": "`if n > 10 then 10 else n` is 10, as 19 > 10",
+    "let e = if m < 0 then m + 256 else m; out := e": "`e` is `if m < 0 then m + 256 else m`:"
+    " -7 + 256 = 249, as -7 < 0",
+    "out := if n <= 1000 - 990 then n + 990 else n - 11": "`if n <= 1000 - 990 then n + 990 else n - 11`"
+    " is 19 - 11 = 8, as 19 > 10",
     "if n div 2 == 9 { out := 1 }": "`n div 2` is 19 div 2 = 9",
 }
 QUIET = [
@@ -67,6 +72,10 @@ QUIET = [
     "other := n div 2",
     "let unused = n div 2; out := 1",
     "out := if n > 100 then n div 2 else 1",
+    "out := if n > 100 then 100 else n",
+    "out := if n < 100 then n + 1 else n",
+    "out := if k <= n then n - k else n",
+    "out := if n == 1000 then 0 else n + 1",
     "send Put(n div 2, n div 3) to B",
 ]
 
@@ -79,6 +88,40 @@ def test_a_value_that_is_rounded_wrapped_or_capped_has_its_equation(code):
 @pytest.mark.parametrize("code", QUIET)
 def test_exact_narrow_and_irrelevant_arithmetic_is_not_shown(code):
     assert not list_calculations(explain(STEP % code))
+
+
+OVERFLOWS = {
+    "m := n * 60": ["`n * 60` is 19 * 60 = 1140"],
+    "m -= n * 60 + k": ["`m -= n * 60 + k` gives -7 - (19 * 60 + 3) = -1150"],
+    "let e = n * 60; m := e": ["`e` is `n * 60`: 19 * 60 = 1140"],
+    "m := n * 601 div 10": ["`n * 601 div 10` is 19 * 601 div 10 = 1141"],
+    "let e = n div 2; other := n div 3; m := e * 200": [
+        "`e` is `n div 2`: 19 div 2 = 9",
+        "`e * 200` is 9 * 200 = 1800",
+    ],
+    "either { m := n } or { send Put(1, n * 6000) to B }": ["`n * 6000` is 19 * 6000 = 114000"],
+    "for i in 1..3 { n := n * 10 }": ["then `n * 10` is 190 * 10 = 1900"],
+    "out := share(n * 5260, 100) + 1; m := out": [
+        "`share(n * 5260, 100)` is `(cents * percent + 50) div 100`:"
+        " (99940 * 100 + 50) div 100 = 99940"
+    ],
+    "out := scale(n)": ["`v * 6000` is 19 * 6000 = 114000"],
+    "out := endless(n)": [],
+    "out := if n div (k - 3) > 0 then 0 else n div 2": [],
+    "out := share(1, n * 61 div 10)": ["`n * 61 div 10` is 19 * 61 div 10 = 115"],
+    "small += k": [],
+    "out := n div (k - 3)": [],
+}
+
+
+@pytest.mark.parametrize("code", OVERFLOWS)
+def test_an_overflow_has_its_equation(code):
+    functions = "fun scale(v: Wide): Wide = v * 6000\nfun endless(v: Wide): Wide = endless(v)"
+    text = f"spec s\n{functions}\n{STEP % code}"
+    options = Options(("no_range_error",), engine="python", threads=1)
+    trace = check(load_text(text), options).results[0].trace
+    assert list_calculations(trace) == OVERFLOWS[code]
+    assert not find_falsehoods(trace)
 
 
 def test_every_format_has_the_equation():

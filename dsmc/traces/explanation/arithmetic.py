@@ -1,4 +1,4 @@
-"""Selects the arithmetic that a trace shows: the wide values that are rounded, wrapped or capped."""
+"""Selects the arithmetic that a trace shows: where a wide value is rounded, wrapped, capped or overflows."""
 
 from __future__ import annotations
 
@@ -8,18 +8,19 @@ from typing import NamedTuple, TypeGuard
 from dsmc.base.frozen import cache_on_node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.spans import find_enclosing, list_syntax
+from dsmc.frontend.syntax.spans import find_enclosing, find_expression, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, list_conditions
 from dsmc.ir.names import written
-from dsmc.ir.ops import Op
-from dsmc.ir.width import is_wide_domain, list_wide_choices
+from dsmc.ir.ops import OPS, Op
+from dsmc.ir.width import is_wide_domain, is_wide_integer, list_wide_choices
 from dsmc.traces.explanation.computations import (
     AnyReason,
     Computation,
+    Operation,
     Reason,
     Recorder,
     has_wide_operand,
@@ -29,19 +30,25 @@ from dsmc.traces.explanation.slicing import list_accesses
 from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer
 from dsmc.traces.record.code import is_quotable, is_written
 from dsmc.traces.record.data import Change, Execution, Step, TraceData
+from dsmc.traces.record.failures import FailureTracer
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Name, Phrase
 from dsmc.traces.record.terms import Shown
 
 _LOSSY = (Op.DIV, Op.MOD, Op.LEAST, Op.GREATEST)
+_COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
 class Calculation(NamedTuple):
-    """A formula that rounds, wraps or caps a value. `name` is the local name or call that it defines."""
+    """A formula or conditional that rounds, wraps or caps a value, or a formula that overflows.
+
+    `name` is the local name or call that it defines. `update` is the operation of a `+=` or `-=`.
+    """
 
     formula: Computation
     name: Span | None
-    only_rounds: bool
+    only_rounds: bool = False
+    update: Operation | None = None
 
 
 class Arithmetic(NamedTuple):
@@ -54,21 +61,33 @@ class Arithmetic(NamedTuple):
 def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, Arithmetic]]:
     """Yield each step with its arithmetic, from the last one to the start."""
     run = trace.execution
-    if run is None or not (list_wide_choices(run.system) or _has_lossy_code(run.system)):
+    if run is None:
+        return
+    has_failed = bool(run.steps and run.steps[-1].error)
+    if not (has_failed or list_wide_choices(run.system) or _has_lossy_code(run.system)):
         return
     accesses = [*(run.accesses or list_accesses(trace))]
     accesses[0] = [*Tracer(run.system).list_initial(run.first_events, trace.states[0])]
+    if has_failed:
+        tracer, last = FailureTracer(run.system, run.steps[-1]), trace.length
+        failing = tracer.list_until_error(trace.states[last - 1], run.get_picked(last))
+        accesses[last] = failing or accesses[last]
     flow, recorder = Dataflow(trace, prop), Recorder(run.system)
     for step in reversed(trace.recorded):
         needed = flow.select(number := step.number, accesses[number])
         picks = _list_picks(step, run, needed) if number else _list_initial_choices(step, needed)
-        recorded = recorder.record(number, trace.states[number - 1] if number else {}, needed)
+        recorded = [*recorder.record(number, trace.states[number - 1] if number else {}, needed)]
         found = [one for _, whole in recorded for one in _search(whole, _find_name(whole))]
+        if step.error and recorded and (overflow := _find_overflow(recorded[-1][1])):
+            found = [
+                *(one for one in found if one.formula.expr is not overflow.formula.expr),
+                overflow,
+            ]
         yield step, Arithmetic(tuple(picks), found)
 
 
 def _list_picks(step: Step, run: Execution, needed: Sequence[Access]) -> Iterator[Change]:
-    """In a step without a record, such as one that fails, every pick may matter."""
+    """In a step without a record, such as one whose guard fails, every pick may matter."""
     statements = [one.evaluation.statement for one in needed if one.evaluation]
     for pick, value in run.get_picked(step.number):
         if is_written(pick.span) and (pick in statements or len(statements) < len(needed)):
@@ -104,12 +123,21 @@ def _has_lossy_code(system: y.System) -> bool:
     roots += (function.body for function in system.functions)
     for action in system.actions:
         roots += (*head_of(action), *s.all_exprs(action.body))
-    return any(_may_lose(part) for root in roots for part in x.walk(root))
+    return any(_may_lose(part) or _may_replace(part) for root in roots for part in x.walk(root))
 
 
 def _may_lose(e: x.Expr) -> TypeGuard[x.Apply]:
     """Is it an operator of the spec that can round, wrap or cap a wide value?"""
     return isinstance(e, x.Apply) and e.op in _LOSSY and has_wide_operand(e) and is_quotable(e.span)
+
+
+def _may_replace(e: x.Expr) -> bool:
+    """Is it an `if` of the spec that compares a wide value to choose between two numbers?"""
+    if not (isinstance(e, x.Cond) and isinstance(e.type, t.Int)):
+        return False
+    test = e.condition
+    compares = isinstance(test, x.Apply) and test.op in _COMPARISONS and has_wide_operand(test)
+    return compares and is_quotable(e.span) and isinstance(find_expression(e.span), ast.Conditional)
 
 
 def _find_name(value: Computation) -> Span | None:
@@ -122,7 +150,7 @@ def _find_name(value: Computation) -> Span | None:
 
 
 def _may_contain_loss(e: x.Expr) -> bool:
-    return any(isinstance(part, x.Call) or _may_lose(part) for part in x.walk(e))
+    return any(isinstance(p, x.Call) or _may_lose(p) or _may_replace(p) for p in x.walk(e))
 
 
 def _search(one: Computation, name: Span | None = None) -> Iterator[Calculation]:
@@ -130,7 +158,12 @@ def _search(one: Computation, name: Span | None = None) -> Iterator[Calculation]
     if not _may_contain_loss(one.expr):
         return
     one = one.strip_conversion()
-    if one.expr.type == t.BOOL:
+    if not one.value:
+        for part in one.list_evaluated():
+            yield from _search(part)
+            if not part.value:  # the step has failed here
+                return
+    elif one.expr.type == t.BOOL:
         for condition in _list_conditions(one.list_reasons()):
             for part in condition.list_evaluated():
                 yield from _search(part)
@@ -140,7 +173,7 @@ def _search(one: Computation, name: Span | None = None) -> Iterator[Calculation]
             if not part.operation:
                 yield from _search(part)
         losses = [part.expr for part in parts if _loses(part)]
-        if losses and one.value and is_quotable(one.span):
+        if losses and is_quotable(one.span):
             only_rounds = all(isinstance(e, x.Apply) and e.op is Op.DIV for e in losses)
             yield Calculation(one, name, only_rounds)
     elif parts := list(one.list_evaluated()):
@@ -148,6 +181,10 @@ def _search(one: Computation, name: Span | None = None) -> Iterator[Calculation]
             yield from _search(part)
         if isinstance(one.expr, x.Call) and is_quotable(one.span):
             name = one.span
+        if _replaces(one):
+            yield from (c for c in _search(parts[-1]) if c.formula.span != parts[-1].span)
+            yield Calculation(one, name)
+            return
         passes_on = isinstance(one.expr, x.Call | x.Cond | x.Let)
         yield from _search(parts[-1], name if passes_on else None)
 
@@ -182,6 +219,56 @@ def _loses(one: Computation) -> bool:
         return _get_number(one) != _get_number(left)
     varying = (part for part in (left, right) if not isinstance(part.expr, x.Lit))
     return any(_get_number(part) != _get_number(one) for part in varying)
+
+
+def _replaces(one: Computation) -> bool:
+    """Does an `if` wrap or cap, with the values that it has here? That depends on the branch it skips.
+
+    Either that is the compared value, as in `if n > MAX then n - SIZE else n`, or it would exceed the types
+    of its operands, as in `if n == MAX then 0 else n + 1`.
+    """
+    if not (_may_replace(one.expr) and one.value):
+        return False
+    test, yes, no = (part.strip_conversion() for part in one.operands)
+    taken, skipped = (yes, no) if test.is_true else (no, yes)
+    if not skipped.value or (value := _get_number(skipped)) == _get_number(taken):
+        return False
+    sides = [side.strip_conversion().expr for side in test.operands]
+    if skipped.expr in sides and not _is_constant(skipped.expr):
+        is_jump = is_wide_integer(t.Int(0, abs(value - _get_number(taken))))
+        is_cap = taken.expr in sides or _is_constant(taken.expr)
+        return is_cap or (is_jump and any(map(_is_constant, sides)))
+    terms = (part.expr for part in _list_terms(skipped) if not part.operation)
+    ranges = [e.type for e in terms if isinstance(e.type, t.Int) and not _is_constant(e)]
+    return bool(ranges) and not min(r.low for r in ranges) <= value <= max(r.high for r in ranges)
+
+
+def _is_constant(e: x.Expr) -> bool:
+    return not any(isinstance(part, x.Local | x.Global | x.Call) for part in x.walk(e))
+
+
+def _find_overflow(one: Computation) -> Calculation | None:
+    """Return the wide arithmetic whose result is out of range, if that leaves an expression undefined."""
+    while undefined := next((part for part in one.list_evaluated() if not part.value), None):
+        one = undefined
+    if one.value or not isinstance(one.expr, x.Convert):
+        return None
+    result, name = one.strip_conversion(), None
+    while isinstance(result.expr, x.Cond):
+        result = [*result.list_evaluated()][-1].strip_conversion()
+    if is_quotable(result.span) and (definition := result.find_definition()):
+        result, name = definition, result.span
+    if not (is_wide_integer((e := result.expr).type) and is_written(e.span)):
+        return None
+    if isinstance(e, x.Apply) and e.op in (Op.ADD, Op.SUB) and not result.operation:
+        operands = [part.strip_conversion() for part in result.operands]
+        update = Operation(OPS[e.op].spellings[0][1], operands)
+        return (
+            Calculation(result, name, update=update)
+            if isinstance(result.syntax, ast.Assign)
+            else None
+        )
+    return Calculation(result, name) if result.operation else None
 
 
 def _list_summands(one: Computation) -> list[Computation]:

@@ -51,6 +51,8 @@ class _Point(NamedTuple):
     start: Values
     #: The elements for which the enclosing quantifiers evaluate the expression.
     elements: tuple[Argument, ...] = ()
+    #: The number of enclosing calls.
+    calls: int = 0
 
 
 class Reason(NamedTuple):
@@ -350,15 +352,16 @@ class Computation:
         return found
 
     def _enter_function(self) -> Computation | None:
-        """Return the body of a call, with the values of its arguments."""
-        if not (isinstance(self.expr, x.Call) and self.value):
+        """Return the body of a call, with the values of its arguments. An undefined one may never end."""
+        if not (isinstance(self.expr, x.Call) and all(one.value for one in self.operands)):
+            return None
+        if not self.value and self._point.calls >= DEPTH:
             return None
         point, function = self._point, self._point.world.functions[self.expr.function]
         pairs = zip(function.parameters, self.expr.args, strict=True)
         names = {name: evaluate(arg, point.world, point.names) for (name, _), arg in pairs}
-        return Computation(
-            function.body, point._replace(names=names, definitions={}), self._used_in
-        )
+        inner = point._replace(names=names, definitions={}, calls=point.calls + 1)
+        return Computation(function.body, inner, self._used_in)
 
 
 def has_wide_operand(e: x.Apply) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
@@ -71,11 +71,14 @@ class Access(NamedTuple):
     evaluation: Evaluation | None = None
 
 
-class _Path(NamedTuple):
+class Path(NamedTuple):
+    """A way through the code of a step, as far as it has been followed."""
+
     state: Values
     names: Values
     accesses: tuple[Access, ...] = ()
     events: tuple[Event, ...] = ()
+    has_failed: bool = False
 
 
 def make_step_world(functions: Mapping[str, FunctionLike], state: Values) -> World:
@@ -183,7 +186,7 @@ def _find_chosen_place(init: s.Block, pick: s.Pick) -> s.Place | None:
     return None
 
 
-class Tracer(Interpreter[_Path]):
+class Tracer(Interpreter[Path]):
     """Lists the accesses of steps. Channels and observers are left out: messages and history events
     are dependencies of their own.
     """
@@ -204,11 +207,11 @@ class Tracer(Interpreter[_Path]):
         self, step: TracedStep, before: Values, after: Values | None, picked: Sequence[Picked] = ()
     ) -> list[Access]:
         """Return the accesses of a step in program order. `after` is None if the step fails."""
-        action, self._picked, self._first = step.action, picked, None
-        start = _Path(before, {name: value for name, value, _ in step.labels})
-        if after and (body := self._follow(action.body, start, step.events, after)) is not None:
-            guards = (*(param.where for param in action.params), action.guard)
-            return [*(self._read(e, start, controls=e in guards) for e in head_of(action)), *body]
+        action = step.action
+        if after:
+            is_wanted = self._expect(step.events, before, after)
+            if (found := self._trace(step, before, picked, is_wanted)) is not None:
+                return found
         read = looked_at([*head_of(action), *s.all_exprs(action.body)], self._functions)
         sources = frozenset(Location(name) for name in read if name not in self._ignored)
         targets = sorted(s.assigned(action.body) - self._ignored)
@@ -217,37 +220,59 @@ class Tracer(Interpreter[_Path]):
     def list_initial(self, events: Sequence[Event], first: Values) -> Sequence[Access]:
         """Return the accesses of the initialisation that has some events and leads to a first state."""
         self._picked, self._first = (), first
-        blank = _Path({v.name: t.default(v.type) for v in self._variables}, {})
-        return self._follow(self._init, blank, events, first) or ()
+        blank = Path({v.name: t.default(v.type) for v in self._variables}, {})
+        return self._follow(self._init, blank, self._expect(events, blank.state, first)) or ()
 
     def read_part(self, whole: Evaluation, part: x.Expr) -> Access:
         """Return the access that evaluates only a part of an expression."""
-        at = _Path(whole.state, whole.names)
+        at = Path(whole.state, whole.names)
         return Access(self._find_sources(part, at), evaluation=whole._replace(expr=part))
 
-    def _follow(
-        self, block: s.Block, start: _Path, events: Sequence[Event], after: Values
-    ) -> Sequence[Access] | None:
-        """Return the accesses of the path through some code that has these events and results."""
+    def _expect(
+        self, events: Sequence[Event], before: Values, after: Values
+    ) -> Callable[[Path], bool]:
+        """Note the results of a step, and return the test whether a path has them."""
         self._results = [pair for e in events for pair in zip(e.types, e.values, strict=False)]
         self._results += (
-            (v.type, after[v.name]) for v in self._variables if after[v.name] != start.state[v.name]
+            (v.type, after[v.name]) for v in self._variables if after[v.name] != before[v.name]
         )
         compared = after.keys() - self._ignored
+        return lambda end: (
+            end.events == tuple(events) and all(end.state[v] == after[v] for v in compared)
+        )
+
+    def _trace(
+        self,
+        step: TracedStep,
+        before: Values,
+        picked: Sequence[Picked],
+        is_wanted: Callable[[Path], bool],
+    ) -> list[Access] | None:
+        """Return the accesses of the head of a step, and of the first wanted path through its body."""
+        action, self._picked, self._first = step.action, picked, None
+        start = Path(before, {name: value for name, value, _ in step.labels})
+        if (body := self._follow(action.body, start, is_wanted)) is None:
+            return None
+        guards = (*(param.where for param in action.params), action.guard)
+        return [*(self._read(e, start, controls=e in guards) for e in head_of(action)), *body]
+
+    def _follow(
+        self, block: s.Block, start: Path, is_wanted: Callable[[Path], bool]
+    ) -> Sequence[Access] | None:
+        """Return the accesses of the first wanted path through some code."""
         with suppress(RangeError, RecursionError):
-            for end in islice(self.run(block, start), _MAX_PATHS):
-                if end.events == tuple(events) and all(end.state[v] == after[v] for v in compared):
-                    return end.accesses
+            for end in filter(is_wanted, islice(self.run(block, start), _MAX_PATHS)):
+                return end.accesses
         return None
 
     def can_change(self, block: s.Block, state: Values, names: Values) -> bool:
         """Is a path through some code known to complete and change the state?"""
         with suppress(RangeError, RecursionError):
-            ends = islice(self.run(block, _Path(state, names)), _MAX_PATHS)
+            ends = islice(self.run(block, Path(state, names)), _MAX_PATHS)
             return any(end.state != state for end in ends)
         return False
 
-    def execute(self, statement: s.Statement, at: _Path) -> Ends[_Path]:
+    def execute(self, statement: s.Statement, at: Path) -> Ends[Path]:
         """Also record what marks, assertions and the domains of loops and choices read."""
         poll()
         match statement:
@@ -267,7 +292,7 @@ class Tracer(Interpreter[_Path]):
                 at = self._record(e, at, statement)
         return super().execute(statement, at)
 
-    def assign(self, statement: s.Assign, at: _Path) -> _Path:
+    def assign(self, statement: s.Assign, at: Path) -> Path:
         """Record and execute an assignment."""
         place, name = statement.place, statement.place.base.name
         new = self._evaluate(statement.value, at)
@@ -283,13 +308,13 @@ class Tracer(Interpreter[_Path]):
         access = Access(sources, target, depth == len(place.path), evaluation)
         return after._replace(accesses=(*at.accesses, access))
 
-    def bind(self, name: str, value: x.Expr, at: _Path) -> _Path:
+    def bind(self, name: str, value: x.Expr, at: Path) -> Path:
         """Record and execute the binding of a local name."""
         access = self._read(value, at)._replace(target=Location("", (name,)), replaces=True)
         names = {**at.names, name: self._evaluate(value, at)}
         return at._replace(names=names, accesses=(*at.accesses, access))
 
-    def list_elements(self, statement: s.Pick | s.For, at: _Path) -> Sequence[Value]:
+    def list_elements(self, statement: s.Pick | s.For, at: Path) -> Sequence[Value]:
         """Return the elements of the domain. For a `pick`, its value if that is known, and else for a
         wide one those among the step's results.
         """
@@ -307,7 +332,7 @@ class Tracer(Interpreter[_Path]):
         numbers = (value for of, value in parts if isinstance(of, t.Int) and low <= value <= high)
         return list(dict.fromkeys((*numbers, low, high)))
 
-    def _find_known(self, pick: s.Pick, at: _Path) -> Sequence[Value]:
+    def _find_known(self, pick: s.Pick, at: Path) -> Sequence[Value]:
         """Return the value of this execution of a `pick`, if it is known. An initial one is in the state."""
         if self._first is not None and (place := _find_chosen_place(self._init, pick)):
             return [evaluate(place.value, make_step_world(self._functions, self._first), at.names)]
@@ -316,33 +341,33 @@ class Tracer(Interpreter[_Path]):
         count = sum(one.statement is pick for one in evaluations)
         return values[count - 1 : count]
 
-    def require(self, condition: x.Expr, at: _Path) -> _Path | None:
+    def require(self, condition: x.Expr, at: Path) -> Path | None:
         """Record a condition that holds."""
         return self._record(condition, at, controls=True) if self._evaluate(condition, at) else None
 
-    def branch(self, statement: s.If | s.While, at: _Path) -> Iterable[tuple[bool, _Path]]:
+    def branch(self, statement: s.If | s.While, at: Path) -> Iterable[tuple[bool, Path]]:
         """Record a condition and take its branch."""
         holds = bool(self._evaluate(statement.condition, at))
         return [(holds, self._record(statement.condition, at, statement, controls=True))]
 
     def _record(
-        self, e: x.Expr, at: _Path, statement: Reading | None = None, *, controls: bool = False
-    ) -> _Path:
+        self, e: x.Expr, at: Path, statement: Reading | None = None, *, controls: bool = False
+    ) -> Path:
         return at._replace(accesses=(*at.accesses, self._read(e, at, statement, controls=controls)))
 
     def _read(
-        self, e: x.Expr, at: _Path, statement: Reading | None = None, *, controls: bool = False
+        self, e: x.Expr, at: Path, statement: Reading | None = None, *, controls: bool = False
     ) -> Access:
         evaluation = Evaluation(e, at.state, at.names, statement, controls=controls)
         return Access(self._find_sources(e, at), evaluation=evaluation)
 
-    def _find_sources(self, e: x.Expr, at: _Path) -> frozenset[Location]:
+    def _find_sources(self, e: x.Expr, at: Path) -> frozenset[Location]:
         read = list_reads(e, self._make_world(at), at.names)
         names = (Location("", (name,)) for name in x.free_names(e))
         return frozenset((*names, *(one for one in read if one.variable not in self._ignored)))
 
-    def _evaluate(self, e: x.Expr, at: _Path) -> Value:
+    def _evaluate(self, e: x.Expr, at: Path) -> Value:
         return evaluate(e, self._make_world(at), at.names)
 
-    def _make_world(self, at: _Path) -> World:
+    def _make_world(self, at: Path) -> World:
         return make_step_world(self._functions, at.state)

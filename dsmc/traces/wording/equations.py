@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.traces.explanation.computations import Computation
+from dsmc.traces.explanation.computations import Computation, Operation
 from dsmc.traces.record.phrases import Phrase, fill, join
 
 _SUMS, _PRODUCTS, _FUNCTIONS = ("+", "-"), ("*", "div", "mod"), ("min", "max")
@@ -10,8 +10,12 @@ _SUMS, _PRODUCTS, _FUNCTIONS = ("+", "-"), ("*", "div", "mod"), ("min", "max")
 
 def write_formula(one: Computation) -> str:
     """Return an arithmetic expression or a range with values in place of its operands; else nothing."""
-    if (operation := one.strip_conversion().operation) is None:
-        return ""
+    operation = one.strip_conversion().operation
+    return write_operation(operation) if operation else ""
+
+
+def write_operation(operation: Operation) -> str:
+    """Return an operator with the values of its operands."""
     sign, operands = operation
     texts = [_write_operand(operand, sign, is_first=not n) for n, operand in enumerate(operands)]
     if sign in _FUNCTIONS:

@@ -34,7 +34,7 @@ from dsmc.traces.record.data import AnyTrace, Step, TraceData, Witness
 from dsmc.traces.record.findings import Reversal, Switch
 from dsmc.traces.record.phrases import Name, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.wording.conditions import describe_binding, describe_sum, name_truth, state_truth
-from dsmc.traces.wording.equations import write_formula
+from dsmc.traces.wording.equations import write_formula, write_operation
 from dsmc.traces.wording.values import abbreviate
 
 #: The sign between two values if a comparison is true, and if it is false.
@@ -89,15 +89,31 @@ def _describe_calculations(
 ) -> tuple[str, ...]:
     """Return a line for each calculation of a step, or without one, of the start or the property."""
     lines: dict[str, None] = {}
-    for formula, name, _ in calculations:
+    for calculation in calculations:
+        formula, name = calculation.formula, calculation.name
         quotes = name is not None and not (step and _is_title(trace, formula))
-        text = _state_value(name or formula.span, formula, quotes=quotes)
+        text = _state_calculation(calculation, quotes=quotes)
         elements = join(", ", [equate(Name(one.name), one.value) for one in formula.elements])
         binding = fill(" (with {})", abbreviate(elements)) if elements else ""
         lines[Phrase("then " * formula.follows_write, text, binding)] = None
     if (rest := len(lines) - _MOST_CALCULATIONS) > 1:
         return *list(lines)[:_MOST_CALCULATIONS], f"… and {rest} more calculations"
     return tuple(lines)
+
+
+def _state_calculation(calculation: Calculation, *, quotes: bool) -> str:
+    formula, name = calculation.formula, calculation.name or calculation.formula.span
+    code, value = quote(write_span(name)), Phrase(formula.value or "")
+    if calculation.update:
+        return fill("{} gives {} = {}", code, write_operation(calculation.update), value)
+    if not isinstance(formula.expr, x.Cond):
+        return _state_value(name, formula, quotes=quotes)
+    test, branch = formula.list_evaluated()
+    values = join(" = ", [write_formula(branch), value])
+    text = fill(
+        "{} is {}", code, join(": ", [_quote_definition(formula) if quotes else "", values])
+    )
+    return join(", as ", [text, _compare(test) or ""])
 
 
 def describe_test(trace: TraceData, step: Step) -> str:
