@@ -62,6 +62,7 @@ SHOWN = {
     " -7 + 256 = 249, as -7 < 0",
     "out := if n <= 1000 - 990 then n + 990 else n - 11": "`if n <= 1000 - 990 then n + 990 else n - 11`"
     " is 19 - 11 = 8, as 19 > 10",
+    "n := 1000; out := if n == 1000 then 0 else n + 1": "then `if n == 1000 then 0 else n + 1` is 0",
     "if n div 2 == 9 { out := 1 }": "`n div 2` is 19 div 2 = 9",
 }
 QUIET = [
@@ -122,6 +123,13 @@ def test_an_overflow_has_its_equation(code):
     trace = check(load_text(text), options).results[0].trace
     assert list_calculations(trace) == OVERFLOWS[code]
     assert not find_falsehoods(trace)
+
+
+def test_an_overflow_in_a_guard_has_its_equation():
+    text = "spec s\nvar n: 0..99 = 60\nfun f(v: 0..99) = v > 1\naction a when f(n + n) { n := 1 }"
+    options = Options(("no_range_error",), engine="python", threads=1)
+    trace = check(load_text(text), options).results[0].trace
+    assert list_calculations(trace) == ["`n + n` is 60 + 60 = 120"]
 
 
 def test_every_format_has_the_equation():

@@ -87,7 +87,7 @@ def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, 
 
 
 def _list_picks(step: Step, run: Execution, needed: Sequence[Access]) -> Iterator[Change]:
-    """In a step without a record, such as one whose guard fails, every pick may matter."""
+    """In a step without a record, such as one with a long loop, every pick may matter."""
     statements = [one.evaluation.statement for one in needed if one.evaluation]
     for pick, value in run.get_picked(step.number):
         if is_written(pick.span) and (pick in statements or len(statements) < len(needed)):

@@ -7,12 +7,13 @@ from collections.abc import Sequence
 from dsmc.backends.python.machine import TracedStep
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.access import looked_at
 from dsmc.ir.execute import Ends
 from dsmc.ir.names import own
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import System
 from dsmc.ir.types import Value
-from dsmc.traces.record.accesses import Access, Path, Tracer, Values
+from dsmc.traces.record.accesses import Access, Location, Path, Tracer, Values
 from dsmc.traces.record.picks import Picked
 
 #: A path that fails leaves the block of this name, and so all blocks.
@@ -28,7 +29,7 @@ class _UndefinedError(RangeError):
 
 
 class FailureTracer(Tracer):
-    """Lists the accesses of a step that fails in its body. The last one evaluates the failing expression."""
+    """Lists the accesses of a step that fails. The last one evaluates the failing expression."""
 
     def __init__(self, system: System, step: TracedStep) -> None:
         super().__init__(system)
@@ -36,7 +37,16 @@ class FailureTracer(Tracer):
 
     def list_until_error(self, before: Values, picked: Sequence[Picked]) -> list[Access]:
         """Return the accesses of a path with the step's error; nothing if none is found."""
-        return self._trace(self._step, before, picked, lambda end: end.has_failed) or []
+        step, action = self._step, self._step.action
+        start = Path(before, {name: value for name, value, _ in step.labels})
+        if len(start.names) < len(action.params) + len(action.names):  # it fails to bind one
+            return []
+        try:
+            for condition in (*(param.where for param in action.params), action.guard):
+                self._evaluate(condition, start)
+        except _UndefinedError as error:
+            return [*self._record(error.expr, start, controls=True).accesses]
+        return self._trace(step, before, picked, lambda end: end.has_failed) or []
 
     def execute(self, statement: s.Statement, at: Path) -> Ends[Path]:
         """End a path at the step's error, and drop one that has another."""
@@ -47,6 +57,12 @@ class FailureTracer(Tracer):
             has_events = end.events[: len(step.events)] == step.events
             if has_events and step.error.partition(", in ")[0] == str(error):
                 yield self._record(error.expr, end, controls=True)._replace(has_failed=True), _STEP
+
+    def _find_sources(self, e: x.Expr, at: Path) -> frozenset[Location]:
+        """Take them from the code, because an evaluation may recurse without end."""
+        variables = {*looked_at([e], self._functions)} - self._ignored
+        names = (Location("", (name,)) for name in x.free_names(e))
+        return frozenset((*names, *map(Location, variables)))
 
     def _evaluate(self, e: x.Expr, at: Path) -> Value:
         try:
