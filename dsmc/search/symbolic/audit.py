@@ -8,10 +8,12 @@ near. The runs are seeded, and passing proves nothing.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from itertools import islice
 from random import Random
 
 from dsmc.backends.symbolic.machine import SymbolicMachine
+from dsmc.backends.symbolic.paths import UnsupportedError
 from dsmc.backends.symbolic.sampled import SampledMachine
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
@@ -84,9 +86,11 @@ class _Lookup:
         return False
 
     def _is_in(self, state: Sequence[Value], shape: Shape, region: Region) -> bool:
-        stored = self._store.load(shape, region)
-        with self._machine.explorer.solver.hurry(_LOOKUP_WORK):
-            if self._machine.equate(stored, tuple(state), region.condition, self._visible):
+        """Z3 may be unable to factorise a value, so an open query about products shows no fault."""
+        machine, stored = self._machine, self._store.load(shape, region)
+        with machine.explorer.solver.hurry(_LOOKUP_WORK) if region.has_products else nullcontext():
+            if machine.equate(stored, tuple(state), region.condition, self._visible):
                 return True
-            paths = self._machine.compare(stored, tuple(state), region.condition, self._visible)
-        return any(path.result is not False for path in paths)  # an open query shows no fault
+            paths = machine.compare(stored, tuple(state), region.condition, self._visible)
+        is_open = any(isinstance(path.result, UnsupportedError) for path in paths)
+        return any(path.result is True for path in paths) or (is_open and region.has_products)
