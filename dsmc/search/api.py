@@ -62,10 +62,8 @@ def open_space(
     if config.engine == "symbolic":
         from dsmc.search.symbolic.space import SymbolicSpace
 
-        spaces, key = (
-            config.paused.spaces if config.paused else {},
-            (machine.system, goal, symmetric),
-        )
+        spaces = config.paused.spaces if config.paused else {}
+        key = machine.system, goal, symmetric
         if key not in spaces:
             spaces[key] = SymbolicSpace(machine, goal, symmetric, requested)
         spaces[key].requested = requested

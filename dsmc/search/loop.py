@@ -163,10 +163,8 @@ class _Loop(Control):
         if self._watch is not None:
             hit = frozenset(self._space.list_hits())
             find_run = self._find_run_early if self._space.is_local else None
-            fields, effort = (
-                (*counts, self._seconds, note, hit, find_run),
-                self._space.measure_effort(),
-            )
+            fields = (*counts, self._seconds, note, hit, find_run)
+            effort = self._space.measure_effort()
             self._watch(WideProgress(*fields, effort) if effort else Progress(*fields))
 
     @property

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 
-from dsmc.backends.codec import decode, encode
+from dsmc.backends.codec import Register, decode, encode
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir import types as t
 from dsmc.ir.system import System
@@ -37,7 +37,9 @@ def build_sampler(system: System, values: str) -> PythonMachine:
     return RandomisedMachine(system, 0, offers)
 
 
-def _read_values(text: str, choices: list[tuple[str, t.Type]]) -> Iterable[tuple[str, t.Type, int]]:
+def _read_values(
+    text: str, choices: list[tuple[str, t.Type]]
+) -> Iterable[tuple[str, t.Type, Register]]:
     for number, register in _PAIR.findall(text):
         with suppress(IndexError):
             name, of = choices[int(number)]

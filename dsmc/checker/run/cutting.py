@@ -137,9 +137,8 @@ def _replace_domains(
                 statements.append(
                     replace(one, domain=cut(narrowed, x.TRUE)) if is_wide else narrowed
                 )
-                statements += [
-                    s.Mark(PICKED, (x.Local(one.name, one.type),), one.name)
-                ] * marks_picks
+                if marks_picks:
+                    statements.append(s.Mark(PICKED, (x.Local(one.name, one.type),), one.name))
             else:
                 statements.append(s.map_parts(one, lambda e: e, cut_block))
         return tuple(statements)

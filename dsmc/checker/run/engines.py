@@ -20,9 +20,8 @@ def choose_engine(system: System, query: Query) -> tuple[Query, tuple[str, ...]]
     if query.config.engine != "auto" or not list_wide_choices(system):
         return replace(query, width=0), ()
     if can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
-        return replace(
-            query, width=most_choices(system), fixed_width=count_fixed_choices(system)
-        ), ()
+        width, fixed_width = most_choices(system), count_fixed_choices(system)
+        return replace(query, width=width, fixed_width=fixed_width), ()
     return switch_to_symbolic(query)
 
 
@@ -41,6 +40,5 @@ def switch_to_symbolic(query: Query) -> tuple[Query, tuple[str, ...]]:
         "searches breadth-first": config.depth_first,
     }
     notes = tuple(f"the symbolic engine {does}" for does, is_set in ignored.items() if is_set)
-    return replace(
-        query, config=SearchConfig(engine="symbolic", paused=config.paused), width=0
-    ), notes
+    symbolic = SearchConfig(engine="symbolic", paused=config.paused)
+    return replace(query, config=symbolic, width=0), notes

@@ -256,9 +256,7 @@ class SymbolicSpace(StateSpace):
         transitions = self._earlier.transitions
         spent = self.measure_effort().solving + measure_work() - self._metered
         self._prepare(self.machine.narrow, eager=True)
-        self._earlier = Effort(
-            transitions, solving=-spent
-        )  # so that the effort of this turn goes on
+        self._earlier = Effort(transitions, solving=-spent)  # the effort of this turn goes on
         self._judge.hits.update(hits)
         self._judge.end_level()
         return self._store_initial(control)
@@ -288,11 +286,8 @@ class SymbolicSpace(StateSpace):
             if event is Event.CROWDED and space.find_pump(control.seconds_left):
                 break
             event = space.advance(control)
-        self._transitions, self._is_widening, self._metered = (
-            space._transitions,
-            False,
-            measure_work(),
-        )
+        self._transitions, self._is_widening = space._transitions, False
+        self._metered = measure_work()
         if event is Event.EXHAUSTED and self.error not in space._judge.hits:
             self._proved = space._judge.list_open() | {self.error}
 

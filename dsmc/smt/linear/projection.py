@@ -186,16 +186,14 @@ def solve_equations(constraints: Iterable[Constraint], kept: Container[int]) -> 
     """Express as many unknowns as the linear equations allow by the others, except the `kept` ones."""
     solved: dict[int, Linear] = {}
     for one in constraints:
-        if one.relation is EQUAL and not has_product(
-            (zero := one.difference.substitute(solved)).form
-        ):
-            unknown = next(
-                (u for u, weight in zero.form if abs(weight) == 1 and u not in kept), None
-            )
-            if unknown is not None:
-                found = {unknown: _isolate(zero, unknown)}
-                users = [u for u, value in solved.items() if find_weight(value.form, unknown)]
-                solved |= {u: solved[u].substitute(found) for u in users} | found
+        if one.relation is not EQUAL:
+            continue
+        zero = one.difference.substitute(solved)
+        units = [u for u, weight in zero.form if abs(weight) == 1 and u not in kept]
+        if units and not has_product(zero.form):
+            found = {units[0]: _isolate(zero, units[0])}
+            users = [u for u, value in solved.items() if find_weight(value.form, units[0])]
+            solved |= {u: solved[u].substitute(found) for u in users} | found
     return solved
 
 
@@ -268,9 +266,8 @@ def _number_hidden(slots: list[Linear], constraints: list[Constraint]) -> Polyhe
     """Number the remaining old unknowns after the slots, in an order that their old numbers rarely affect."""
 
     def drop_numbers(one: Constraint) -> tuple[object, ...]:
-        return sorted(([max(f, -1) for f in list_factors(u)], abs(w)) for u, w in one.form), abs(
-            one.bound
-        )
+        items = (([max(f, -1) for f in list_factors(u)], abs(w)) for u, w in one.form)
+        return sorted(items), abs(one.bound)
 
     hidden: dict[int, None] = {}
     if any(form and min(unpack_form(form)) < 0 for form in _list_forms(slots, constraints)):
