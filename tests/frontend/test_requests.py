@@ -207,6 +207,15 @@ LOCAL = [
         "if balance > 0 { tx.read(0, balance); tx.commit } else { tx.abort } }",
         "violated",
     ),
+    (f"process {{ if 1 > 2 {{ await heard }}; {SPEND} }}", "holds"),
+    (
+        "process { tx.begin; if balance > 0 { tx.read(0, 1); tx.commit } else { tx.abort } }",
+        "violated",
+    ),
+    (
+        "process { tx.begin; if balance == 0 { tx.abort } else { tx.read(0, balance); tx.commit } }",
+        "violated",
+    ),
     ("process { tx.begin; finish(heard) }", "violated"),
     ("process { tx.begin; rounds := if heard then 1 else 0; finish(rounds > 0) }", "violated"),
     ("process { tx.begin; finish(balance > 0) }", "violated"),

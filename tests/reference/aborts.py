@@ -152,17 +152,15 @@ class Uses:
             isinstance(node, ast.Action) and not routine.threads
         )
         place = paths.Place(routine.scope, role, {}, stored={})
-        self.tested = set(place.trace(getattr(node, "binders", None), getattr(node, "when", None)))
+        heading = place.trace(getattr(node, "binders", None), getattr(node, "when", None))
         self.read, self.assigned = set(), set()
-        #: For each condition after a send, what it tests and what was read before it.
-        self.has_sent, self.polls = False, []
+        #: For each condition, what it tests and what was read before it.
+        self.conditions = [(set(heading), set())]
         paths.follow(node.body, place, frozenset(["reached"]), self.visit)
         self.can_be_local &= self.begins(node.body, place)
-        polled = [sources for poll in self.polls for sources in poll]
-        for sources in (self.tested, self.read, *polled) * len(place.stored):
+        for sources in [one for pair in self.conditions for one in pair] * len(place.stored):
             sources.update(*(place.stored.get(variable, ()) for variable in list(sources)))
-        self.tested -= self.read
-        self.tested.update(*(tested - read for tested, read in self.polls))
+        self.tested = set().union(*(tested - read for tested, read in self.conditions))
 
     def visit(self, node, place, facts):
         if not facts:
@@ -172,12 +170,8 @@ class Uses:
             self.can_be_local = False
         if isinstance(node, ast.Loop | ast.WhileStatement):
             self.can_be_local &= self.begins(node.body, place)
-        self.has_sent |= isinstance(node, ast.Send | ast.Broadcast)
         if isinstance(node, _DECISIONS):
-            tested = set(place.trace(*paths.list_inputs(node)))
-            self.tested |= tested
-            if self.has_sent:
-                self.polls.append((tested, set(self.read)))
+            self.conditions.append((set(place.trace(*paths.list_inputs(node))), set(self.read)))
         if place.find_event(node, self.recorder) == "read":
             self.read |= place.trace(*node.call.arguments)
         return facts

@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import TypeGuard
 
+from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.lower.routines import is_periodic
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -43,13 +44,12 @@ def can_time_out(program: Program) -> bool:
 def is_local(routine: Process | RoleAction, program: Program, history: str) -> bool:
     """Return whether a process or action runs the transactions of a history alone.
 
-    It must begin them and never wait. Its conditions may depend only on the variables that it reads
-    as the transaction's data, and on those that no other code assigns. A condition after a send may
-    poll for the answer, so for it only the earlier reads count.
+    It must begin them and never wait. A condition may depend only on the variables that the code has
+    already read as the transaction's data, and on those that no other code assigns.
     """
     if routine.is_task if isinstance(routine, Process) else routine.name == ON_START:
         return False
-    statements = list(s.walk(routine.body))
+    statements = list_reached(routine.body)
     loops = [one.body for one in statements if isinstance(one, s.Loop | s.While)]
     # A loop inside a transaction may poll for a message.
     for block in (routine.body, *loops):
@@ -62,21 +62,19 @@ def is_local(routine: Process | RoleAction, program: Program, history: str) -> b
     foreign = {one.name for one in program.variables if one.purpose is not Purpose.DECLARED}
     foreign = foreign.union(*map(s.assigned, others))
 
-    def tests_only_data(conditions: Iterable[x.Expr], code: Iterable[s.Statement]) -> bool:
-        reads = (one for one in code if is_event(one, history, "read"))
-        data = _find_sources((e for one in reads for e in one.args), statements, program)
-        return foreign.isdisjoint(_find_sources(conditions, statements, program) - data)
+    def find_sources(expressions: Iterable[x.Expr]) -> set[str]:
+        return _find_sources(expressions, statements, program)
 
-    has_sent = False
-    for n, one in enumerate(statements):
-        has_sent |= isinstance(one, s.Send | s.Broadcast)
-        code = statements[:n] if has_sent else statements
-        if isinstance(one, _DECISIONS) and not tests_only_data(s.exprs_of(one), code):
+    if isinstance(routine, RoleAction):
+        domains = (e for param in routine.params for e in (param.domain, param.where))
+        if foreign & find_sources([routine.when, *domains]):
             return False
-    if isinstance(routine, Process):
-        return True
-    domains = (e for param in routine.params for e in (param.domain, param.where))
-    return tests_only_data([routine.when, *domains], statements)
+    for one in statements:
+        if is_event(one, history, "read"):
+            foreign -= find_sources(one.args)
+        elif isinstance(one, _DECISIONS) and foreign & find_sources(s.exprs_of(one)):
+            return False
+    return True
 
 
 def is_event(statement: s.Statement, history: str, method: str) -> TypeGuard[s.Event]:
