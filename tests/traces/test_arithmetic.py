@@ -55,14 +55,15 @@ SHOWN = {
     "out := n >> 2": "`n >> 2` is 19 >> 2 = 4",
     "out := (n << k) mod 100": "`(n << k) mod 100` is (19 << 3) mod 100 = 52",
     "out := min(n * 2 ** k, 1_00)": "`min(n * 2 ** k, 1_00)` is min(19 * 2 ** 3, 100) = 100",
-    "n := 21; out := n div 2": "then `n div 2` is 21 div 2 = 10",
+    "n := 21; out := n div 2": "`n div 2` is 21 div 2 = 10 (with the new `n`)",
     "out := sum(n div i for i in 1..2)": "`n div i` is 19 div 2 = 9 (with i = 2)",
     "out := if n > 10 then 10 else n": "`if n > 10 then 10 else n` is 10, as 19 > 10",
     "let e = if m < 0 then m + 256 else m; out := e": "`e` is `if m < 0 then m + 256 else m`:"
     " -7 + 256 = 249, as -7 < 0",
     "out := if n <= 1000 - 990 then n + 990 else n - 11": "`if n <= 1000 - 990 then n + 990 else n - 11`"
     " is 19 - 11 = 8, as 19 > 10",
-    "n := 1000; out := if n == 1000 then 0 else n + 1": "then `if n == 1000 then 0 else n + 1` is 0",
+    "n := 1000; out := if n == 1000 then 0 else n + 1": "`if n == 1000 then 0 else n + 1` is 0"
+    " (with the new `n`)",
     "if n div 2 == 9 { out := 1 }": "`n div 2` is 19 div 2 = 9",
 }
 QUIET = [
@@ -101,7 +102,7 @@ OVERFLOWS = {
         "`e * 200` is 9 * 200 = 1800",
     ],
     "either { m := n } or { send Put(1, n * 6000) to B }": ["`n * 6000` is 19 * 6000 = 114000"],
-    "for i in 1..3 { n := n * 10 }": ["then `n * 10` is 190 * 10 = 1900"],
+    "for i in 1..3 { n := n * 10 }": ["`n * 10` is 190 * 10 = 1900 (with the new `n`)"],
     "out := share(n * 5260, 100) + 1; m := out": [
         "`share(n * 5260, 100)` is `(cents * percent + 50) div 100`:"
         " (99940 * 100 + 50) div 100 = 99940"
@@ -141,9 +142,10 @@ def test_every_format_has_the_equation():
     assert not find_falsehoods(trace)
 
 
-def test_an_equation_that_a_condition_states_is_not_repeated():
-    trace = explain(STEP % "let half = n div 2; if half == 9 { out := 1 }")
-    assert trace.render().count("19 div 2 = 9") == 1
+@pytest.mark.parametrize("before", ["", "n := 17; n += 1; "])
+def test_an_equation_that_a_condition_states_is_not_repeated(before):
+    trace = explain(STEP % f"{before}let e = (n + 3) div 4; if e == 5 {{ out := 1 }}")
+    assert trace.render().count("+ 3) div 4 = 5") == 1
 
 
 def test_only_the_fields_that_the_receiver_needs_are_explained():
@@ -153,6 +155,40 @@ def test_only_the_fields_that_the_receiver_needs_are_explained():
     )
     trace = explain(text.replace("not A.done or A.out == 99999", "B.a == 0"))
     assert list_calculations(trace) == ["`n div 2` is 19 div 2 = 9"]
+
+
+UNACCEPTED = """message Put(tested: 0..999, other: 0..999)
+network %s
+role A { var n: 0..999 = 19; process { send Put(n div 2, n div 3) to B } }
+role B { var done: bool; var last: 0..999 = 0; %s }
+%s p { B.done }
+"""
+
+
+@pytest.mark.parametrize("network", ["fifo", "unordered"])
+@pytest.mark.parametrize(
+    ("receiver", "kind"),
+    [
+        ("process { receive { Put(a, b) when a == 1 { last := b; done := true } } }", "eventually"),
+        ("on Put(a, b) when a == 1 { last := b; done := true }", "quiescent"),
+    ],
+)
+def test_the_field_that_keeps_a_message_in_flight_is_explained(network, receiver, kind):
+    trace = explain(UNACCEPTED % (network, receiver, kind))
+    assert list_calculations(trace) == ["`n div 2` is 19 div 2 = 9"]
+
+
+def test_a_pick_in_loops_names_their_variables():
+    loops = "for i in 1..2 { for up in {true} { pick c in 0..99 where c == 7 * i; out += c } }"
+    trace = explain(STEP % f"{loops}; pick d in 0..99 where d == 5; out += d")
+    assert re.findall("picks .*", trace.render()) == [
+        "picks c = 7 (with i = 1, up = true)",
+        "picks c = 14 (with i = 2, up = true)",
+        "picks d = 5",
+    ]
+    picks = json.loads(trace.render("json"))["steps"][1]["picks"]
+    assert [one.get("iteration") for one in picks[1:]] == ["i = 2, up = true", None]
+    assert not find_falsehoods(trace)
 
 
 def test_the_calculations_of_a_long_loop_are_counted():

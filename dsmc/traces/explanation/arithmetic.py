@@ -32,7 +32,7 @@ from dsmc.traces.record.code import is_quotable, is_written
 from dsmc.traces.record.data import Change, Execution, Step, TraceData
 from dsmc.traces.record.failures import FailureTracer
 from dsmc.traces.record.locations import locate
-from dsmc.traces.record.phrases import Name, Phrase
+from dsmc.traces.record.phrases import Name, Phrase, equate, join
 from dsmc.traces.record.terms import Shown
 
 _LOSSY = (Op.DIV, Op.MOD, Op.LEAST, Op.GREATEST)
@@ -89,10 +89,11 @@ def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, 
 def _list_picks(step: Step, run: Execution, needed: Sequence[Access]) -> Iterator[Change]:
     """In a step without a record, such as one with a long loop, every pick may matter."""
     statements = [one.evaluation.statement for one in needed if one.evaluation]
-    for pick, value in run.get_picked(step.number):
+    for pick, value, elements in run.get_picked(step.number):
         if is_written(pick.span) and (pick in statements or len(statements) < len(needed)):
             name, shown = Phrase(Name(written(pick.name))), Phrase(Shown(pick.type, value))
-            yield Change(name, "", shown, step.lane)
+            iteration = join(", ", [equate(Name(one.name), one.value) for one in elements])
+            yield Change(name, "", shown, step.lane, iteration=iteration or None)
 
 
 def _list_initial_choices(start: Step, needed: Sequence[Access]) -> Iterator[Change]:

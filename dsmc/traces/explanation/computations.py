@@ -163,8 +163,11 @@ class Computation:
 
     def differs_from(self, state: Values) -> bool:
         """Return whether it reads a variable that has another value in a state, which may lack some."""
-        own = self._point.world.state
-        return any(state.get(name, own[name]) != own[name] for name in variables_in([self.expr]))
+        return bool(self._list_differences(state))
+
+    def _list_differences(self, state: Values) -> list[str]:
+        own, read = self._point.world.state, variables_in([self.expr])
+        return [name for name in read if state.get(name, own[name]) != own[name]]
 
     @property
     def is_outdated(self) -> bool:
@@ -175,6 +178,10 @@ class Computation:
     def follows_write(self) -> bool:
         """Whether it reads a variable that its step has already changed."""
         return self.differs_from(self._point.start)
+
+    def list_changed_variables(self) -> list[str]:
+        """Return the variables that it reads and that its step has already changed."""
+        return sorted(self._list_differences(self._point.start))
 
     # ------------------------------------------------------------ operands
 

@@ -6,13 +6,13 @@ fields of messages, so that an explanation can leave out a number that nothing d
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
-from dsmc.traces.explanation.slicing import list_blockers, list_conditions
+from dsmc.traces.explanation.slicing import list_awaited, list_blockers, list_conditions
 from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import TraceData
@@ -37,6 +37,10 @@ class Dataflow:
         #: The fields that a later step needs, each as the case of its message and its position.
         self._fields: set[tuple[int, int]] = set()
         self._needs_all_fields = not self._watched.isdisjoint(system.channels)
+        if any(message.ended is None for message in trace.messages):
+            is_at_rest = isinstance(prop, y.Quiescent)
+            for action in system.actions if is_at_rest else list_awaited(trace, self._watched):
+                self._add_tested(action)
 
     def select(self, number: int, accesses: Sequence[Access]) -> list[Access]:
         """Return the accesses of a step that matter, in program order. A `send` has one for each field."""
@@ -97,10 +101,24 @@ class Dataflow:
         if not self._trace.steps[number].received:
             return
         needed = [one.evaluation.expr for one in selected if one.evaluation]
-        used = {part for e in needed for part in _list_uses(e)}
         found = (_find_message(one.evaluation, "receive") for one in accesses if one.evaluation)
         messages = [one for one in found if isinstance(one, x.Make)]
         self._needs_all_fields |= not messages
+        self._add_fields(messages, needed)
+
+    def _add_tested(self, action: y.Action) -> None:
+        """Note the fields that the guard of a receiver tests, since they can keep a message in flight."""
+        tests = [action.guard, *(param.where for param in action.params)]
+        for name, value in reversed(action.names):
+            if any(name in x.free_names(e) for e in tests):
+                tests.append(value)
+        marks = (one for one in s.walk(action.body) if isinstance(one, s.Mark))
+        received = (mark.args[-1] for mark in marks if mark.kind == "receive")
+        self._add_fields((one for one in received if isinstance(one, x.Make)), tests)
+
+    def _add_fields(self, messages: Iterable[x.Make], needed: Iterable[x.Expr]) -> None:
+        """Note the fields of received messages that some expressions use."""
+        used = {part for e in needed for part in _list_uses(e)}
         for message in messages:
             for n, field in enumerate(message.args):
                 if not isinstance(field, x.Field) or field in used or field.of in used:

@@ -337,8 +337,8 @@ class Slice:
         return found
 
 
-def list_blockers(trace: TraceData, watched: Iterable[str]) -> Iterator[Location]:
-    """Yield the state that tells why something has not happened by the end.
+def list_awaited(trace: TraceData, watched: Iterable[str]) -> list[y.Action]:
+    """Return the actions for which it matters why they have not happened by the end.
 
     That is any work, if no step decides the property, or else a write to one of its `watched` variables
     that never changes.
@@ -346,13 +346,19 @@ def list_blockers(trace: TraceData, watched: Iterable[str]) -> Iterator[Location
     assert trace.execution is not None
     system, states = trace.execution.system, trace.states
     constant = {name for name in watched if states[0][name] == states[-1][name]}
-    actions = (
+    return [
         action
         for action in system.actions
         if action.origin.kind.is_work
         if trace.decisive is None or not constant.isdisjoint(s.assigned(action.body))
-    )
-    heads = (e for action in actions for e in head_of(action))
+    ]
+
+
+def list_blockers(trace: TraceData, watched: Iterable[str]) -> Iterator[Location]:
+    """Yield the state that tells why the awaited actions have not happened by the end."""
+    assert trace.execution is not None
+    system = trace.execution.system
+    heads = (e for action in list_awaited(trace, watched) for e in head_of(action))
     for name in looked_at(heads, system.functions_by_name):
         yield from (Location(name, keys) for keys in list_node_keys(system.variable(name)))
 

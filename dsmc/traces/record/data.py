@@ -44,6 +44,8 @@ class Change(Frozen):
     now: str
     owner: int | None
     ghost: bool = False
+    #: Of a wide pick inside `for` loops: the values of their variables, such as `a = Account.1`.
+    iteration: str | None = None
 
     @property
     def place(self) -> Place | None:

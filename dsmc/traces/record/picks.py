@@ -6,30 +6,37 @@ step is taken again, in a copy of the system that marks each such value.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.base.frozen import cache_on_node, replace
 from dsmc.engine.machine import State
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_statement
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.names import written
 from dsmc.ir.system import Action
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
+from dsmc.traces.record.code import is_written
+from dsmc.traces.record.phrases import Argument
+from dsmc.traces.record.terms import Shown
 
-#: The kind of these marks. Their text is a position in `list_wide_picks`.
+#: The kind of these marks. Their text is a position in `list_wide_picks`, and the loop variables.
 _PICKED = "picked"
 _marking: WeakKeyDictionary[PythonMachine, PythonMachine] = WeakKeyDictionary()
 
 
 class Picked(NamedTuple):
-    """A wide `pick`, and the value that it has chosen."""
+    """A wide `pick`, the value that it has chosen, and the variables of the spec's loops around it."""
 
     statement: s.Pick
     value: Value
+    iteration: tuple[Argument, ...] = ()
 
 
 @cache_on_node
@@ -60,17 +67,32 @@ def _retake(machine: PythonMachine, source: State | None, step: TracedStep) -> t
         events = tuple(event for event in other.events if event.kind != _PICKED)
         if (other.target, events, other.error) == (step.target, step.events, step.error):
             marks = (event for event in other.events if event.kind == _PICKED)
-            return tuple(Picked(picks[int(mark.text)], mark.values[0]) for mark in marks)
+            return tuple(_read_mark(mark, picks) for mark in marks)
     return ()
+
+
+def _read_mark(mark: Event, picks: Sequence[s.Pick]) -> Picked:
+    position, *names = mark.text.split()
+    elements = map(Shown, mark.types[1:], mark.values[1:])
+    return Picked(picks[int(position)], mark.values[0], tuple(map(Argument, names, elements)))
 
 
 def _mark_picks(action: Action) -> Action:
     positions = {id(pick): n for n, pick in enumerate(list_wide_picks(action))}
 
-    def mark(block: s.Block) -> Iterator[s.Statement]:
+    def mark(block: s.Block, loops: tuple[s.For, ...] = ()) -> s.Block:
+        marked = []
         for one in block:
-            yield s.map_parts(one, lambda e: e, lambda inner: tuple(mark(inner)))
+            inner = (*loops, one) if isinstance(one, s.For) and _is_written_loop(one) else loops
+            marked.append(s.map_parts(one, lambda e: e, partial(mark, loops=inner)))
             if isinstance(one, s.Pick) and id(one) in positions:
-                yield s.Mark(_PICKED, (x.Local(one.name, one.type),), str(positions[id(one)]))
+                values = (x.Local(one.name, one.type), *(x.Local(f.name, f.type) for f in loops))
+                words = (str(positions[id(one)]), *(written(loop.name) for loop in loops))
+                marked.append(s.Mark(_PICKED, values, " ".join(words)))
+        return tuple(marked)
 
-    return replace(action, body=tuple(mark(action.body))) if positions else action
+    return replace(action, body=mark(action.body)) if positions else action
+
+
+def _is_written_loop(loop: s.For) -> bool:
+    return is_written(loop.span) and isinstance(find_statement(loop.span), ast.ForStatement)

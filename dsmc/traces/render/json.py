@@ -28,7 +28,7 @@ FORMAT = "dsmc-trace-1"
 #: The keys of each object. They are the names of its fields.
 _KEYS: dict[type, list[str]] = {
     Lane: "name role".split(),
-    Change: "name was now owner ghost".split(),
+    Change: "name was now owner ghost iteration".split(),
     Message: "number kind text sender receiver sent ended fate copy_of forger replayed".split(),
     Bar: "lane text begun ended".split(),
     Cut: "pairs groups text".split(),
@@ -40,7 +40,16 @@ _KEYS: dict[type, list[str]] = {
     Dependency: "before after kind key because steps".split(),
 }
 #: The keys that are written only if they have a value.
-_OPTIONAL = ("said", "abstract", "emits", "forger", "replayed", "picks", "calculations")
+_OPTIONAL = (
+    "said",
+    "abstract",
+    "emits",
+    "forger",
+    "replayed",
+    "picks",
+    "calculations",
+    "iteration",
+)
 
 
 def render(trace: TraceData) -> str:

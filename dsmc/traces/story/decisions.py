@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from dsmc.traces.explanation.branches import is_idle
-from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.phrases import Equation, Phrase, equate, list_parts
+from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.phrases import Equation, Phrase, equate, fill, list_parts
 from dsmc.traces.record.terms import Shown
 
 #: A step states at most so many, the last ones.
@@ -39,6 +39,15 @@ def add_arithmetic_lines(step: Step, decisions: Sequence[str]) -> list[str]:
     """Return the decisions of a step between its wide picks and its calculations. A pick that is also one of
     its changes is left to those, and a calculation that a decision has is not repeated.
     """
-    picks = [equate(one.name, one.now) for one in step.picks if one not in step.changes]
-    calculations = [one for one in step.calculations if not any(one in text for text in decisions)]
-    return [*(Phrase("picks ", one) for one in picks), *decisions, *calculations]
+    picks = [_describe_pick(one) for one in step.picks if one not in step.changes]
+    calculations = [
+        one
+        for one in step.calculations
+        if not any(one.partition(" (with ")[0] in text for text in decisions)
+    ]
+    return [*picks, *decisions, *calculations]
+
+
+def _describe_pick(pick: Change) -> str:
+    iteration = fill(" (with {})", pick.iteration) if pick.iteration else ""
+    return Phrase("picks ", equate(pick.name, pick.now), iteration)

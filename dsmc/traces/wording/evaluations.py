@@ -15,6 +15,7 @@ from dsmc.frontend.syntax.spans import find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL
 from dsmc.traces.explanation import branches
@@ -93,9 +94,10 @@ def _describe_calculations(
         formula, name = calculation.formula, calculation.name
         quotes = name is not None and not (step and _is_title(trace, formula))
         text = _state_calculation(calculation, quotes=quotes)
-        elements = join(", ", [equate(Name(one.name), one.value) for one in formula.elements])
-        binding = fill(" (with {})", abbreviate(elements)) if elements else ""
-        lines[Phrase("then " * formula.follows_write, text, binding)] = None
+        given = [abbreviate(equate(Name(one.name), one.value)) for one in formula.elements]
+        changed = (written(split_qualified(one)[1]) for one in formula.list_changed_variables())
+        given += (Phrase("the new ", quote(Name(one))) for one in changed)
+        lines[fill("{} (with {})", text, join(", ", given)) if given else text] = None
     if (rest := len(lines) - _MOST_CALCULATIONS) > 1:
         return *list(lines)[:_MOST_CALCULATIONS], f"… and {rest} more calculations"
     return tuple(lines)
