@@ -15,6 +15,7 @@ from dsmc.ir.names import SIGNED, shown
 from dsmc.ir.show import show
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import (
+    Action,
     Construct,
     Fires,
     Kind,
@@ -284,7 +285,7 @@ class _Teller:
             self._changes(step, lane, before, after) if after is not None else (),
             tuple((shown(name), show(of, value)) for name, value, of in step.labels),
             tuple(down), tuple(up), cut, step.error,
-            _said(step.events, others=self._list_delegators(lane)),
+            _said(step.events, step.action, others=self._list_delegators(lane)),
             emits=self._list_emits(step.events, lane),
             thread=find_thread(self._system, step), starts_thread=bool(step.action.origin.starts),
             operations=tuple(list_operations(self._system, step, before, after)),
@@ -345,14 +346,17 @@ class _Teller:
 _EVENTS = ("begin", "end", "refused", "unknown", "does")
 
 
-def _said(events: Sequence[Event], *, others: Container[int]) -> tuple[str, ...]:
+def _said(
+    events: Sequence[Event], action: Action | None = None, *, others: Container[int]
+) -> tuple[str, ...]:
     """The history events of a step in words; those of `others` with their node."""
     if not any(event.kind in _EVENTS for event in events):
         return ()
-    from dsmc.traces.record.events import list_entries
+    from dsmc.traces.record.events import list_entries, restore_refusal
 
     found = []
-    for entry in list_entries([events]):
+    for recorded in list_entries([events]):
+        entry = restore_refusal(recorded, action) if action else recorded
         if entry.lane not in others:
             found.append(entry.phrase)
         elif entry.is_effect:  # the acting node performs it, in the saga of another

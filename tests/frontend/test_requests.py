@@ -241,6 +241,27 @@ def test_the_abort_of_a_local_transaction_is_a_response(checked, member, verdict
     assert_interpreter_agrees(text)
 
 
+@pytest.mark.parametrize(
+    ("event", "title"), [("tx.abort", "aborts"), ("tx[self].refuse", "refuses the transaction")]
+)
+def test_a_trace_says_which_abort_is_a_refusal(checked, event, title):
+    text = f"""history tx: transactions<0..0, 0..1> = 0
+    message Ask
+    message Yes
+    role Server {{ on Ask {{ reply Yes }} }}
+    role Client {{ process {{
+      tx.begin; tx.cancel
+      tx.begin; send Ask to Server; receive {{ Yes {{ tx.commit }} timeout {{ {event} }} }}
+    }} }}
+    guarantee available(tx)"""
+    trace = checked(text, PARTITION).result("available").trace
+    cancel, refusal = (step for step in trace.steps if {"aborts", title} & set(step.said))
+    assert (cancel.said, refusal.said) == (("aborts",), (title,))
+    assert [one for one in trace.reasons if "refusal" in one] == [
+        f"the abort in step {refusal.number} is a refusal, which is not a response"
+    ]
+
+
 def test_a_stated_refusal_needs_no_partition_and_still_aborts(checked):
     text = """history tx: transactions<0..0, 0..1> = 0
     role Site { process { tx.begin; tx.write(0, 1); tx[self].refuse; tx.begin; tx.read(0, 1); tx.commit } }

@@ -7,11 +7,16 @@ from typing import TypeAlias
 
 from dsmc.backends.observing import plain
 from dsmc.backends.python.machine import Event
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import list_syntax
 from dsmc.histories import words
 from dsmc.histories.model import Value
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.history import REFUSE
 from dsmc.ir.names import split_qualified
+from dsmc.ir.system import Action
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.phrases import Phrase, fill, join
 from dsmc.traces.record.terms import Form, Shown, Term, expand
@@ -38,6 +43,7 @@ _WORDS = {
     "write": ("writes {} := {}", "write {} := {}"),
     "commit": ("commits", "commit"),
     "abort": ("aborts", "abort"),
+    REFUSE: ("refuses the transaction", "refuse"),
     ("vote", True): ("votes yes", "vote yes"),
     ("vote", False): ("votes no", "vote no"),
     ("decide", True): ("decides to commit", "COMMIT"),
@@ -135,3 +141,16 @@ def list_entries(story: Story) -> Iterator[Entry]:
                 yield Entry(
                     step, lane, node, thread, event.kind, history, method, tuple(args), texts
                 )
+
+
+def restore_refusal(entry: Entry, action: Action) -> Entry:
+    """Return an abort as `refuse` if its action can abort in no other way. Histories see only an abort."""
+    if entry.method != "abort":
+        return entry
+    marks = (one for one in s.walk(action.body) if isinstance(one, s.Mark) and one.kind == DOES)
+    spans = (mark.span for mark in marks if mark.text == f"{entry.history}.abort")
+    members = (
+        next((n for n in list_syntax(one) if isinstance(n, ast.Member)), None) for one in spans
+    )
+    is_stated = {one and one.name.text for one in members} == {REFUSE}
+    return replace(entry, method=REFUSE) if is_stated else entry

@@ -17,7 +17,7 @@ from dsmc.traces.record.data import AnyTrace, Tag
 from dsmc.traces.record.events import DOES, Story, list_entries
 from dsmc.traces.record.operations import Recording, list_transactions
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
-from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request
+from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request, list_refusals
 from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
 from dsmc.traces.wording.diagnosis.of_transactions import diagnose_transactions
 
@@ -50,10 +50,12 @@ def diagnose(
     temporal = {v.subject for v in Purpose.PROGRESS.select(system.variables).values()}
     for history in histories.values():
         if trace.loop is not None and f"{history.name}.{trace.name}" in temporal:
+            subject = f"{history.name}.{trace.name}"
+            trace = replace(
+                trace, reasons=(*trace.reasons, *list_refusals(trace, subject, entries))
+            )
             return diagnose_liveness(
-                trace,
-                Recording(history, story),
-                find_request(f"{history.name}.{trace.name}", claims),
+                trace, Recording(history, story), find_request(subject, claims)
             )
     recordings = [Recording(history, story) for history in histories.values()]
     bars = [bar for recording in recordings for bar in recording.bars]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import combinations
 from typing import NamedTuple
 
@@ -17,7 +17,9 @@ from dsmc.ir.temporal import Now
 from dsmc.traces.explanation.lasso import Claim, Truth
 from dsmc.traces.record.causality import find_future
 from dsmc.traces.record.data import CULPRIT, AnyTrace, Diagnosis, Tag, TraceData
+from dsmc.traces.record.events import Entry
 from dsmc.traces.record.operations import Recording, name_client
+from dsmc.traces.record.phrases import StepRef, fill
 
 
 class Request(NamedTuple):
@@ -41,6 +43,17 @@ def find_request(subject: str, claims: Sequence[Claim]) -> Request | None:
                     ) if name == f"{subject}.open":
                         return Request(name_client(show(node.type, node.value), thread), claim.time)
     return None
+
+
+def list_refusals(trace: TraceData, subject: str, entries: Sequence[Entry]) -> Iterator[str]:
+    """Yield a sentence for each abort with which `available` begins to count a client as refused."""
+    name = f"{subject}.denied"
+    if name not in trace.states[0]:
+        return
+    for number in dict.fromkeys(one.step for one in entries if one.method == "abort"):
+        flags = trace.states[number][name]
+        if flags != trace.states[number - 1][name] if number else any(map(any, flags)):
+            yield fill("the abort in {} is a refusal, which is not a response", StepRef(number))
 
 
 def diagnose_liveness(trace: AnyTrace, recording: Recording, request: Request | None) -> AnyTrace:
