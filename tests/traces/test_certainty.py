@@ -2,9 +2,12 @@
 
 import pytest
 
+from dsmc.backends.symbolic.sampled import SampledMachine
 from dsmc.base.frozen import replace
+from dsmc.base.work import add_work
 from dsmc.checker.api import Options, check
 from dsmc.traces.explanation import certainty
+from dsmc.traces.minimal.budget import SOLVING, Budget, Spent
 from dsmc.traces.record import findings
 from dsmc.traces.wording.causes import state_causes
 from tests.laws.test_causes import list_differences
@@ -135,3 +138,35 @@ def test_a_wide_choice_that_is_only_sampled_leaves_could(kind):
     trace = check(load_text(text), Options(("p",), threads=1)).result("p").trace
     assert any(isinstance(one, kind) for one in trace.findings)
     assert not [sentence for sentence in trace.causes if sentence.endswith(WOULD)]
+
+
+@pytest.mark.slow
+def test_the_search_ends_at_the_first_state_whose_steps_are_only_sampled(monkeypatch):
+    """Z3 finds the samples anew for each state, so the test counts the states."""
+    text = """const FIXED = false
+        type I64 = -(2**63)..2**63 - 1
+        fun wrap(x: -(2**64)..2**64): I64 = (x + 2**63) mod 2**64 - 2**63
+        fun rem(a: I64, n: 1..1000): -999..999 = if a >= 0 then a mod n else -((-a) mod n)
+        var shard: -999..999 = 0
+        action route(hash in I64, n in 1..1000) {
+          shard := if FIXED then hash mod n else rem(wrap(if hash < 0 then -hash else hash), n)
+        }
+        invariant p { shard >= 0 }"""
+    find, states = SampledMachine._find_witnesses, set()
+    monkeypatch.setattr(
+        SampledMachine,
+        "_find_witnesses",
+        lambda self, state: states.add(state) or find(self, state),
+    )
+    trace = check(load_text(text), Options(("p",), threads=1)).result("p").trace
+    assert find_conclusion(trace) == COULD
+    assert len(states) <= 8
+
+
+def test_the_work_of_the_solver_counts_against_the_budget_of_a_sampled_machine():
+    _, trace = explain(findings.Reversal, HARMLESS)
+    budget = Budget(trace.execution.system, is_sampled=True)
+    budget.follow()
+    add_work(SOLVING + 1)
+    with pytest.raises(Spent):
+        budget.follow()

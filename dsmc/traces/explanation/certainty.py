@@ -90,6 +90,8 @@ def _always_avoids(
         left -= (len(steps) + 1) * weigh_state(machine, state)
         if left < 0 or not is_within(machine, state) or any(s.target is None for s in steps):
             return False
+        if not machine.has_all_steps(state):
+            return False
         for step in restriction.select(state, steps) if restriction else steps:
             if number in continuation.find_violated(state, step):
                 return False
@@ -100,7 +102,7 @@ def _always_avoids(
             if successor not in seen:
                 seen.add(successor)
                 stack.append(successor)
-    return all(machine.has_all_steps(state) for state, _ in seen)
+    return True
 
 
 def _find_changed_runs(

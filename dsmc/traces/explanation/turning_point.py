@@ -10,12 +10,13 @@ from collections.abc import Callable, Iterator
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
+from dsmc.base.work import measure_work
 from dsmc.engine.judge import Expansion, expand, is_within
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.minimal.budget import weigh_state
+from dsmc.traces.minimal.budget import SOLVING, weigh_state
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import TurningPoint
 
@@ -73,7 +74,7 @@ class _Search:
     ) -> None:
         self._machine, self._judge, self._cycles_escape = machine, judge, cycles_escape
         self._seen: set[State] = set()
-        self._left = TRANSITIONS
+        self._left, self._last_work = TRANSITIONS, measure_work() + SOLVING
         #: Whether a fault is enabled in a state from which no escape was found.
         self.has_ignored_faults = False
 
@@ -110,6 +111,6 @@ class _Search:
         found = expand(self._machine, state)
         self._left -= (len(found.successors) + 1) * weigh_state(self._machine, state)
         is_cut_off = self._machine.error in found.violated or not is_within(self._machine, state)
-        if is_cut_off or self._left < 0:
+        if is_cut_off or self._left < 0 or measure_work() > self._last_work:
             raise _UndecidedError
         return found

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import math
+
 from dsmc.backends.narrow import staged
 from dsmc.base.limits import poll
+from dsmc.base.work import measure_work
 from dsmc.engine.machine import Machine, State
 from dsmc.ir.system import System
 from dsmc.ir.width import choices, chooses_widely
@@ -17,6 +20,8 @@ SPENT = "minimisation used up its budget, so the counterexample may not be minim
 _MESSAGES = 16
 #: The choices that count for a step whose wide choices are sampled.
 _SAMPLES = 50
+#: The work that Z3 may do to find those samples, which it does anew in each state.
+SOLVING = 5.0
 
 
 def weigh_state(machine: Machine, state: State) -> int:
@@ -34,6 +39,7 @@ class Budget:
     def __init__(self, system: System, effort: int = 1, *, is_sampled: bool = False) -> None:
         self._steps, self._followed, self._looked = (effort * n for n in (STEPS, FOLLOWED, LOOKED))
         self._ticks = effort * TICKS
+        self._last_work = measure_work() + effort * SOLVING if is_sampled else math.inf
         self._widths = {a.name: choices(staged(a, system).action) for a in system.actions}
         if is_sampled:
             self._widths |= {a.name: _SAMPLES for a in system.actions if chooses_widely(a)}
@@ -63,4 +69,6 @@ class Budget:
     def _check(self) -> None:
         poll()
         if min(self._steps, self._followed, self._looked, self._ticks) < 0:
+            raise Spent
+        if measure_work() > self._last_work:
             raise Spent
