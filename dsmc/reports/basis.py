@@ -81,6 +81,7 @@ def _describe_inference(inference: Inference) -> dict[str, list[dict[str, Any]]]
     }
 
 
+@hurry()
 def get_basis(report: Report) -> Basis:
     """Return the basis that a check recorded."""
     return Basis(report.configuration, report.warnings)

@@ -274,3 +274,25 @@ def test_an_abandoned_check_reports_the_counts_of_its_search(write, monkeypatch)
     report = dsmc.check(*dsmc.load(write(CLIMB)), dsmc.Options(minimise=False, engine="python"))
     assert report.result("low").is_unexplained
     assert (report.statistics.states, report.statistics.complete) == (601, False)
+
+
+@pytest.mark.parametrize("phase", ["_compile", "_compare_expectations", "add_basis"])
+def test_a_limit_between_phases_keeps_the_table_of_properties(phase, write, monkeypatch, expire_in):
+    """On a busy machine, the moment in which a caught limit is not raised again may pass unused."""
+    monkeypatch.setattr(limits, "_REPEAT", 0)
+    expire_in(api, phase)
+    check = limits._Canceller.check
+
+    def check_at_every_poll(self):
+        try:
+            check(self)
+        finally:
+            if self.scopes:
+                limits.due.add(self)
+
+    monkeypatch.setattr(limits._Canceller, "check", check_at_every_poll)
+    monkeypatch.setattr(limits, "_TICK", 0.001)
+    file = write(COUNTER + "invariant ok { x < 4 }")
+    result = CliRunner().invoke(main, ["check", file, "--engine", "python", "--max-time", "600"])
+    assert "without a result" not in result.output
+    assert "\n  ok  " in result.output
