@@ -17,9 +17,11 @@ from dsmc.checker.plan.requests import (
     TurnResult,
     follow,
 )
+from dsmc.checker.run.engines import choose_engine
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, Stop
+from dsmc.frontend.variants import derive
 from dsmc.search import python
 from tests.support.common import size, words
 
@@ -141,3 +143,22 @@ def test_a_limit_on_the_explicit_search_keeps_the_symbolic_proofs(run):
     report = run(text, limits=Limits(states=100))
     assert words(report) == {"fits": "holds", "seven": "unknown"}
     assert report.statistics.engine.name == "symbolic"
+
+
+@pytest.mark.parametrize(("balance", "is_long"), [(1_000_000, True), (10, False)])
+def test_c_is_charged_for_a_long_step_in_a_narrowed_range(spec, balance, is_long):
+    text = f"""symbols Account[16]
+        var balance: map<Account, 0..10**15> = [a: {balance} for a in Account]
+        action transfer(src in Account, dst in Account, cents in 1..10**12) when balance[src] >= cents {{
+          balance[src] -= cents
+          balance[dst] += cents
+        }}"""
+    (job,) = load(spec(text))
+    query, _ = choose_engine(derive(job).system, Query(frozenset(), 0))
+    assert query.first_steps == 16 * 16 * balance
+
+    def search():
+        return (yield Attempt(Reason.INITIAL, frozenset(), SearchConfig(engine="c")))
+
+    first = next(race.race(query, search()))
+    assert (isinstance(first, SymbolicTurn) and first.work > 100) == is_long

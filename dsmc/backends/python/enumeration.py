@@ -8,9 +8,10 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sized
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
-from dsmc.backends.choices import TooManyChoices, can_enumerate
+from dsmc.backends.choices import TooManyChoices, can_enumerate, count_fixed_choices
 from dsmc.backends.codec import Register, members
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
@@ -73,6 +74,32 @@ def refuse_too_wide(system: System, task: str) -> None:
             " the full range"
         )
         raise TooManyChoices((Diagnostic("D306", message, widest.domain.span, "", help),))
+
+
+def estimate_first_steps(system: System) -> int:
+    """Estimate the steps from an initial state if conditions narrow its ranges, and otherwise return 0.
+
+    Only the lowest value of each range is tried, and stands for all its values.
+    """
+    if not count_fixed_choices(system) <= _MOST_STEPS < most_choices(system):
+        return 0
+    sizes: list[int] = []
+
+    def list_lowest(_name: str, of: t.Type, *ends: int) -> Iterable[Register]:
+        if not ends:
+            return islice(members(of), 1)
+        if ends[0] > ends[1]:
+            return ()
+        sizes.append(ends[1] - ends[0] + 1)
+        return ends[:1]
+
+    machine = PythonMachine(system, lambda _step, _state: list_lowest)
+    with suppress(EnoughError, TooManyChoices):
+        for start in machine.initial(_make_bounded_list(_MOST_STEPS))[0][:1]:
+            sizes.clear()
+            steps = len(machine.choices(start, _make_bounded_list(_MOST_STEPS)))
+            return sum(sizes) * min(steps, len(sizes)) // max(len(sizes), 1)
+    return 0
 
 
 class _ValueCounter:

@@ -83,6 +83,8 @@ class _Rival:
         most, width = attempt.budget.states or math.inf, self._query.fixed_width
         if attempt.config.engine != "python":
             step = _COMBINATION * width + _STATE * min(width, most, _MANY_STATES)
+            if min(self._query.first_steps, most) > _MANY_STATES:
+                step += _STATE * self._query.first_steps  # few of them may give new states
             if (yield from self.charge(_COMPILING + step)):
                 return self.found
         states = _MANY_STATES

@@ -71,6 +71,8 @@ class Query(Frozen):
     width: int = 0
     #: With a `width`, the choices that the widest step has in any state, before conditions reject some.
     fixed_width: int = 0
+    #: With a `width`, about how many steps an initial state has in ranges that conditions narrow.
+    first_steps: int = 0
     #: These three are passed on to the `Goal` of each search.
     stop_at_any: frozenset[int] = frozenset()
     probes: frozenset[int] = frozenset()

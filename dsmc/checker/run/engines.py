@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.backends.choices import can_enumerate, count_fixed_choices
-from dsmc.backends.python.enumeration import may_enumerate
+from dsmc.backends.python.enumeration import estimate_first_steps, may_enumerate
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan.requests import Query
@@ -21,7 +21,8 @@ def choose_engine(system: System, query: Query) -> tuple[Query, tuple[str, ...]]
         return replace(query, width=0), ()
     if can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
         width, fixed_width = most_choices(system), count_fixed_choices(system)
-        return replace(query, width=width, fixed_width=fixed_width), ()
+        first_steps = 0 if query.stays_explicit else estimate_first_steps(system)
+        return replace(query, width=width, fixed_width=fixed_width, first_steps=first_steps), ()
     return switch_to_symbolic(query)
 
 
