@@ -157,3 +157,14 @@ def test_a_lock_of_a_node_has_its_written_name(explain):
 )
 def test_an_option_is_not_shortened_to_none(value, short):
     assert abbreviate(Phrase(Shown(t.Option(t.Option(t.Option(t.Int(0, 1)))), value))) == short
+
+
+def test_the_argument_of_an_inlined_function_is_shown_by_its_value(checked):
+    report = checked("""role S[2] {
+      var log: seq<0..2, 2> = []
+      fun term_at(n: 0..2): 0..2 = if n == 0 or n > log.len then 0 else log[n - 1]
+      action add(t in 1..2) when log.len < 1 { log += t }
+    }
+    invariant same { forall p, q in S, i in 1..2: p.term_at(i) == q.term_at(i) }""")
+    sentence = report.result("same").trace.witness.sentence
+    assert sentence == "S.1.term_at(1) is 1, but S.2.term_at(1) is 0"

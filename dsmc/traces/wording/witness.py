@@ -13,7 +13,7 @@ from dsmc.ir import system as y
 from dsmc.ir import temporal
 from dsmc.ir.access import looked_at
 from dsmc.ir.faults import SLOW
-from dsmc.ir.names import split_qualified
+from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL, Map, Role
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
@@ -342,4 +342,10 @@ def _find_values(condition: Condition, code: str) -> dict[Span, tuple[str, Part]
                 if split_qualified(variable)[1] == uses.get(e.span) != variable:
                     owned = fill("{}.{}", Shown(of, names[name]), Name(uses[e.span]))
                     values.setdefault(e.span, owned)
+    # Inlining moves an argument to its parameter's span. Its name is then resolved in the condition's scope.
+    parts = list(x.walk(condition.expr))
+    bound = {e.name: e.type for e in parts if isinstance(e, x.Local) and e.name in names}
+    for span in uses.keys() - {e.span for e in parts}:
+        if len(found := [name for name in bound if written(name) == uses[span]]) == 1:
+            values[span] = Shown(bound[found[0]], names[found[0]])
     return {span: (name, values[span]) for span, name in uses.items() if span in values}
