@@ -88,6 +88,8 @@ class TracedStep(Frozen):
     events: tuple[Event, ...]
     target: State | None
     error: str = ""
+    #: The `error` without the code in which it occurs.
+    reason: str = ""
 
     @property
     def key(self) -> StepKey:
@@ -259,7 +261,7 @@ class PythonMachine:
             except RangeError as error:
                 labels, events, computed = so_far
                 where = f", in {computed}" if computed else ""
-                found.append((number, labels, events, None, f"{error.reason}{where}"))
+                found.append((number, labels, events, None, f"{error.reason}{where}", error.reason))
         return [self._story(*step) for step in found]
 
     def list_steps_between(self, here: State, there: State) -> list[TracedStep]:
@@ -333,14 +335,14 @@ class PythonMachine:
 
     def _story(
         self, number: int, labels: tuple[Register, ...], events: tuple[Any, ...],
-        target: State | None, error: str = "",
+        target: State | None, error: str = "", reason: str = "",
     ) -> TracedStep:  # fmt: skip
         action = self.system.actions[number]
         shown = tuple(
             (name, decode(of, label), of)
             for (name, of), label in zip(labels_of(action), labels, strict=False)
         )
-        return TracedStep(action, shown, tuple(map(_event, events)), target, error)
+        return TracedStep(action, shown, tuple(map(_event, events)), target, error, reason)
 
     # ------------------------------------------------------------ states
 

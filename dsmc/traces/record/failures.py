@@ -55,7 +55,7 @@ class FailureTracer(Tracer):
         except _UndefinedError as error:
             step, end = self._step, error.at
             has_events = end.events[: len(step.events)] == step.events
-            if has_events and step.error.partition(", in ")[0] == str(error):
+            if has_events and step.reason == error.reason:
                 yield self._record(error.expr, end, controls=True)._replace(has_failed=True), _STEP
 
     def _find_sources(self, e: x.Expr, at: Path) -> frozenset[Location]:

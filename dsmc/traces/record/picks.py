@@ -6,7 +6,7 @@ step is taken again, in a copy of the system that marks each such value.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
@@ -26,7 +26,7 @@ from dsmc.traces.record.code import is_written
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
 
-#: The kind of these marks. Their text is a position in `list_wide_picks`, and the loop variables.
+#: The kind of these marks. Their text is a position in `list_wide_picks`.
 _PICKED = "picked"
 _marking: WeakKeyDictionary[PythonMachine, PythonMachine] = WeakKeyDictionary()
 
@@ -58,7 +58,7 @@ def find_picked(
 
 def _retake(machine: PythonMachine, source: State | None, step: TracedStep) -> tuple[Picked, ...]:
     """If several values give the same step, take the first, as the replay does."""
-    if source is None or not (picks := list_wide_picks(step.action)):
+    if source is None or not list_wide_picks(step.action):
         return ()
     if machine not in _marking:
         actions = tuple(map(_mark_picks, machine.system.actions))
@@ -67,31 +67,35 @@ def _retake(machine: PythonMachine, source: State | None, step: TracedStep) -> t
         events = tuple(event for event in other.events if event.kind != _PICKED)
         if (other.target, events, other.error) == (step.target, step.events, step.error):
             marks = (event for event in other.events if event.kind == _PICKED)
-            return tuple(_read_mark(mark, picks) for mark in marks)
+            return tuple(_read_mark(mark, step.action) for mark in marks)
     return ()
 
 
-def _read_mark(mark: Event, picks: Sequence[s.Pick]) -> Picked:
-    position, *names = mark.text.split()
+def _read_mark(mark: Event, action: Action) -> Picked:
+    pick = list_wide_picks(action)[int(mark.text)]
+    names = (written(loop.name) for loop in _list_loops_around(pick, action))
     elements = map(Shown, mark.types[1:], mark.values[1:])
-    return Picked(picks[int(position)], mark.values[0], tuple(map(Argument, names, elements)))
+    return Picked(pick, mark.values[0], tuple(map(Argument, names, elements)))
 
 
 def _mark_picks(action: Action) -> Action:
     positions = {id(pick): n for n, pick in enumerate(list_wide_picks(action))}
 
-    def mark(block: s.Block, loops: tuple[s.For, ...] = ()) -> s.Block:
-        marked = []
+    def mark(block: s.Block) -> Iterator[s.Statement]:
         for one in block:
-            inner = (*loops, one) if isinstance(one, s.For) and _is_written_loop(one) else loops
-            marked.append(s.map_parts(one, lambda e: e, partial(mark, loops=inner)))
+            yield s.map_parts(one, lambda e: e, lambda inner: tuple(mark(inner)))
             if isinstance(one, s.Pick) and id(one) in positions:
-                values = (x.Local(one.name, one.type), *(x.Local(f.name, f.type) for f in loops))
-                words = (str(positions[id(one)]), *(written(loop.name) for loop in loops))
-                marked.append(s.Mark(_PICKED, values, " ".join(words)))
-        return tuple(marked)
+                loops = (x.Local(loop.name, loop.type) for loop in _list_loops_around(one, action))
+                values = (x.Local(one.name, one.type), *loops)
+                yield s.Mark(_PICKED, values, str(positions[id(one)]))
 
-    return replace(action, body=mark(action.body)) if positions else action
+    return replace(action, body=tuple(mark(action.body))) if positions else action
+
+
+def _list_loops_around(pick: s.Pick, action: Action) -> list[s.For]:
+    """Return the spec's `for` loops that contain a pick, the outermost first."""
+    loops = (one for one in s.walk(action.body) if isinstance(one, s.For) and _is_written_loop(one))
+    return [loop for loop in loops if any(one is pick for one in s.walk(loop.body))]
 
 
 def _is_written_loop(loop: s.For) -> bool:

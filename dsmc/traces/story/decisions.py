@@ -6,8 +6,8 @@ from collections.abc import Collection, Sequence
 
 from dsmc.traces.explanation.branches import is_idle
 from dsmc.traces.record.data import Change, Step, TraceData
-from dsmc.traces.record.phrases import Equation, Phrase, equate, fill, list_parts
-from dsmc.traces.record.terms import Shown
+from dsmc.traces.record.phrases import Code, Equation, Phrase, equate, fill, list_parts
+from dsmc.traces.record.terms import Shown, Term
 
 #: A step states at most so many, the last ones.
 _MOST = 3
@@ -40,12 +40,18 @@ def add_arithmetic_lines(step: Step, decisions: Sequence[str]) -> list[str]:
     its changes is left to those, and a calculation that a decision has is not repeated.
     """
     picks = [_describe_pick(one) for one in step.picks if one not in step.changes]
+    stated = [_list_facts(text) for text in decisions]
     calculations = [
         one
         for one in step.calculations
-        if not any(one.partition(" (with ")[0] in text for text in decisions)
+        if not ((facts := _list_facts(one)) and any(facts <= own for own in stated))
     ]
     return [*picks, *decisions, *calculations]
+
+
+def _list_facts(line: str) -> set[str]:
+    """Return the code that a line quotes, and the values that it gives."""
+    return {Phrase(part) for part in list_parts(line) if isinstance(part, Code | Shown | Term)}
 
 
 def _describe_pick(pick: Change) -> str:
