@@ -57,7 +57,7 @@ def _join(ticks: Sequence[TracedStep]) -> Wait:
     order = [clocks.setdefault((one.action.name, one.labels), len(clocks)) for one in ticks]
     schedule = Schedule(tuple(map(StepKey._make, clocks)), tuple(order))
     states = tuple(tick.target for tick in ticks)
-    return Wait(ticks[0].action, (), (), states[-1], "", schedule, states)
+    return Wait(ticks[0].action, (), (), states[-1], schedule=schedule, states=states)
 
 
 class Ticks:
@@ -121,7 +121,7 @@ class Ticks:
         if not states:
             return None
         action = self._actions[taken.clocks[taken.order[0]].action]
-        return Wait(action, (), (), states[-1], "", taken, tuple(states))
+        return Wait(action, (), (), states[-1], schedule=taken, states=tuple(states))
 
     def _list(self, state: State) -> Iterator[tuple[TracedStep, State]]:
         """Yield an example of each enabled tick, and where it leads from this state."""
