@@ -9,11 +9,14 @@ from typing import NamedTuple, TypeAlias
 from dsmc.analyses.testgen.probes import BEGIN, BRANCH, Probe, Routine
 from dsmc.analyses.testgen.steps import CHOICE, EITHER, list_acting
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
+from dsmc.base.caching import cached_property
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of
+from dsmc.ir.evaluate import evaluate
 
 #: The program counters that a step changes: their variables and places.
 _Thread: TypeAlias = frozenset[tuple[str, tuple[int, ...]]]
@@ -54,16 +57,16 @@ class Tracker:
         self._counters = y.Purpose.COUNTER.select(machine.system.variables)
         self.running: list[Activation] = []
 
-    def find_running(self, before: State, after: State) -> Activation | None:
+    def find_running(self, before: State, step: TracedStep) -> Activation | None:
         """Return the activation that a step continues, if any."""
-        thread = self._find_thread(before, after) if self.running else frozenset()
+        thread = self._find_thread(before, step) if self.running else frozenset()
         return next((one for one in self.running if one.thread & thread), None)
 
     def split(self, before: State, step: TracedStep) -> list[Part]:
         """Return the parts of a step: first its own code, then the synchronous receipts in order."""
         assert step.target is not None
         own_events, *receipts = _split_by_handler(step.events)
-        moved = self._find_thread(before, step.target) if self._driven else frozenset()
+        moved = self._find_thread(before, step) if self._driven else frozenset()
         acting = list_acting(self._machine.system, step.action, [one[1] for one in step.labels])
         moving = (one for one in self.running if one.thread & moved)
         own = next((one for one in moving if one.node in acting or not acting), None)
@@ -105,11 +108,28 @@ class Tracker:
                 current.events.append(event)
         return part
 
-    def _find_thread(self, before: State, after: State) -> _Thread:
-        old, new = map(self._machine.decode, (before, after))
-        return frozenset(
-            (name, place) for name in self._counters for place in _compare(old[name], new[name])
-        )
+    def _find_thread(self, before: State, step: TracedStep) -> _Thread:
+        """A step that returns to the point where it began, such as a retry, counts as a move too."""
+        old, new = map(self._machine.decode, (before, step.target))
+        moved = {(name, at) for name in self._counters for at in _compare(old[name], new[name])}
+        if counter := self._own_counters.get(step.action.name):
+            labels = {name: value for name, value, _ in step.labels}
+            keys = (one.key for one in counter.path if isinstance(one, s.Key))
+            at = tuple(t.rank_values(key.type)[evaluate(key, names=labels)] for key in keys)
+            moved.add((counter.base.name, at))
+        return frozenset(moved)
+
+    @cached_property
+    def _own_counters(self) -> dict[str, s.Place]:
+        """For each step of a thread, the program counter that its guard tests and its body sets."""
+        found = {}
+        for action in self._machine.system.actions:
+            tested = {part for e in head_of(action) for part in x.walk(e)}
+            places = (one.place for one in s.walk(action.body) if isinstance(one, s.Assign))
+            for place in places:
+                if place.base.name in self._counters and place.value in tested:
+                    found[action.name] = place
+        return found
 
     def _locate_counter(self, name: str, place: tuple[int, ...]) -> int:
         role = self._counters[name].owner

@@ -31,6 +31,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import summarise
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.protocol import Program
+from dsmc.ir.stmt import EMIT
 from dsmc.ir.types import Value
 
 if TYPE_CHECKING:
@@ -42,6 +43,8 @@ _PATIENCE = 50
 _FAULT_INTERVALS = (1, 4, 16)
 #: How often a node is crashed on purpose after one write, for reads that may be impossible after that.
 _MOST_AIMED_CRASHES = 20
+#: The kinds of events that a test compares, even if their step changes no variable.
+_OUTPUTS = (EMIT, "send")
 
 
 class PassingRun(NamedTuple):
@@ -202,15 +205,16 @@ class Walker:
     ) -> list[_Option]:
         """Keep the steps of the running routines. While these wait, other nodes may move too."""
         options = [option for option in options if not option.victims]
-        own = [option for option in options if tracker.find_running(state, option.choice.target)]
-        kinds = (self.machine.system.actions[option.step[0]].origin.kind for option in own)
+        own = [o for o in options if tracker.find_running(state, self.machine.decode_step(o.step))]
+        moves = (option for option in own if option.choice.target != state)
+        kinds = (self.machine.system.actions[option.step[0]].origin.kind for option in moves)
         if y.Kind.STEP in kinds:
             return own
         busy = {activation.node for activation in tracker.running}
         return [*own, *(option for option in options if option.actor not in busy)]
 
     def _list_options(self, state: State) -> list[_Option]:
-        """The steps that fail no assertion. One that changes nothing must cover a new goal."""
+        """The steps that fail no assertion. One without any effect must cover a new goal."""
         steps: list[RawStep] = []
         options = []
         for choice, step in zip(self.machine.choices(state, steps), steps, strict=True):
@@ -227,7 +231,8 @@ class Walker:
             is_crash = (action.origin.interrupted_by or action.origin.fault) in STOPPING
             actor = nodes[0] if len(nodes) == 1 else choice.actor
             option = _Option(choice, step, path, nodes if is_crash else (), goals, actor)
-            if choice.target != state or self._is_new(option):
+            has_effect = choice.target != state or any(kind in _OUTPUTS for kind, _ in marks)
+            if has_effect or self._is_new(option):
                 options.append(option)
         return options
 
