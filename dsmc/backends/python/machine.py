@@ -30,6 +30,7 @@ from dsmc.backends.python.generate import (
     generate_traced,
 )
 from dsmc.backends.python.layout import Layout
+from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.nesting import compile_source
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
@@ -201,6 +202,15 @@ class PythonMachine:
     def count_samples(self) -> int:
         """Return a number that grows whenever `offer` or `admit` adds steps."""
         return 0
+
+    @cached_property
+    def leaps(self) -> Leaps | None:
+        """Takes many ticks at once, if the system has wide durations and a delay step."""
+        return build_leaps(self.system, PythonMachine)
+
+    def is_wait(self, here: State | None, there: State) -> bool:
+        """Return whether a leap leads from one state to another. It makes no choice."""
+        return bool(here is not None and self.leaps and self.leaps.count(here, there))
 
     # ------------------------------------------------------------ the engine's side
 

@@ -98,7 +98,7 @@ class SampledMachine(PythonMachine):
     def admit(self, path: Sequence[State]) -> None:
         """See `PythonMachine`."""
         for here, there in pairwise((None, *path)):
-            if there not in self._list_successors(here):
+            if not self.is_wait(here, there) and there not in self._list_successors(here):
                 self._add_choices(self._offers, self._list_paths_to(here, there))
                 if there not in self._list_successors(here):
                     if not self._may_miss(here):

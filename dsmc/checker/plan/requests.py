@@ -73,6 +73,8 @@ class Query(Frozen):
     fixed_width: int = 0
     #: With a `width`, about how many steps an initial state has in ranges that conditions narrow.
     first_steps: int = 0
+    #: Whether the symbolic engine takes many ticks in one step. The runner fills it in.
+    has_delays: bool = False
     #: These three are passed on to the `Goal` of each search.
     stop_at_any: frozenset[int] = frozenset()
     probes: frozenset[int] = frozenset()

@@ -1,8 +1,16 @@
-"""Decides whether a query goes to the explicit engines, to the symbolic one, or to both."""
+"""Decides which engines search a system. This is the only place that does.
+
+A system is *wide* if it has a wide choice or a wide duration (see `ir.width.NARROW`). The explicit engines
+take a system that is not. They race with the symbolic engine on a wide one (see `plan.race`), unless they
+cannot enumerate its choices. If an engine turns out not to support a system, the next one takes over.
+"""
 
 from __future__ import annotations
 
-from dsmc.backends.choices import can_enumerate, count_fixed_choices
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from dsmc.backends.choices import TooManyChoices, can_enumerate, count_fixed_choices
 from dsmc.backends.python.enumeration import estimate_first_steps, may_enumerate
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
@@ -11,27 +19,82 @@ from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices, most_choices
+from dsmc.reduce.delays.step import add_long_delays
 
 
-def choose_engine(system: System, query: Query) -> tuple[Query, tuple[str, ...]]:
-    """Return the query with its engine or its `width`, and notes on the settings that have no effect."""
-    if query.config.engine == "symbolic":
-        return switch_to_symbolic(query)
-    if query.config.engine != "auto" or not list_wide_choices(system):
-        return replace(query, width=0), ()
-    if can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
+class Choice(NamedTuple):
+    """A query with its engine or its `width`, and notes on the settings that have no effect."""
+
+    query: Query
+    notes: tuple[str, ...] = ()
+
+
+def decide_with_engines(
+    system: System, query: Query, search: Callable[[Query], Outcome]
+) -> Outcome:
+    """Search with each suitable engine in turn, until one supports the system.
+
+    Raises `TooManyChoices` if none does.
+    """
+    found: Outcome | None = None
+    refusals: list[TooManyChoices] = []
+    for chosen, notes in list_engines(system, query):
+        try:
+            outcome = search(chosen)
+            if needs_ticks(system, chosen, outcome):
+                ticked = search(replace(chosen, has_delays=False))
+                outcome = ticked.add(outcome.ledger.select(outcome.ledger.decided))
+        except TooManyChoices as error:  # a range has turned out to be wide in some state
+            refusals.append(error)
+            continue
+        earlier, found = found, replace(outcome, notes=(*outcome.notes, *notes))
+        if earlier:
+            found = found.add(earlier.ledger.select(earlier.ledger.runs))
+        is_refused = Cause.UNSUPPORTED in map(cause_of, outcome.list_stops())
+        if chosen.config.engine != "symbolic" or not is_refused:
+            break
+    if found is None:
+        raise refusals[-1]
+    return found
+
+
+def needs_ticks(system: System, query: Query, found: Outcome) -> bool:
+    """Return whether the symbolic engine should start again without the delay step.
+
+    That makes unknowns of the timers, which some operations do not support.
+    """
+    has_failed = found.statistics.cause is Cause.UNSUPPORTED and query.config.engine == "symbolic"
+    return has_failed and query.has_delays and bool(list_wide_choices(system))
+
+
+def list_engines(system: System, query: Query) -> Iterator[Choice]:
+    """Yield the ways to search a system, the best first."""
+    engine, has_choices = query.config.engine, bool(list_wide_choices(system))
+    # Counts and lengths are those of single ticks.
+    may_delay = query.reductions.any and not (query.stays_explicit or query.shortest)
+    has_delays = engine in ("auto", "symbolic") and may_delay and bool(add_long_delays(system))
+    query = replace(query, width=0, has_delays=has_delays)
+    if engine == "symbolic":
+        yield switch_to_symbolic(query)
+    elif engine != "auto" or not (has_choices or has_delays):
+        yield Choice(query)
+    elif can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
         width, fixed_width = most_choices(system), count_fixed_choices(system)
         first_steps = 0 if query.stays_explicit else estimate_first_steps(system)
-        return replace(query, width=width, fixed_width=fixed_width, first_steps=first_steps), ()
-    return switch_to_symbolic(query)
+        yield Choice(replace(query, width=width, fixed_width=fixed_width, first_steps=first_steps))
+        yield switch_to_symbolic(query)
+    else:
+        yield switch_to_symbolic(query)
+        if may_enumerate(system):
+            yield Choice(query)
 
 
-def should_enumerate(system: System, found: Outcome) -> bool:
-    """Return whether to search explicitly after all, given the outcome of the symbolic engine."""
-    return Cause.UNSUPPORTED in map(cause_of, found.list_stops()) and may_enumerate(system)
+def choose_engine(system: System, query: Query) -> Choice:
+    """Return the way in which the search of a system begins."""
+    return next(list_engines(system, query))
 
 
-def switch_to_symbolic(query: Query) -> tuple[Query, tuple[str, ...]]:
+def switch_to_symbolic(query: Query) -> Choice:
     """Return the query for the symbolic engine, and a note on the settings that it ignores."""
     config = query.config
     ignored = {
@@ -42,4 +105,4 @@ def switch_to_symbolic(query: Query) -> tuple[Query, tuple[str, ...]]:
     }
     notes = tuple(f"the symbolic engine {does}" for does, is_set in ignored.items() if is_set)
     symbolic = SearchConfig(engine="symbolic", paused=config.paused)
-    return replace(query, config=symbolic, width=0), notes
+    return Choice(replace(query, config=symbolic, width=0), notes)

@@ -30,7 +30,8 @@ def share_choices(machine: PythonMachine, path: Sequence[State]) -> None:
     """Let a machine, and those for related systems, make the choices along a path of its system."""
     machine.admit(path)
     for here, there in pairwise((None, *path)) if machine.is_sampled else ():
-        machine.aim(here, machine.decode(there))
+        if not machine.is_wait(here, there):
+            machine.aim(here, machine.decode(there))
 
 
 def offer_arguments(machine: PythonMachine, step: TracedStep) -> None:

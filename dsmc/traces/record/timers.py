@@ -16,6 +16,7 @@ from dsmc.ir.types import Value
 from dsmc.traces.record.data import Change, Execution, TraceData
 from dsmc.traces.record.locations import describe_location, read_entry
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.runs.ticks import count_leaped
 
 
 class Ending(enum.Enum):
@@ -55,7 +56,7 @@ def list_times(run: Execution) -> list[int]:
 
 def _takes_time(step: TracedStep) -> int:
     is_missed = any((event.kind, event.text) == ("caption", MISSED_TICK) for event in step.events)
-    return int(is_missed or (is_tick(step) and not step.action.origin.node))
+    return count_leaped(step) or int(is_missed or (is_tick(step) and not step.action.origin.node))
 
 
 def has_drifting_clocks(system: System) -> bool:

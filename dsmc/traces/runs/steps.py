@@ -38,7 +38,12 @@ def _list_steps(machine: PythonMachine, run: Run) -> list[TracedStep]:
     for here, there, whose in zip(run.states, run.states[1:], owed, strict=False):
         tick = ticks.find(here, there) if steps and is_plain_tick(steps[-1]) else None
         is_found = tick is not None and (whose is None or whose == tick.owed)
-        steps.append(tick if tick and is_found else _step_to(machine, here, there, whose))
+        try:
+            steps.append(tick if tick and is_found else _step_to(machine, here, there, whose))
+        except ReplayError:
+            if (leap := ticks.find_leap(here, there)) is None:
+                raise
+            steps.append(leap)
     return steps
 
 

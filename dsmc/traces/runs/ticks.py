@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
+from weakref import WeakKeyDictionary
 
+from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.machine import PythonMachine, RawStep, StepKey, TracedStep
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll, polled
@@ -14,26 +16,48 @@ from dsmc.ir.system import Construct
 
 #: Fewer consecutive ticks are recorded and replayed one by one.
 SHORTEST = 30
+_watching: WeakKeyDictionary[PythonMachine, Leaps | None] = WeakKeyDictionary()
 
 
 class Schedule(Frozen):
-    """Consecutive ticks. There are several `clocks` only if they drift, and `order` indexes them."""
+    """Consecutive ticks. There are several `clocks` only if they drift, and `order` indexes them.
+
+    With a `leap`, the only entry of `order` stands for that many ticks.
+    """
 
     clocks: tuple[StepKey, ...]
     order: tuple[int, ...]
+    leap: int = 0
 
 
 class Wait(TracedStep):
-    """Consecutive ticks as one step, with the state after each. Its action is that of the first."""
+    """Consecutive ticks as one step, with the state after each tick or leap. It has the first's action."""
 
     schedule: Schedule = Schedule((), ())
     states: tuple[State, ...] = ()
+
+    @property
+    def ticks(self) -> int:
+        """The number of its ticks."""
+        return self.schedule.leap or len(self.states)
+
+
+def count_leaped(step: TracedStep) -> int:
+    """Return the ticks of a step that is a leap, and otherwise 0."""
+    return step.schedule.leap if isinstance(step, Wait) else 0
+
+
+def find_watching_leaps(machine: PythonMachine) -> Leaps | None:
+    """Return the leaps that skip no change of an invariant, if the analysis can tell where those are."""
+    if machine not in _watching:
+        _watching[machine] = build_leaps(machine.system, PythonMachine, watches=True)
+    return _watching[machine]
 
 
 def is_plain_tick(step: TracedStep) -> bool:
     """Is it a tick in which nothing happens but that clocks, timers and delays advance?"""
     is_tick = step.action.origin.construct is Construct.TICK
-    return is_tick and not step.events and step.target is not None
+    return is_tick and not (step.events or count_leaped(step)) and step.target is not None
 
 
 def group_ticks(steps: Sequence[TracedStep]) -> list[TracedStep]:
@@ -87,6 +111,8 @@ class Ticks:
 
     def wait(self, state: State, schedule: Schedule) -> Wait | None:
         """Take those ticks of a schedule that are enabled in their turn. Return None if none is."""
+        if schedule.leap:
+            return self.leap(state, schedule.leap)
         order, states = [], []
         is_within, blocked = self._machine.is_within, set[int]()
         for clock in polled(schedule.order):
@@ -100,6 +126,34 @@ class Ticks:
                 states.append(state)
                 blocked.clear()
         return self._build_wait(Schedule(schedule.clocks, tuple(order)), states)
+
+    def find_leap(self, here: State, there: State) -> Wait | None:
+        """Return the leap of several ticks that leads from one state to another, if there is one."""
+        leaps = self._machine.leaps
+        ticks = leaps.count(here, there) if leaps else 0
+        return self._build_leap(ticks, [there]) if ticks > 1 else None
+
+    def leap(self, state: State, most: int, *, once: bool = False) -> Wait | None:
+        """Take up to `most` ticks in as few leaps as possible, or only `once`. Return None if time waits.
+
+        The first tick of each leap is the machine's own, so the machine decides whether time can pass.
+        """
+        machine, states, left = self._machine, list[State](), most
+        if (leaps := find_watching_leaps(machine) or machine.leaps) is None:
+            return None
+        key, is_within = StepKey(leaps.tick.name, ()), machine.is_within
+        while left and not (once and states) and (not is_within or is_within(state)):
+            poll()
+            if self.take(state, key) is None or not (ticks := leaps.measure(state, left)):
+                break
+            state, left = leaps.take(state, ticks), left - ticks
+            states.append(state)
+        return self._build_leap(most - left, states)
+
+    def _build_leap(self, ticks: int, states: Sequence[State]) -> Wait | None:
+        assert self._machine.leaps is not None
+        key = StepKey(self._machine.leaps.tick.name, ())
+        return self._build_wait(Schedule((key,), (0,), ticks), states)
 
     def idle(self, state: State, key: StepKey, most: int) -> Wait | None:
         """Repeat a tick up to `most` times, until it enables or disables another step."""

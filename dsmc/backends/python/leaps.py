@@ -1,0 +1,76 @@
+"""Takes many ticks of a system in the time of one, by running its delay step (see `reduce.delays`)."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from dsmc.backends.python.access import Sampler
+from dsmc.base.frozen import replace
+from dsmc.engine.machine import State
+from dsmc.ir import system as y
+from dsmc.ir.ops import RangeError
+from dsmc.ir.types import Value
+from dsmc.reduce.delays.step import add_delays, add_long_delays, find_tick
+
+if TYPE_CHECKING:
+    from dsmc.backends.python.machine import PythonMachine, RawStep
+
+
+class Leaps:
+    """A *leap* is a series of ticks that one delay step can take. Its states are those of the system."""
+
+    def __init__(
+        self, delayed: y.System, tick: y.Action, build: Callable[[y.System, Sampler], PythonMachine]
+    ) -> None:
+        self.tick = tick
+        (step,) = (action for action in delayed.actions if action.name == tick.name)
+        alone = replace(delayed, actions=(step,), tries_all=True)
+        self._machine = build(alone, lambda *_: self._list_chosen)
+        self._chosen = 1
+
+    def _list_chosen(self, _name: str, _of: object, low: int, high: int) -> Iterable[int]:
+        return (self._chosen,) if low <= self._chosen <= high else ()
+
+    def take(self, state: State, ticks: int) -> State | None:
+        """Return the state after a leap of so many ticks, if there is such a leap."""
+        self._chosen, found = ticks, list["RawStep"]()
+        with suppress(RangeError):
+            self._machine.raw_actions[0](state, found, [(), (), ""])
+        return found[0][3] if found else None
+
+    def measure(self, state: State, most: int) -> int:
+        """Return the ticks of the longest leap from a state, up to a limit; 0 if time cannot pass."""
+        if self.take(state, most) is not None:
+            return most
+        return bisect_left(range(1, most), True, key=lambda n: self.take(state, n) is None)
+
+    def count(self, here: State, there: State) -> int:
+        """Return the ticks of the leap from one state to another, or 0 if there is none."""
+        if (next_state := self.take(here, 1)) in (None, there):
+            return int(next_state is not None)
+        before, after = (tuple(self._machine.decode(state).values()) for state in (here, there))
+        ticks = _measure_change(before, after)
+        return ticks if self.take(here, ticks) == there else 0
+
+
+def _measure_change(before: Value, after: Value) -> int:
+    """Return the most by which a number in a value has changed. Ticks keep the order of messages."""
+    if isinstance(before, tuple) and isinstance(after, tuple):
+        return max(map(_measure_change, before, after), default=0)
+    return abs(before - after) if isinstance(before, int) and isinstance(after, int) else 0
+
+
+def build_leaps(
+    system: y.System, build: Callable[[y.System, Sampler], PythonMachine], *, watches: bool = False
+) -> Leaps | None:
+    """Return the leaps of a system with wide durations.
+
+    If it `watches`, each leap ends where an invariant may change.
+    """
+    tick, delayed = find_tick(system), add_long_delays(system)
+    if delayed and watches:
+        delayed = add_delays(system, [p.expr for p in system.properties if type(p) is y.Invariant])
+    return Leaps(delayed, tick, build) if tick and delayed else None

@@ -1,0 +1,1 @@
+"""The delay step, which takes many ticks at once."""

@@ -1,0 +1,219 @@
+"""Replaces the tick of a system by a *delay step*, which takes any number of ticks up to the next deadline.
+
+Each delay step is a series of ticks, and each tick is a delay step. So both systems have the same states,
+and the symbolic engine needs only one step for a wait of any length. docs/design/delays.md has the argument.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from dsmc.base.frozen import cache_on_node, replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import temporal as f
+from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, disj, read, up_of
+from dsmc.ir.faults import DRIFT
+from dsmc.ir.names import own
+from dsmc.ir.ops import Op
+from dsmc.ir.scopes import rename_hiding
+from dsmc.ir.total import total
+from dsmc.ir.width import NARROW
+from dsmc.reduce.delays.steady import (
+    Counter,
+    Steadiness,
+    UnsteadyError,
+    count_down,
+    count_up,
+    for_each,
+    restrict,
+)
+
+#: The parameter of the delay step.
+TICKS = own("ticks")
+
+
+def find_tick(system: y.System) -> y.Action | None:
+    """Return the tick of a system in which all timers and clocks advance together."""
+    ticks = [action for action in system.actions if action.origin.construct is y.Construct.TICK]
+    drifts = any(action.origin.fault == DRIFT for action in system.actions)
+    return ticks[0] if len(ticks) == 1 and not (ticks[0].params or drifts) else None
+
+
+def measure_longest_wait(system: y.System) -> int:
+    """Return the most ticks that one timer or clock can count, or 0 if there is no common tick."""
+    tick = find_tick(system)
+    counted = (e.type for one in s.walk(tick.body if tick else ()) for e in _list_counted(one))
+    return max((of.high for of in counted if isinstance(of, t.Int)), default=0)
+
+
+@cache_on_node
+def add_long_delays(system: y.System) -> y.System | None:
+    """Like `add_delays`, but only if some duration is wide."""
+    return add_delays(system) if measure_longest_wait(system) >= NARROW else None
+
+
+def add_delays(system: y.System, watched: Iterable[x.Expr] = ()) -> y.System | None:
+    """Return the system with a delay step in place of its tick, or None if that might change a verdict.
+
+    No step skips a state in which a `watched` condition changes.
+    """
+    tick, longest = find_tick(system), measure_longest_wait(system)
+    if tick is None or not longest:
+        return None
+    try:
+        delay = _Delay(system, tick, longest).build(watched)
+    except UnsteadyError:
+        return None
+    return replace(system, actions=tuple(delay if one is tick else one for one in system.actions))
+
+
+class _Delay:
+    """Builds the delay step of a system. Raises `UnsteadyError` for code that it does not understand."""
+
+    def __init__(self, system: y.System, tick: y.Action, longest: int) -> None:
+        self._system, self._tick, self._longest = system, tick, longest
+        self._ticks = x.Local(TICKS, t.Int(1, longest))
+        self._counters = dict(self._list_counters())
+        elapsed = apply(Op.SUB, self._ticks, x.number(1), type=t.Int(0, longest - 1))
+        self._steady = Steadiness(self._counters, system.functions_by_name, elapsed)
+
+    def _list_counters(self) -> Iterator[tuple[str, Counter]]:
+        """A volatile timer stands still while its node is down."""
+        variables = {variable.name: variable for variable in self._system.variables}
+        for one in s.walk(self._tick.body):
+            if isinstance(one, s.Assign) and any(_list_counted(one)):
+                variable = variables[one.place.base.name]
+                up = variable.owner and variables.get(up_of(variable.owner).name)
+                stops = up and variable.storage is y.Storage.VOLATILE and not _is_clock(one)
+                flag = read(up) if up and stops else None
+                assert flag is None or isinstance(flag, x.Global)
+                yield variable.name, Counter(_is_clock(one), flag)
+
+    def build(self, watched: Iterable[x.Expr]) -> y.Action:
+        """Return the step. It has the name, the origin and the fairness constraint of the tick."""
+        tick, ticks = self._tick, self._ticks
+        guard = conj(
+            tick.guard,
+            self._limit_block(tick.body),
+            *map(self._steady.keep, (tick.guard, self._system.within)),
+            *map(self._watch, watched),
+            *map(self._limit_property, self._system.properties),
+        )
+        self._check_order()
+        ends = (x.number(1), x.number(self._longest))
+        param = y.Param(ticks.name, ticks.type, x.Apply(Op.RANGE, ends, t.Set(ticks.type)))
+        step = replace(tick, params=(param,), guard=guard, body=self._stretch_block(tick.body))
+        return rename_hiding(step)
+
+    def _check_order(self) -> None:
+        """Other code of the tick, such as a ghost update, may read the counters only after they advance."""
+        has_read = False
+        for statement in self._tick.body:
+            writes = [one for one in s.walk((statement,)) if isinstance(one, s.Assign)]
+            advances = {one.place.base.name in self._counters for one in writes}
+            if True in advances and (has_read or False in advances):
+                raise UnsteadyError
+            reads = map(self._steady.reads_time, s.all_exprs((statement,)))
+            has_read |= False in advances and any(reads)
+
+    def _limit_property(self, prop: y.Property) -> x.Expr:
+        """A delay step may skip only states that no temporal formula tells apart from the first one."""
+        if isinstance(prop, y.Transition) and self._steady.reads_time(prop.expr):
+            raise UnsteadyError
+        if not isinstance(prop, y.Temporal):
+            return x.TRUE
+        if f.has_next(prop.formula):
+            raise UnsteadyError
+        return conj(*map(self._watch, f.conditions(prop.formula)))
+
+    def _watch(self, condition: x.Expr) -> x.Expr:
+        """The tick does not evaluate this condition, so it must add no range error."""
+        limit = self._steady.keep(condition)
+        if limit != x.TRUE and not total(condition, self._system.functions_by_name):
+            raise UnsteadyError
+        return limit
+
+    # ------------------------------------------------------------ how long a step may be
+
+    def _limit_block(self, block: s.Block) -> x.Expr:
+        """Return the condition under which all ticks of a step but the last only advance the counters."""
+        return conj(*map(self._limit_statement, block))
+
+    def _limit_statement(self, statement: s.Statement) -> x.Expr:
+        match statement:
+            case s.For(name, of, x.Apply(Op.ALL) as domain, body):
+                return for_each(x.Binder(name, of, domain, x.TRUE), self._limit_block(body))
+            case s.If(test, body, ()):
+                return conj(self._steady.keep(test), restrict(test, self._limit_block(body)))
+            case s.Assign(place) if _is_clock(statement):
+                assert isinstance(place.type, t.Int)
+                left = apply(Op.SUB, x.number(place.type.high), place.value, type=place.type)
+                return apply(Op.LE, self._ticks, left)
+            case s.Assign(place, value) if place.base.name in self._counters:
+                return self._limit_value(value)
+            case s.Assign(place, value):
+                is_idle = conj(x.equal(place.value, value), self._steady.keep(value))
+                return disj(is_idle, x.equal(self._ticks, x.number(1)))
+        raise UnsteadyError
+
+    def _limit_value(self, value: x.Expr) -> x.Expr:
+        """Return the condition that no timer in the new value of a counter expires before the last tick."""
+        if timer := _match_countdown(value):
+            return disj(x.equal(timer, x.number(0)), apply(Op.LE, self._ticks, timer))
+        match value:
+            case x.Cond(test, yes, no):
+                otherwise = restrict(x.negation(test), self._limit_value(no))
+                return conj(restrict(test, self._limit_value(yes)), otherwise)
+            case x.Fold(x.Quantifier.BAG | x.Quantifier.SEQ, (binder,), body):
+                return for_each(binder, self._limit_value(body))
+            case x.Make(_, parts):
+                return conj(*map(self._limit_value, parts))
+            case x.Local() | x.Global() | x.Field() | x.Apply(Op.GET):
+                return x.TRUE
+            case x.Lit(_, of) if t.size(of) == 1:
+                return x.TRUE
+        raise UnsteadyError
+
+    # ------------------------------------------------------------ its effect
+
+    def _stretch_block(self, block: s.Block) -> s.Block:
+        return tuple(map(self._stretch_statement, block))
+
+    def _stretch_statement(self, statement: s.Statement) -> s.Statement:
+        if not isinstance(statement, s.Assign):
+            return s.map_parts(statement, lambda e: e, self._stretch_block)
+        if _is_clock(statement):
+            return replace(statement, value=count_up(statement.place.value, self._ticks))
+        is_counter = statement.place.base.name in self._counters
+        return replace(statement, value=self._stretch(statement.value)) if is_counter else statement
+
+    def _stretch(self, value: x.Expr) -> x.Expr:
+        timer = _match_countdown(value)
+        return count_down(timer, self._ticks) if timer else x.map_children(self._stretch, value)
+
+
+def _match_countdown(e: x.Expr) -> x.Expr | None:
+    """Return the timer of `max(timer - 1, 0)`."""
+    match e:
+        case x.Apply(Op.GREATEST, (x.Apply(Op.SUB, (timer, x.Lit(1))), x.Lit(0))):
+            return timer
+    return None
+
+
+def _is_clock(statement: s.Assign) -> bool:
+    match statement.value:
+        case x.Apply(Op.ADD, (clock, x.Lit(1))):
+            return clock == statement.place.value
+    return False
+
+
+def _list_counted(statement: s.Statement) -> Iterator[x.Expr]:
+    """Yield the timers or the clock that a statement of a tick advances itself."""
+    if not isinstance(statement, s.Assign) or statement.place.type == t.BOOL:
+        return
+    if _is_clock(statement):
+        yield statement.place.value
+    yield from filter(None, map(_match_countdown, x.walk(statement.value)))

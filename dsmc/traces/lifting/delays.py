@@ -1,0 +1,56 @@
+"""Turns a run with delay steps into a run of the system with ticks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import accumulate, pairwise
+
+from dsmc.backends.python.machine import PythonMachine, StepKey
+from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.ticks import Ticks
+
+#: A run with more ticks keeps its long waits as leaps. The limit is lower if wide choices are sampled,
+#: because Z3 does that anew in each state.
+MOST_TICKS, MOST_SAMPLED_TICKS = 100_000, 5_000
+
+
+def restore_ticks(machine: PythonMachine, run: Run) -> Run:
+    """Return the run with single ticks in place of each delay step, or with leaps if they are too many.
+
+    Raises `ReplayError` if the ticks do not do what the delay step did.
+    """
+    assert machine.leaps is not None
+    pairs = list(pairwise(run.path))
+    counts = [machine.leaps.count(*pair) for pair in pairs]
+    if max(counts, default=0) <= 1:
+        return run
+    is_long = sum(counts) > (MOST_SAMPLED_TICKS if machine.is_sampled else MOST_TICKS)
+    ticks, key = Ticks(machine), StepKey(machine.leaps.tick.name, ())
+    parts = []
+    for (here, there), count in zip(pairs, counts, strict=True):
+        states = list(_list_states(ticks, key, here, count, is_long=is_long)) if count else [there]
+        if states[-1] != there:
+            raise ReplayError("the ticks of a delay step lead to another state")
+        parts.append(states)
+    restored = run.with_path((run.states[0], *(state for part in parts for state in part)))
+    if run.start is None:
+        return restored
+    owed = tuple(one for one, part in zip(run.owed, parts, strict=False) for _ in part)
+    return replace(restored, start=[0, *accumulate(map(len, parts))][run.start], owed=owed)
+
+
+def _list_states(
+    ticks: Ticks, key: StepKey, state: State, count: int, *, is_long: bool
+) -> Iterator[State]:
+    """The last tick stays a step of its own, because a timer may expire in it."""
+    if is_long and count > 1 and (leaped := ticks.leap(state, count - 1)):
+        yield from leaped.states
+        state, count = leaped.target, count - leaped.ticks
+    for _ in polled(range(count)):
+        if (state := ticks.take(state, key)) is None:
+            raise ReplayError("a delay step passes a deadline")
+        yield state
