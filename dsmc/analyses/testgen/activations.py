@@ -33,6 +33,8 @@ class Activation:
     #: For a handler, starting with the receipt.
     events: list[Event] = field(default_factory=list)
     end: Event | None = None
+    #: How often it has waited in vain, such as for the reply to an attempt of a remote call.
+    timeouts: int = 0
 
 
 class Part(NamedTuple):
@@ -70,6 +72,8 @@ class Tracker:
         acting = list_acting(self._machine.system, step.action, [one[1] for one in step.labels])
         moving = (one for one in self.running if one.thread & moved)
         own = next((one for one in moving if one.node in acting or not acting), None)
+        if own and step.action.origin.written_kind is y.Kind.TIMEOUT:
+            own.timeouts += 1
         parts = [self._follow(own_events, own, moved)]
         senders = [own, *(one for one in self.running if one.node in acting)]
         for events in receipts:

@@ -30,6 +30,10 @@ class Mismatch(Exception):
     """The code does something else than the spec in the current step."""
 
 
+class CodeFailure(Mismatch):
+    """The code reports an error. Its text may vary between runs, as an address or a time does."""
+
+
 class SpecNode(NamedTuple):
     """A node of the spec, such as `Server.2` of the role `Server`."""
 
@@ -77,6 +81,8 @@ class Call(NamedTuple):
     sender: str = ""
     #: The messages that a routine has taken with `receive`.
     received: Sequence[Effect] = ()
+    #: How many waits of a routine have timed out.
+    timeouts: int = 0
     #: The locals that a labelled statement sees.
     scope: Mapping[str, Any] = {}
     #: The values that the spec's variables have when the node is created or restarted.

@@ -225,7 +225,7 @@ class Cluster:
             first = receipts.pop(0)
             call = call._replace(arguments=first.fields, sender=first.node)
         received = [one for one in receipts if not self._is_played(node, one.name)]
-        call = call._replace(choices=choices, received=received)
+        call = call._replace(choices=choices, received=received, timeouts=activation.timeouts)
         self.tested.add(routine)
         if self._names.probes[end.text].kind == THROW:
             self._call_throwing(call)

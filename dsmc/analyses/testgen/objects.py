@@ -43,6 +43,8 @@ class Node:
         self.disk: dict[Any, Any] = {}
         #: The values that the spec's variables have when the object is built.
         self.variables: dict[str, Any] = {}
+        #: How many waits, such as attempts of remote calls, time out in the method that is called.
+        self.timeouts = 0
 
     def list_nodes(self, role: str) -> list[str]:
         """Return the names of the nodes of a role."""
@@ -109,6 +111,7 @@ class ObjectAdapter:
     def perform(self, call: Call) -> Any:
         """Build the node's object if it comes up, and call the method of the step."""
         op, node, result = call.op, call.node, None
+        self._nodes[node].timeouts = call.timeouts
         if op in (Op.CREATE, Op.RESTART):
             self._nodes[node].variables = dict(call.variables)
             self._objects[node] = self._roles[node.role](self._nodes[node])

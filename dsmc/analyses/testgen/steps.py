@@ -14,9 +14,12 @@ from dsmc.ir import types as t
 from dsmc.ir.names import DUE, is_own, written
 from dsmc.ir.show import show
 from dsmc.ir.system import Action, System
+from dsmc.ir.width import is_wide_domain
 
 #: The kind of the mark of a choice. Its text is the name that a `pick` binds, or `EITHER`.
 CHOICE, EITHER = "choice", "either"
+#: The kind of the mark of a wide choice that the spec has no `pick` for, such as an initial value.
+INTERNAL_CHOICE = "internal choice"
 _MESSAGE_EVENTS = ("send", "receive", "lose", "drop", "duplicate")
 
 Encoder = Callable[[t.Type, t.Value], Any]
@@ -32,6 +35,8 @@ def mark_choices(system: System) -> System:
         match statement:
             case s.Pick(name, of) if not is_own(name):
                 return statement, s.Mark(CHOICE, (x.Local(name, of),), written(name))
+            case s.Pick(name, of, domain) if is_wide_domain(domain):
+                return statement, s.Mark(INTERNAL_CHOICE, (x.Local(name, of),), written(name))
             case s.Choose(branches) if statement.span.text.startswith(EITHER):
                 marks = (s.Mark(CHOICE, (x.number(n),), EITHER) for n in range(len(branches)))
                 marked = tuple((one, *body) for one, body in zip(marks, branches, strict=True))

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 from dsmc.analyses.testgen.adapter import (
     AdapterError,
     Call,
+    CodeFailure,
     Effect,
-    Mismatch,
     Op,
     Reading,
     SpecNode,
@@ -123,7 +123,7 @@ class ProgramAdapter:
                 self._disks[node] = answer["disk"]
             if answer.get("error") not in (None, ""):
                 error = expect(answer["error"], str, "error")
-                raise Mismatch(f"the code fails with {quote(error)}")
+                raise CodeFailure(f"the code fails with{values.quote_error(error)}")
             if call.returns is None:
                 return None
             return values.normalise(call.returns, answer.get("result"), "result")
@@ -154,6 +154,8 @@ class ProgramAdapter:
                 request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
         if call.received:
             request["received"] = list(map(self._deliver, call.received))
+        if call.timeouts:
+            request["timeouts"] = call.timeouts
         if call.time:
             request["time"] = call.time
         if call.suspects is not None:

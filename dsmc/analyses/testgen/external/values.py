@@ -13,6 +13,7 @@ from typing import Any
 
 from dsmc.analyses.testgen.vocabulary import name_fields
 from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.escaping import show_controls
 from dsmc.ir import types as t
 from dsmc.ir.show import show
 
@@ -20,6 +21,8 @@ from dsmc.ir.show import show
 _SAFE = (1 << 53) - 1
 _DECIMAL = re.compile(r"0|-?[1-9][0-9]{0,99}")
 _QUOTED_LENGTH = 300
+#: How many lines at each end of an error are shown.
+_ERROR_LINES = 20
 
 
 class BadValue(Exception):
@@ -151,9 +154,23 @@ def quote(data: Any) -> str:
     return shorten(json.dumps(data))
 
 
+def quote_error(text: str) -> str:
+    """Return the rest of a sentence that shows an error: a space and a quotation, or further lines.
+
+    A long stack trace keeps both ends, because languages differ in where they put the cause.
+    """
+    lines = text.rstrip().splitlines()
+    if len(lines) <= 1:
+        return f" {quote(text)}"
+    if (omitted := len(lines) - 2 * _ERROR_LINES) > 1:
+        lines[_ERROR_LINES:-_ERROR_LINES] = [f"… {omitted:,} more lines"]
+    return ":" + "".join(f"\n| {shorten(show_controls(line.expandtabs(4)))}" for line in lines)
+
+
 def shorten(text: str) -> str:
-    """Cut a line that is too long for a message."""
-    return text if len(text) <= _QUOTED_LENGTH else f"{text[:_QUOTED_LENGTH]}…"
+    """Cut the middle out of a line that is too long for a message."""
+    half = _QUOTED_LENGTH // 2
+    return text if len(text) <= _QUOTED_LENGTH else f"{text[:half]}…{text[-half:]}"
 
 
 def _advise(name: str, known: Collection[str]) -> str:
