@@ -265,7 +265,8 @@ def models(command: Callable[..., Any], choice: Callable[..., Any] = MODEL) -> C
     ) -> Any:
         from dsmc.frontend.project import Overrides
 
-        jobs = or_mistakes(lambda: chosen(file, model, Overrides(define, faults)))
+        junit = rest.get("junit")
+        jobs = or_mistakes(lambda: chosen(file, model, Overrides(define, faults)), junit=junit)
         return command(jobs=jobs, **rest)
 
     with_options: Callable[..., Any] = choice(DEFINE(FAULTS(with_jobs)))
@@ -375,8 +376,11 @@ def complain(mistakes: Mistakes) -> None:
     click.echo(f"{count} error{'s' * (count != 1)}.", err=True)
 
 
-def or_mistakes(action: Callable[[], T], models: int = 1) -> T:
-    """Run an action under the command's limits. On a spec error or a stop, report it and exit."""
+def or_mistakes(action: Callable[[], T], models: int = 1, junit: Path | None = None) -> T:
+    """Run an action under the command's limits. On a spec error or a stop, report it and exit.
+
+    It is then written to the file `junit` too, which might otherwise show an earlier success.
+    """
     from dsmc.base.diagnostics import Mistakes
 
     given, page = click.get_current_context().params, Page()
@@ -389,13 +393,20 @@ def or_mistakes(action: Callable[[], T], models: int = 1) -> T:
         complain(mistakes)
         if page.wanted:
             page.add_errors(given["file"], mistakes)
+        problem: Mistakes | str = mistakes
         code, as_data = MISTAKE, functools.partial(mistakes_as_data, mistakes=mistakes)
     if caught.reason:
         click.echo(describe_stop(caught.reason), err=True)
         if page.wanted:
             page.add_stop(given["file"], caught.reason)
+        problem = caught.reason
         code, as_data = LIMIT, functools.partial(stop_as_data, stop=caught.reason)
     if given.get("as_json"):
         click.echo(json.dumps([as_data(given["file"])], indent=1, ensure_ascii=False))
+    if junit:
+        from dsmc.reports.cases import build_error_case
+        from dsmc.reports.junit import write_junit_file
+
+        write_junit_file(junit, [build_error_case(given["file"], "", problem)])
     page.write()
     sys.exit(code)

@@ -16,7 +16,6 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.options import Report
 from dsmc.engine.outcome import Statistics
-from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
 from dsmc.reports.stale_traces import Settled
 
@@ -131,13 +130,13 @@ class Update(Frozen):
     number: int
 
 
-def build_error_case(job: Job, problem: Mistakes | str) -> Case:
+def build_error_case(file: Path, model: str, problem: Mistakes | str) -> Case:
     """Return the case of a model that has no result, because of errors or for the reason of a stop."""
     if isinstance(problem, Mistakes):
         findings = tuple(Finding(one.code, one.message, one.span) for one in problem.diagnostics)
-        return Case(job.path, job.name, Status.ERROR, findings, problem.diagnostics)
+        return Case(file, model, Status.ERROR, findings, problem.diagnostics)
     finding = Finding(UNDECIDED, f"unknown: {problem}", NOWHERE)
-    return Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=problem)
+    return Case(file, model, Status.UNKNOWN, (finding,), stopped=problem)
 
 
 def name_case(file: Path, model: str) -> str:

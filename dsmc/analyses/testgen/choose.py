@@ -3,15 +3,19 @@
 The *path* of a step is the points that it passes. A run is kept if it covers a new *goal*: two paths in
 consecutive steps of one node, or a path that writes a variable and a later one that reads it, with or
 without a restart in between. Goals find bugs in what a step leaves behind, such as a forgotten vote.
+The boundaries of comparisons between wide values are goals too, for which `boundaries.py` plans runs.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from dsmc.analyses.testgen.activations import Tracker
+from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
+from dsmc.analyses.testgen.pacing import Pacer
 from dsmc.analyses.testgen.probes import Probe, Routine
 from dsmc.analyses.testgen.steps import list_acting, mark_choices
 from dsmc.backends.python.enumeration import is_too_wide
@@ -23,7 +27,7 @@ from dsmc.checker.coverage.instrument import Instrument
 from dsmc.checker.coverage.points import Point, marked
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
-from dsmc.engine.simulate import SCHEDULERS, Bounds, Choice, Plan
+from dsmc.engine.simulate import SCHEDULERS, Bounds, Choice, Plan, Scheduler
 from dsmc.engine.splitmix import SplitMix
 from dsmc.frontend.compile import compile_program, unchosen
 from dsmc.frontend.project import Job
@@ -33,14 +37,18 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.protocol import Program
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.types import Value
+from dsmc.ir.width import list_wide_choices
 
 if TYPE_CHECKING:
+    from dsmc.analyses.testgen.boundaries import BoundaryPlanner
     from dsmc.backends.symbolic.randomised import RandomisedMachine
 
 #: Once every point is covered, the search ends after this many runs in a row without a new goal.
 _PATIENCE = 50
 #: A run considers faults in one of so many steps. Otherwise their budgets would be spent at the start.
 _FAULT_INTERVALS = (1, 4, 16)
+#: One of so many runs is random even if a run to a boundary could be planned, since plans start from those.
+_RANDOM_INTERVAL = 3
 #: How often a node is crashed on purpose after one write, for reads that may be impossible after that.
 _MOST_AIMED_CRASHES = 20
 #: The kinds of events that a test compares, even if their step changes no variable.
@@ -106,8 +114,13 @@ class Walker:
         if is_too_wide(system):
             from dsmc.backends.symbolic import randomised
 
-            self._sampled = randomised.RandomisedMachine(system, plan.seed)
-        self.machine = self._sampled or PythonMachine(system)
+            self._sampled = randomised.AdvancingMachine(system, plan.seed)
+        self.machine, self.cued = self._sampled or PythonMachine(system), CuedMachine(system)
+        self._boundaries: BoundaryPlanner | None = None
+        if list_wide_choices(system):
+            from dsmc.analyses.testgen import boundaries
+
+            self._boundaries = boundaries.BoundaryPlanner(self.machine)
         self._instrument = Instrument(marks, system)
         self.points = self._instrument.list_points()
         self._uncovered = set(self.points)
@@ -137,11 +150,17 @@ class Walker:
         return tuple(point for point in self.points if point in self._uncovered)
 
     def generate_runs(
-        self, probes: Mapping[str, Probe] | None = None, driven: Collection[Routine] = ()
+        self,
+        probes: Mapping[str, Probe] | None = None,
+        driven: Collection[Routine] = (),
+        min_runs: int = 0,
     ) -> Iterator[tuple[PassingRun, bool]]:
         """Yield each run, and whether it covers a new goal. The `driven` routines are not interrupted."""
         initial, idle = self._list_starts(), 0
-        while initial and self.tried < self._plan.runs and (self._uncovered or idle < _PATIENCE):
+        while initial and (
+            self.tried < min_runs
+            or (self.tried < self._plan.runs and (self._uncovered or idle < _PATIENCE))
+        ):
             if self.bounds.met():
                 return
             random, known = SplitMix(self._plan.seed, self.tried), self._count_goals()
@@ -149,14 +168,41 @@ class Walker:
                 self._sampled.begin_run(self.tried)
                 if not (initial := self._list_starts()):
                     return
-            first = random.choice(initial)
+            first, cues = self._plan_run() or (random.choice(initial), [])
             tracker = Tracker(self.machine, probes or {}, driven)
-            run = PassingRun(first, list(self._walk(first, random, tracker)))
+            taken = list(self._walk(first, cues, random, tracker))
+            steps, paths = [step for step, _ in taken], [path for _, path in taken]
             is_new = self._count_goals() > known
+            if self._boundaries:
+                is_new |= self._boundaries.record(first, steps, paths)
             if is_new and self._sampled:
                 self._sampled.keep_start(first)
-            self.tried, idle = self.tried + 1, 0 if is_new else idle + 1
-            yield run, is_new
+            self.tried, idle = self.tried + 1, 0 if is_new else idle + (not cues)
+            yield PassingRun(first, steps), is_new
+
+    def omit_steps(self, run: PassingRun, omitted: range, tracker: Tracker) -> PassingRun:
+        """Return a run without some steps, and without the later ones that are then not allowed."""
+        state, steps = run.first, list[TracedStep]()
+        for number, old in enumerate(run.steps):
+            step = old if number < omitted.start else None
+            if number >= omitted.stop and (option := self._follow(state, make_cue(old), tracker)):
+                step = self.machine.decode_step(option.step)
+            if step:
+                tracker.split(state, step)
+                steps.append(step)
+                state = step.target
+        return PassingRun(run.first, steps)
+
+    def _plan_run(self) -> tuple[State, list[Cue]] | None:
+        """Return an initial state and the first steps of a run to a boundary, if one is due."""
+        if not (self._boundaries and self.tried % _RANDOM_INTERVAL):
+            return None
+        cues = self._boundaries.plan_run()
+        if not cues or (first := self.cued.follow_start(cues[0])) is None:
+            return None
+        self.machine.admit([first])
+        is_start = first in self.machine.starts and self._may_start(first)
+        return (first, cues[1:]) if is_start else None
 
     def _count_goals(self) -> int:
         return sum(map(len, self._covered.values()))
@@ -168,37 +214,67 @@ class Walker:
         failed = any(event.kind == "assert" for event in self.machine.starts[state])
         return not failed and self._is_good(state)
 
-    def _walk(self, state: State, random: SplitMix, tracker: Tracker) -> Iterator[TracedStep]:
-        """Yield the steps of one run. Steps that lead to a new goal go first."""
-        schedule = SCHEDULERS[self._plan.scheduler](random, self._plan.depth)
-        interval, actions = (
-            _FAULT_INTERVALS[self.tried % len(_FAULT_INTERVALS)],
-            self.machine.system.actions,
-        )
+    def _walk(
+        self, state: State, cues: Sequence[Cue], random: SplitMix, tracker: Tracker
+    ) -> Iterator[tuple[TracedStep, int]]:
+        """Yield the steps of one run with their paths. It is random after the cues that it can follow."""
+        depth = self._plan.depth
+        schedule = SCHEDULERS[self._plan.scheduler](random, depth)
+        cycle = self.tried // _RANDOM_INTERVAL if self._boundaries else self.tried
+        interval = _FAULT_INTERVALS[cycle % len(_FAULT_INTERVALS)]
+        pacer = Pacer(self.machine.system, depth, is_gradual=self.tried % 2 == 1)
         self._latest.clear()
         self._writes.clear()
         values = self.machine.decode(state)
-        for number in range(self._plan.depth):
+        for number in range(depth):
             poll()
-            options = self._list_options(state)
-            if tracker.running:
-                options = self._continue_routines(state, options, tracker)
-            is_calm = interval > 1 and random.below(interval) > 0
-            while options and not self.bounds.met():
-                preferred = [o for o in options if self._is_new(o) or self._list_aims(o)] or [
-                    o for o in options if not (is_calm and actions[o.step[0]].origin.fault)
-                ]
-                chosen = schedule([one.choice for one in preferred or options], number)
-                option = options.pop(next(n for n, o in enumerate(options) if o.choice is chosen))
-                if self._passes(state, chosen.target):
-                    break
-            else:
+            option = self._follow(state, cues[number], tracker) if number < len(cues) else None
+            if option is None:
+                cues, options = (), self._list_options(state)
+                if self._boundaries:
+                    allowed = pacer.allow([(one.choice, one.step) for one in options])
+                    options = list(compress(options, allowed))
+                if tracker.running:
+                    options = self._continue_routines(state, options, tracker)
+                is_calm = interval > 1 and random.below(interval) > 0
+                option = self._select(state, options, schedule, number, is_calm=is_calm)
+            if option is None:
                 return
             step = self.machine.decode_step(option.step)
             tracker.split(state, step)
-            state, before, values = chosen.target, values, self.machine.decode(chosen.target)
+            pacer.record(option.step)
+            state, before, values = step.target, values, self.machine.decode(step.target)
             self._record(option, before, values)
-            yield step
+            yield step, option.path
+
+    def _select(
+        self,
+        state: State,
+        options: list[_Option],
+        schedule: Scheduler,
+        number: int,
+        *,
+        is_calm: bool,
+    ) -> _Option | None:
+        """Return a step that violates no property. Steps that lead to a new goal go first."""
+        actions = self.machine.system.actions
+        while options and not self.bounds.met():
+            preferred = [o for o in options if self._is_new(o) or self._list_aims(o)] or [
+                o for o in options if not (is_calm and actions[o.step[0]].origin.fault)
+            ]
+            chosen = schedule([one.choice for one in preferred or options], number)
+            option = options.pop(next(n for n, o in enumerate(options) if o.choice is chosen))
+            if self._passes(state, chosen.target):
+                return option
+        return None
+
+    def _follow(self, state: State, cue: Cue, tracker: Tracker) -> _Option | None:
+        """Return the step of a cue, if a run may take it."""
+        step = self.cued.follow(state, cue)
+        options = list(self._make_options([step] if step else []))
+        if tracker.running:
+            options = self._continue_routines(state, options, tracker)
+        return next((one for one in options if self._passes(state, one.choice.target)), None)
 
     def _continue_routines(
         self, state: State, options: list[_Option], tracker: Tracker
@@ -216,8 +292,17 @@ class Walker:
     def _list_options(self, state: State) -> list[_Option]:
         """The steps that fail no assertion. One without any effect must cover a new goal."""
         steps: list[RawStep] = []
-        options = []
-        for choice, step in zip(self.machine.choices(state, steps), steps, strict=True):
+        choices = self.machine.choices(state, steps)
+        return [
+            option
+            for option in self._make_options(zip(choices, steps, strict=True))
+            if option.choice.target != state
+            or any(kind in _OUTPUTS for kind, *_ in option.step[2])
+            or self._is_new(option)
+        ]
+
+    def _make_options(self, steps: Iterable[tuple[Choice, RawStep]]) -> Iterator[_Option]:
+        for choice, step in steps:
             marks = frozenset((kind, text) for kind, _, _, text in step[2])
             if any(kind == "assert" for kind, _ in marks):
                 continue
@@ -230,11 +315,7 @@ class Walker:
             goals += [(w, path) for n in nodes for w in self._writes[n].values() if w[0] in reads]
             is_crash = (action.origin.interrupted_by or action.origin.fault) in STOPPING
             actor = nodes[0] if len(nodes) == 1 else choice.actor
-            option = _Option(choice, step, path, nodes if is_crash else (), goals, actor)
-            has_effect = choice.target != state or any(kind in _OUTPUTS for kind, _ in marks)
-            if has_effect or self._is_new(option):
-                options.append(option)
-        return options
+            yield _Option(choice, step, path, nodes if is_crash else (), goals, actor)
 
     def _is_new(self, option: _Option) -> bool:
         return any(path not in self._covered[before] for before, path in option.goals)

@@ -10,7 +10,8 @@ from typing import Any
 
 from dsmc.analyses.testgen.adapter import AdapterError, Mismatch
 from dsmc.analyses.testgen.objects import Member, Node, ObjectAdapter, open_event_loop
-from dsmc.analyses.testgen.tester import PERFORMABLE, Tester, list_faults
+from dsmc.analyses.testgen.saved import read_runs, write_runs
+from dsmc.analyses.testgen.tester import PERFORMABLE, Effort, Tester, list_faults
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import raised_limits
 from dsmc.checker.api import load
@@ -52,6 +53,11 @@ def check_code(
     runs: int = 300,
     depth: int = 60,
     out: Path | str | None = None,
+    min_runs: int = 0,
+    minimise_runs: int = Effort().minimise_runs,
+    require_coverage: bool = False,
+    save: Path | str | None = None,
+    replay: Path | str | None = None,
 ) -> CodeReport:
     """Replay runs of a spec on Python objects. Raises `CodeMismatch` if they behave differently.
 
@@ -59,7 +65,10 @@ def check_code(
     actions, messages, callbacks and labels, and `state` the attributes that equal variables. Runs have
     only the spec's `faults` of the given names. The messages and events in `ignore` are not compared.
     The diagram of a failure goes to the folder `out`, or to the temporary folder.
-    Raises `SpecError` for a bad spec, and `ValueError` for arguments that do not fit it.
+    There are at least `min_runs` runs, and at most `minimise_runs` more to shorten a failing one. That one
+    is written to the file `save`; `replay` takes only the run in such a file. With `require_coverage`,
+    uncovered code raises `AssertionError`.
+    Raises `SpecError` for a bad spec or saved run, and `ValueError` for arguments that do not fit it.
     """
     __tracebackhide__ = True  # for pytest
     jobs = [spec] if isinstance(spec, Job) else load(spec)
@@ -68,17 +77,45 @@ def check_code(
             f"`{spec}` has {len(jobs)} models; pass one of those that `load` returns"
         )
     (job,) = jobs
+    if min_runs < 0 or minimise_runs < 0:
+        raise AdapterError("`min_runs` and `minimise_runs` cannot be negative")
+    if replay and (min_runs or require_coverage):
+        raise AdapterError(
+            "`replay` takes one run, so it excludes `min_runs` and `require_coverage`"
+        )
+    saved = read_runs(Path(replay), [job.name])[job.name] if replay else None
     tester = Tester(job, _select_faults(job, faults), Plan(runs, depth, seed), roles, ignore)
     with open_event_loop() as wait:
-        tester.run(ObjectAdapter(tester.names, roles, steps or {}, state or {}, wait))
+        adapter = ObjectAdapter(tester.names, roles, steps or {}, state or {}, wait)
+        tester.run(adapter, Effort(min_runs, minimise_runs), saved)
     if tester.failure:
-        trace, error = tester.explain_failure(), tester.failure.error
-        cause = None if isinstance(error, Mismatch) else error
-        raise CodeMismatch(trace, _write_diagram(trace, out)) from cause
+        error = tester.failure.error
+        raise _report_failure(tester, job, out, save) from (
+            None if isinstance(error, Mismatch) else error
+        )
     if not tester.calls:
         raise AdapterError("nothing was tested: no run has a step that calls the code")
-    uncovered = (f"{point.span}: {point.name}" for point in tester.list_uncovered())
-    return CodeReport(tester.runs, tester.calls, tuple(uncovered))
+    uncovered = tuple(f"{point.span}: {point.name}" for point in tester.list_uncovered())
+    if require_coverage and (uncovered or tester.list_untested()):
+        untested = (f"nothing was compared for `{one}`" for one in tester.list_untested())
+        raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *untested]))
+    return CodeReport(tester.runs, tester.calls, uncovered)
+
+
+def _report_failure(
+    tester: Tester, job: Job, out: Path | str | None, save: Path | str | None
+) -> CodeMismatch:
+    """Write the files of a failure. One that cannot be written does not hide the failure."""
+    trace = tester.explain_failure()
+    mismatch = CodeMismatch(trace, _write_diagram(trace, out))
+    if tester.stopped:
+        mismatch.add_note(f"not fully minimised: {tester.stopped}")
+    if save:
+        try:
+            write_runs(Path(save), [tester.save_failure(job.name)])
+        except OSError as error:
+            mismatch.add_note(f"the run could not be saved: {error}")
+    return mismatch
 
 
 def _select_faults(job: Job, names: Collection[str]) -> list[FaultLine]:

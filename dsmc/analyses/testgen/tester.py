@@ -6,18 +6,20 @@ from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
+from dsmc.analyses.testgen.activations import Tracker
 from dsmc.analyses.testgen.adapter import Adapter, AdapterError, Mismatch
 from dsmc.analyses.testgen.choose import PassingRun, Walker
 from dsmc.analyses.testgen.cluster import Cluster
 from dsmc.analyses.testgen.probes import Prober, Routine
-from dsmc.analyses.testgen.steps import CHOICE
+from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_run
+from dsmc.analyses.testgen.steps import INTERNAL_CHOICE
 from dsmc.analyses.testgen.vocabulary import Vocabulary
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import Event
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
+from dsmc.base.plurals import many
 from dsmc.checker.coverage.points import Point
 from dsmc.checker.fault_lines import FaultLine, list_fault_lines, list_loss_lines
-from dsmc.engine.machine import State
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -31,6 +33,16 @@ from dsmc.traces.replay import trace_path
 #: The faults that a test can perform. The others act inside the code of a step.
 PERFORMABLE = [name for name in FAULTS if name not in (*THROWING, MISCONFIGURE, MUTATE, OMIT_SEND)]
 _BETWEEN_STEPS = "between steps"
+#: Each round of minimisation removes steps in groups that are so many times smaller.
+_SHRINKING = 4
+_ADVICE = "The code keeps state from an earlier run, or is not deterministic."
+
+
+class Effort(NamedTuple):
+    """The least number of runs of a test, and the most that may try to shorten a failing one."""
+
+    min_runs: int = 0
+    minimise_runs: int = 300
 
 
 class Failure(NamedTuple):
@@ -42,6 +54,13 @@ class Failure(NamedTuple):
     running: int
     #: Why correct code could fail in this way too, if it could.
     doubt: str
+
+    def is_like(self, other: Failure | None) -> bool:
+        """Does another attempt fail in the same step and way? The text of an exception may vary."""
+        if other is None or len(other.run.steps) != len(self.run.steps):
+            return False
+        is_same_text = other.error.args == self.error.args if type(self.error) is Mismatch else True
+        return type(other.error) is type(self.error) and is_same_text
 
 
 class Tester:
@@ -63,6 +82,7 @@ class Tester:
         self._walker = Walker(prober.program, plan)
         self._machine = self._walker.machine
         self._driven: set[Routine] = set()
+        self._is_replay = False
         self.system = self._machine.system
         self.names = Vocabulary(program, self.system, prober.probes, roles, ignore)
         #: The runs that have passed, and the calls and comparisons in them.
@@ -74,20 +94,33 @@ class Tester:
         self.step = 0
         #: The shortest failing run so far.
         self.failure: Failure | None = None
+        #: Whether it failed in the same way when it was repeated; None until that is known.
+        self.is_confirmed: bool | None = None
+        #: Why the failure is not confirmed, and why it is not fully minimised.
+        self._warning = self.stopped = ""
 
-    def run(self, adapter: Adapter, watch: Callable[[], object] = lambda: None) -> None:
-        """Replay runs until one fails, and minimise that one. `watch` is called before each replay.
+    def run(
+        self,
+        adapter: Adapter,
+        effort: Effort,
+        saved: SavedRun | None = None,
+        watch: Callable[[], object] = lambda: None,
+    ) -> None:
+        """Replay runs, or only the saved one, until one fails. Then confirm and minimise that one.
 
-        Raises `AdapterError`, also if the only failures are those that correct code could have too.
+        `watch` is called before each replay. Raises `AdapterError`, also if the only failures are those
+        that correct code could have too, and `Mistakes` if the spec does not have the saved run.
         """
         if any(probe.routine for probe in self.names.probes.values()):
             self._driven = Cluster(self._machine, self.names, adapter).select_driven()
-        doubt = ""
-        for run, _ in self._walker.generate_runs(self.names.probes, self._driven):
-            watch()
-            cluster = Cluster(self._machine, self.names, adapter, self._driven)
-            failure = self._replay(cluster, run)
+        self._adapter, self._watch, self._is_replay = adapter, watch, saved is not None
+        generated = self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
+        runs = [self._restore(saved)] if saved else (run for run, _ in generated)
+        doubt, passed = "", list[PassingRun]()
+        for run in runs:
+            cluster, failure = self._replay(run)
             if failure is None:
+                passed[1:] = [run]  # the first and the latest
                 self.runs += 1
                 self.calls = adapter.calls
                 self.compared += cluster.compared
@@ -97,10 +130,15 @@ class Tester:
                 doubt = failure.doubt
             else:
                 self.failure = failure
-                self._minimise(adapter, watch)
+                self._investigate(failure, passed, 0 if saved else effort.minimise_runs)
                 return
         if doubt:
             raise AdapterError(f"the code cannot be compared with the spec: {doubt}")
+
+    def save_failure(self, model: str) -> SavedRun:
+        """Return the failing run in a form that a later test can replay."""
+        assert self.failure is not None
+        return describe_run(self._machine, self.failure.run, model)
 
     def list_untested(self) -> tuple[str, ...]:
         """Return the roles of which nothing was compared, and the routines that began but never ended."""
@@ -108,16 +146,20 @@ class Tester:
         return (*(role for role in self.names.roles if role not in self._tested), *sorted(routines))
 
     def list_uncovered(self) -> tuple[Point, ...]:
-        """Return the code and the faults of the spec that no run has covered."""
-        return tuple(one for one in self._walker.list_uncovered() if one.span.source.name)
+        """Return the code and the faults of the spec that no run has covered. A replay aims at none."""
+        points = () if self._is_replay else self._walker.list_uncovered()
+        return tuple(one for one in points if one.span.source.name)
 
     def explain_failure(self) -> Trace:
         """Return the failing run, with the difference as its reason."""
         assert self.failure is not None
         (first, probed), error, *_ = self.failure
-        probes = self.names.probes
+
+        def is_added(event: Event) -> bool:
+            return event.text in self.names.probes or event.kind == INTERNAL_CHOICE
+
         steps = [
-            replace(step, events=tuple(event for event in step.events if event.text not in probes))
+            replace(step, events=tuple(event for event in step.events if not is_added(event)))
             for step in probed
         ]
         reason = str(error) if isinstance(error, Mismatch) else f"the code raises {error!r}"
@@ -126,10 +168,17 @@ class Tester:
             headline=f"the code differs from the spec in step {len(steps)}",
             subject="the code",
             verdict="different",
-            reasons=tuple(reason.split("\n")),
+            reasons=(*reason.split("\n"), *filter(None, [self._warning])),
         )
 
-    def _replay(self, cluster: Cluster, run: PassingRun) -> Failure | None:
+    def _restore(self, saved: SavedRun) -> PassingRun:
+        run = find_run(self._walker.cued, saved)
+        self._machine.admit([run.first])
+        return run
+
+    def _replay(self, run: PassingRun) -> tuple[Cluster, Failure | None]:
+        self._watch()
+        cluster = Cluster(self._machine, self.names, self._adapter, self._driven)
         state, self.step = run.first, 0
         try:
             cluster.start(state)
@@ -142,29 +191,44 @@ class Tester:
             raise
         except Exception as error:  # noqa: BLE001 - whatever the code under test raises
             failed = PassingRun(run.first, run.steps[: self.step])
-            return Failure(failed, error, len(cluster.tracker.running), cluster.doubt)
-        return None
+            return cluster, Failure(failed, error, len(cluster.tracker.running), cluster.doubt)
+        return cluster, None
 
-    def _minimise(self, adapter: Adapter, watch: Callable[[], object]) -> None:
-        """Remove steps, with those that depend on them, until the failure needs each one that is left."""
-        assert self.failure is not None
-        machine = self._machine
-        for step in self.failure.run.steps:
-            machine.offer(step.labels)
+    def _investigate(self, failure: Failure, passed: Sequence[PassingRun], budget: int) -> None:
+        """Confirm a failure, and minimise it if it depends on nothing but its own run."""
+        if not failure.is_like(self._replay(failure.run)[1]):
+            self._warning = f"This run had another result when it was repeated. {_ADVICE}"
+        elif any(map(self._fails_again, passed)):
+            self._warning = f"A run that had passed failed when it was repeated. {_ADVICE}"
+        self.is_confirmed = not self._warning
+        if self.is_confirmed and budget:
+            shortest = self._minimise(failure, budget)
+            if shortest is not failure and not shortest.is_like(self._replay(shortest.run)[1]):
+                self.failure, self.stopped = failure, "a shorter run failed only once"
+
+    def _fails_again(self, passed: PassingRun) -> bool:
+        self._machine.admit([passed.first])  # each run samples other initial states
+        return self._replay(passed)[1] is not None
+
+    def _minimise(self, failure: Failure, budget: int) -> Failure:
+        """Remove ever fewer steps at a time, until the failure needs each one or the budget is spent."""
+        size, spent = len(failure.run.steps), 0
         while True:
-            length = len(self.failure.run.steps)
-            for number in reversed(range(length)):
-                first, steps = self.failure.run
-                if number < len(steps):
-                    watch()
-                    state = steps[number - 1].target if number else first
-                    shorter = [*steps[:number], *_follow(machine, state, steps[number + 1 :])]
-                    cluster = Cluster(machine, self.names, adapter, self._driven)
-                    found = self._replay(cluster, PassingRun(first, shorter))
-                    if found and not found.doubt and found.running <= self.failure.running:
-                        self.failure = found
-            if len(self.failure.run.steps) == length:
-                return
+            size, length = max(size // _SHRINKING, 1), len(failure.run.steps)
+            for start in reversed(range(0, length, size)):
+                if start >= len(failure.run.steps):
+                    continue
+                if spent == budget:
+                    self.stopped = f"limit of {many(budget, 'run')}"
+                    return failure
+                spent += 1
+                tracker = Tracker(self._machine, self.names.probes, self._driven)
+                shorter = self._walker.omit_steps(failure.run, range(start, start + size), tracker)
+                found = self._replay(shorter)[1]
+                if found and not found.doubt and found.running <= failure.running:
+                    self.failure = failure = found
+            if size == 1 and len(failure.run.steps) == length:
+                return failure
 
 
 def list_faults(job: Job) -> list[FaultLine]:
@@ -180,15 +244,3 @@ def _keep_faults(job: Job, lines: Sequence[FaultLine]) -> Program:
         words = map(ast.Word, _BETWEEN_STEPS.split() if can_interrupt else ())
         faults.append(replace(line.clause, parts=(*line.clause.parts, *words)))
     return derive(job, faults=faults, rewrite=make_reliable).program
-
-
-def _follow(machine: PythonMachine, state: State, steps: Sequence[TracedStep]) -> list[TracedStep]:
-    """Take those of the steps that are still possible, with the same choices if possible."""
-    taken = []
-    for old in steps:
-        options = [new for new in machine.follow_key(state, old.key) if new.target is not None]
-        choices = [event for event in old.events if event.kind == CHOICE]
-        if options:
-            taken.append(max(options, key=lambda new: sum(one in new.events for one in choices)))
-            state = taken[-1].target
-    return taken

@@ -140,3 +140,21 @@ class RandomisedMachine(SampledMachine):
         literals = (e.value for root in roots for e in x.walk(root) if isinstance(e, x.Lit))
         constants = {value for value in literals if type(value) is int and abs(value) >= NARROW}
         return sorted({constant + step for constant in constants for step in (-1, 0, 1)})
+
+
+class AdvancingMachine(RandomisedMachine):
+    """A wide choice also takes values a little above the smallest of a path, as a clock does.
+
+    Their distances have any order of magnitude, whereas nearly all uniform values have the largest.
+    """
+
+    def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
+        values, random = super()._draw(state, count, of, ends), self._generator
+        if ends:
+            known = (*self._find_witnesses(state).values.get(of, ()), ends[0])
+            bases, bits = [n for n in known if isinstance(n, int)], (ends[1] - ends[0]).bit_length()
+            values += (
+                random.choice(bases) + random.getrandbits(random.randint(0, bits))
+                for _ in range(count)
+            )
+        return values

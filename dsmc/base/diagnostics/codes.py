@@ -946,6 +946,16 @@ CODES: dict[str, Page] = {
         "No run called the program under test, or its steps had no message, event, result or state"
         " to compare. Such a test would pass with any program.",
     ),
+    "D796": Page(
+        "the file is not a saved mismatch",
+        "`dsmc drive --replay` takes a file that `--save` wrote for the same model. This one cannot be"
+        " read, has another format, or has no run for the model.",
+    ),
+    "D797": Page(
+        "the spec does not have the saved run",
+        "A saved run lists the arguments, messages, events and changed variables of each step. The"
+        " spec has no such step, because the spec, its constants or its faults have changed.",
+    ),
     "D801": Page(
         "message is never received",
         "No role has a handler or `receive` for this message, so it stays in flight forever. On a"

@@ -21,10 +21,12 @@ from dsmc.cli.options import (
     SURPRISE,
     Duration,
     models,
+    or_mistakes,
 )
 from dsmc.cli.pictures import TRACE_FORMAT, update_traces
 from dsmc.cli.running import Reporter, each
 from dsmc.cli.viewing import page_options
+from dsmc.cli.writing import write_all
 from dsmc.engine.stop import catch_stop, raise_stop
 
 if TYPE_CHECKING:
@@ -64,6 +66,12 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
     help="Maximum number of runs. The test ends earlier once they cover nothing new.",
 )
 @click.option(
+    "--min-runs",
+    type=click.IntRange(1),
+    metavar="N",
+    help="Take at least N runs, even if they cover nothing new or exceed --runs.",
+)
+@click.option(
     "--depth",
     type=click.IntRange(1, 1 << 31),
     default=60,
@@ -72,6 +80,31 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
     help="Maximum number of steps per run.",
 )
 @SEED
+@click.option(
+    "--require-coverage",
+    is_flag=True,
+    help="Exit with 1 if some code or fault is not covered, or nothing is compared for a role.",
+)
+@click.option(
+    "--minimise-runs",
+    type=click.IntRange(0),
+    default=300,
+    show_default=True,
+    metavar="N",
+    help="Maximum number of runs that try to shorten a mismatch.",
+)
+@click.option(
+    "--save",
+    type=click.Path(path_type=Path, dir_okay=False),
+    metavar="FILE",
+    help="If the program differs, write the run to FILE.",
+)
+@click.option(
+    "--replay",
+    type=click.Path(path_type=Path, dir_okay=False),
+    metavar="FILE",
+    help="Take only the run that --save wrote to FILE.",
+)
 @click.option(
     "--start-timeout",
     type=Duration(0, min_open=True),
@@ -106,8 +139,13 @@ def drive(
     roles: tuple[str, ...],
     ignore: tuple[str, ...],
     runs: int,
+    min_runs: int | None,
     depth: int,
     seed: int,
+    require_coverage: bool,
+    minimise_runs: int,
+    save: Path | None,
+    replay: Path | None,
     start_timeout: float,
     step_timeout: float,
     out: Path | None,
@@ -123,6 +161,8 @@ def drive(
     """
     from dsmc.analyses.testgen.external import api
     from dsmc.analyses.testgen.external.protocol import Timeouts
+    from dsmc.analyses.testgen.saved import SavedRun, read_runs, write_runs
+    from dsmc.analyses.testgen.tester import Effort
     from dsmc.base.diagnostics import Mistakes
     from dsmc.cli.process.progress import progress
     from dsmc.engine.simulate import Plan
@@ -130,30 +170,42 @@ def drive(
     from dsmc.reports.commands.drive import build_case, build_data, build_document, get_basis
     from dsmc.reports.junit import write_junit_file
 
+    if replay and (min_runs or require_coverage):
+        raise click.UsageError("--replay cannot be combined with --min-runs or --require-coverage.")
+    saved: dict[str, SavedRun] = {}
+    if replay:
+        saved = or_mistakes(lambda: read_runs(replay, [job.name for job in jobs]), junit=junit)
+    selected = [job for job in jobs if job.name in saved] if replay else jobs
+    effort, mismatches = Effort(min_runs or 0, minimise_runs), list[SavedRun]()
     target = api.Target(command, roles, ignore, Timeouts(start_timeout, step_timeout))
     cases: list[Case] = []
 
     def test(job: Job) -> DriveReport:
+        demands = api.Demands(effort, require_coverage, saved.get(job.name))
         try:
             with catch_stop() as caught, progress(job.name or job.path.stem) as watch:
-                report = api.drive(job, target, Plan(runs, depth, seed), watch)
+                report = api.drive(job, target, Plan(runs, depth, seed), watch, demands)
         except Mistakes as mistakes:
-            cases.append(build_error_case(job, mistakes))
+            cases.append(build_error_case(job.path, job.name, mistakes))
             raise
         if caught.reason:
-            cases.append(build_error_case(job, caught.reason))
+            cases.append(build_error_case(job.path, job.name, caught.reason))
             raise_stop(caught.reason)
         if junit:
             cases.append(build_case(report))
+        if report.saved:
+            mismatches.append(report.saved)
         return report
 
     reporter = Reporter(build_document, build_data, as_json, out, update_traces)
     try:
-        sys.exit(each(jobs, test, _choose_code, reporter, get_basis))
+        sys.exit(each(selected, test, _choose_code, reporter, get_basis))
     finally:
-        if junit:
-            write_junit_file(junit, cases)
+        write_all(
+            lambda: write_junit_file(junit, cases) if junit else None,
+            lambda: write_runs(save, mismatches) if save and mismatches else None,
+        )
 
 
 def _choose_code(report: DriveReport) -> int:
-    return SURPRISE if report.trace else LIMIT if report.stopped else OK
+    return SURPRISE if report.trace or report.lacks_coverage else LIMIT if report.stopped else OK

@@ -37,10 +37,14 @@ def build_document(report: DriveReport) -> Document:
     counts = [
         many(report.compared[k], noun) for k, noun in _COMPARED.items() if k in report.compared
     ]
+    runs = (
+        f"{many(report.runs, 'run')} of up to {many(plan.depth, 'step')} passed (seed {plan.seed})"
+    )
+    if report.demands.saved:
+        runs = f"{report.runs} of 1 saved run passed"
     notes: list[str | Alert] = [
         show_controls(f"program: {shlex.join(target.command)}"),
-        f"{many(report.runs, 'run')} of up to {many(plan.depth, 'step')} passed (seed {plan.seed}),"
-        f" with {many(report.calls, 'call')}, in {report.seconds:.2f} s",
+        f"{runs}, with {many(report.calls, 'call')}, in {report.seconds:.2f} s",
     ]
     if counts:
         notes.append(f"compared: {', '.join(counts)}")
@@ -64,9 +68,11 @@ def build_data(report: DriveReport) -> dict[str, Any]:
         "file": str(report.job.path),
         "spec": report.system.title,
         "model": report.job.name,
-        "as_expected": report.verdict is Verdict.HOLDS,
+        "as_expected": report.verdict is Verdict.HOLDS and not report.lacks_coverage,
         "verdict": _WORDS[report.verdict],
         "stopped": report.stopped,
+        "confirmed": report.is_confirmed,
+        "replayed": report.demands.saved is not None,
         "protocol": VERSION,
         "command": list(report.target.command),
         "roles": list(report.target.roles),
@@ -99,6 +105,8 @@ def build_case(report: DriveReport) -> Case:
         detail = "\n".join(report.trace.reasons)
         finding = Finding("mismatch", report.trace.headline, NOWHERE, detail=detail)
     job, status = report.job, _STATUSES[report.verdict]
+    if report.lacks_coverage:
+        finding, status = Finding("coverage", message, NOWHERE), Status.FAILED
     text = render_text(build_document(report), get_basis(report))
     return Case(job.path, job.name, status, (finding,), seconds=report.seconds, text=text)
 
@@ -106,5 +114,9 @@ def build_case(report: DriveReport) -> Case:
 def _qualify_verdict(report: DriveReport) -> str:
     if report.trace:
         note = report.stopped and f" (not fully minimised: {report.stopped})"
+        if report.is_confirmed is False:
+            note = " (not confirmed by a second run)"
         return f" in step {report.trace.length}{note}"
+    if report.lacks_coverage:
+        return ", but the required coverage is not reached"
     return report.stopped and f" ({report.stopped})"

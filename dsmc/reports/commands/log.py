@@ -51,7 +51,7 @@ def write_junit(path: Path | None, job: Job, result: LogReport | Mistakes | str)
             job.path, job.name, status, (finding,), seconds=result.seconds, text=f"{result}\n"
         )
     else:
-        case = build_error_case(job, result)
+        case = build_error_case(job.path, job.name, result)
     write_junit_file(path, [case])
 
 

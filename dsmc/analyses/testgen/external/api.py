@@ -12,7 +12,8 @@ from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.protocol import ProgramAdapter, Timeouts
 from dsmc.analyses.testgen.external.support import check_faults, check_processes, check_start_blocks
-from dsmc.analyses.testgen.tester import Tester, list_faults
+from dsmc.analyses.testgen.saved import SavedRun
+from dsmc.analyses.testgen.tester import Effort, Tester, list_faults
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
@@ -46,6 +47,14 @@ class Target(NamedTuple):
     timeouts: Timeouts
 
 
+class Demands(NamedTuple):
+    """What a test must do beyond its plan. With a `saved` run, it takes that one alone."""
+
+    effort: Effort
+    requires_coverage: bool
+    saved: SavedRun | None
+
+
 class DriveReport(Frozen):
     """The outcome of a test. `runs`, `calls` and `compared` count what agreed with the spec."""
 
@@ -65,6 +74,16 @@ class DriveReport(Frozen):
     #: Why the test ended early or, if there is a trace, why its minimisation did.
     stopped: str
     seconds: float
+    demands: Demands
+    #: The run of the trace for a later replay, and whether a second attempt had the same mismatch.
+    saved: SavedRun | None
+    is_confirmed: bool | None
+
+    @property
+    def lacks_coverage(self) -> bool:
+        """Whether the program conforms, but in runs that cover less than is required."""
+        has_gaps = bool(self.uncovered or self.untested)
+        return self.demands.requires_coverage and has_gaps and self.verdict is Verdict.HOLDS
 
     @property
     def verdict(self) -> Verdict:
@@ -84,20 +103,21 @@ class DriveReport(Frozen):
         return cause_of(self.stopped) is Cause.INTERRUPTED
 
 
-def drive(job: Job, target: Target, plan: Plan, watch: Watcher) -> DriveReport:
+def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands) -> DriveReport:
     """Take a program through the runs of a spec. Raises `Mistakes` for a bad spec or program."""
     began = time.monotonic()
     roles = target.roles or [role.name for role in unchosen(job).roles] or [TOP_LEVEL]
     target = target._replace(roles=tuple(dict.fromkeys(roles)))
     tester, configuration = _prepare_tester(job, target, plan), evaluate_configuration(job)
     with catch_stop() as caught:
-        problem = _test_program(job, tester, target, watch)
-    trace = None
+        problem = _test_program(job, tester, target, demands, watch)
+    trace = saved = None
     if tester.failure:
         if not isinstance(tester.failure.error, Mismatch):
             raise tester.failure.error  # dsmc's own, since the program runs in another process
         with overtime():
             trace = replace(tester.explain_failure(), name=_TRACE_NAME)
+            saved = tester.save_failure(job.name)
     elif not caught.reason:
         _require_comparisons(tester)
     return DriveReport(
@@ -112,8 +132,11 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher) -> DriveReport:
         tester.list_uncovered(),
         tester.list_untested(),
         trace,
-        caught.reason or problem,
+        caught.reason or problem or tester.stopped,
         time.monotonic() - began,
+        demands,
+        saved,
+        tester.is_confirmed,
     )
 
 
@@ -133,7 +156,9 @@ def _reject_setup(error: AdapterError) -> Mistakes:
     return Mistakes((Diagnostic("D790", show_controls(str(error)), NOWHERE),))
 
 
-def _test_program(job: Job, tester: Tester, target: Target, watch: Watcher) -> str:
+def _test_program(
+    job: Job, tester: Tester, target: Target, demands: Demands, watch: Watcher
+) -> str:
     """Run the test. Return the error that cut minimisation short, if any, since the mismatch stands."""
 
     def show_progress() -> None:
@@ -152,7 +177,7 @@ def _test_program(job: Job, tester: Tester, target: Target, watch: Watcher) -> s
             encoded = {name: values.encode(one.type, one.value) for name, one in constants}
             adapter.greet(tester.system.title, encoded)
             place = None
-            tester.run(adapter, show_progress)
+            tester.run(adapter, demands.effort, demands.saved, show_progress)
             if not tester.failure:
                 place, adapter.request = "after the last run", {}
                 process.finish()

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import os
 import queue
+import shutil
 import signal
 import subprocess
 import sys
 import threading
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
+from functools import partial
 from typing import IO, Self
 
 import psutil
@@ -30,6 +32,7 @@ _TICK = 0.05
 _GRACE = 0.5
 #: Seconds that the program has to end by itself after the last run, or once its output has ended.
 _EXIT_SECONDS = 2.0
+_BATCH_SYNTAX = frozenset('"%!^&|<>\r\n')
 
 
 class ProgramError(AdapterError):
@@ -115,9 +118,13 @@ class Process:
         command, pipe = self._command, subprocess.PIPE
         if sys.platform == "win32":
             flags = subprocess.CREATE_NEW_PROCESS_GROUP
-            return subprocess.Popen(  # noqa: S603 - the user's own command
-                command, stdin=pipe, stdout=pipe, stderr=pipe, creationflags=flags
+            start = partial(
+                subprocess.Popen, stdin=pipe, stdout=pipe, stderr=pipe, creationflags=flags
             )
+            try:
+                return start(command)
+            except FileNotFoundError:
+                return start(resolve_launcher(command))
         reader, writer = os.pipe()
         stack.callback(os.close, writer)
         try:
@@ -130,6 +137,7 @@ class Process:
                 start_new_session=True,
             )
             kill_on_close(reader, -child.pid)  # even if this process is killed
+            _start_guard(stack, reader, child.pid)
         finally:
             os.close(reader)
         return child
@@ -190,6 +198,38 @@ class Process:
             self._child.wait()
         for thread in self._threads:
             thread.join(_GRACE)
+
+
+def resolve_launcher(command: Sequence[str]) -> list[str]:
+    """Replace a name such as `npx` by its batch file, which Windows does not find by itself.
+
+    Raises `ValueError` for an argument that the interpreter of batch files would take for a command.
+    """
+    name, *arguments = command
+    found = next(filter(None, (shutil.which(name + one) for one in (".cmd", ".bat"))), None)
+    if found and not _BATCH_SYNTAX.isdisjoint("".join(arguments)):
+        raise ValueError(
+            'it is a batch file, whose arguments cannot contain any of " % ! ^ & | < >'
+        )
+    return [found or name, *arguments]
+
+
+def _start_guard(stack: ExitStack, reader: int, group: int) -> None:
+    """Start a process that kills a process group once a pipe loses its writer.
+
+    The kernel does that only on Linux, and only while the program keeps the pipe open, which `ssh` does not.
+    """
+    script, none = 'read -r _; kill -s KILL -- "-$0"', subprocess.DEVNULL
+    with suppress(OSError):  # a system without a shell
+        guard = subprocess.Popen(  # noqa: S603 - a fixed script
+            ["/bin/sh", "-c", script, str(group)],
+            stdin=reader,
+            stdout=none,
+            stderr=none,
+            start_new_session=True,
+        )
+        stack.callback(guard.wait)
+        stack.callback(guard.kill)
 
 
 def _require(pipe: IO[bytes] | None) -> IO[bytes]:

@@ -1,0 +1,212 @@
+"""Saves the run of a mismatch as JSON, and finds it again in a spec. docs/design/formats.md has the format.
+
+A step is described by what happens in it, and not by its action's generated name, which has a line
+number. So a saved run stays valid while the spec is edited in ways that leave this run alone.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from dsmc.analyses.testgen.choose import PassingRun
+from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue, make_start_cue
+from dsmc.analyses.testgen.external.values import encode
+from dsmc.analyses.testgen.steps import describe_events, list_acting, list_arguments, list_choices
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.escaping import show_controls
+from dsmc.base.files import format_json, write_named_file
+from dsmc.base.limits import poll
+from dsmc.base.source import NOWHERE
+from dsmc.engine.machine import State
+from dsmc.ir import types as t
+from dsmc.ir.stmt import EMIT
+from dsmc.ir.system import Purpose
+
+FORMAT = "dsmc-mismatch-1"
+#: The title of the entry for the initialisation, which precedes those of the steps.
+_START = "start"
+
+
+class SavedRun(NamedTuple):
+    """The run of one model, which has no name if the spec has no models. Its steps are JSON data."""
+
+    model: str
+    steps: Sequence[dict[str, Any]]
+
+
+def write_runs(path: Path, runs: Sequence[SavedRun]) -> None:
+    """Write the runs, and create the file's folder. Raises `OSError`."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_named_file(path, format_json({"format": FORMAT, "runs": [one._asdict() for one in runs]}))
+
+
+def read_runs(path: Path, models: Sequence[str]) -> dict[str, SavedRun]:
+    """Return the runs that a file has for these models. Raises `Mistakes`, also if it has none."""
+    try:
+        data = json.loads(path.read_bytes())
+    except OSError as error:
+        raise _reject_file(path, error.strerror or "it cannot be read") from None
+    except (ValueError, RecursionError) as error:
+        raise _reject_file(path, f"it is not valid JSON ({error})") from None
+    match data:
+        case {"format": str(name)} if name != FORMAT:
+            raise _reject_file(path, f"it has the format `{name[:80]}`, and not `{FORMAT}`")
+        case {"format": str(), "runs": list(entries)} if all(map(_is_run, entries)):
+            runs = {one["model"]: SavedRun(one["model"], one["steps"]) for one in entries}
+        case _:
+            raise _reject_file(path, f"it does not have the keys of the format `{FORMAT}`")
+    if len(runs) < len(entries):
+        raise _reject_file(path, "it has several runs of one model")
+    if runs.keys().isdisjoint(models):
+        saved = ", ".join(f"the model `{one[:80]}`" if one else "a plain spec" for one in runs)
+        raise _reject_file(path, f"it has a run only for {saved}" if runs else "it has no run")
+    return {model: runs[model] for model in models if model in runs}
+
+
+def describe_run(machine: PythonMachine, run: PassingRun, model: str) -> SavedRun:
+    """Return the description of each step of a run."""
+    states = (run.first, *(step.target for step in run.steps))
+    steps = map(partial(_describe_step, machine), states, run.steps)
+    return SavedRun(model, [_describe_start(machine, run.first), *steps])
+
+
+def find_run(machine: CuedMachine, saved: SavedRun) -> PassingRun:
+    """Return a run that has the saved description. Raises `Mistakes` if the spec has none."""
+    start, *entries = saved.steps
+    states = machine.list_starts(partial(_find_wide_value, start))
+    runs = {
+        one: PassingRun(one, []) for one in states if _agree(_describe_start(machine, one), start)
+    }
+    if not runs:
+        raise _reject_step("its initial state")
+    for number, entry in enumerate(entries, 1):
+        runs = {
+            step.target: PassingRun(run.first, [*run.steps, step])
+            for state, run in runs.items()
+            for step in _list_steps(machine, state, entry)
+        }
+        if not runs:
+            raise _reject_step(f"its step {number}, `{entry['step'][:80]}`")
+    return next(iter(runs.values()))
+
+
+def _list_steps(machine: CuedMachine, state: State, entry: dict[str, Any]) -> Iterator[TracedStep]:
+    """Yield the steps that fit a description. Several may, such as those of two idle threads."""
+    poll()
+    for action in machine.system.actions:
+        if action.origin.title == entry["step"]:
+            for _, raw in machine.list_steps(state, action, partial(_find_wide_value, entry)):
+                step = machine.decode_step(raw)
+                if _agree(_describe_step(machine, state, step), entry):
+                    yield step
+
+
+def _agree(found: dict[str, Any], saved: dict[str, Any]) -> bool:
+    """Variables that only one of them has are ignored, so that a spec can gain or lose some."""
+    new, old = found["variables"], saved["variables"]
+    are_alike = all(old.get(name, value) == value for name, value in new.items())
+    return are_alike and all(saved.get(key) == found[key] for key in found.keys() - {"variables"})
+
+
+def _describe_start(machine: PythonMachine, state: State) -> dict[str, Any]:
+    cue = make_start_cue(machine.starts[state])
+    return {"step": _START, **_describe_cue(machine, cue, {}, machine.decode(state))}
+
+
+def _describe_step(machine: PythonMachine, before: State, step: TracedStep) -> dict[str, Any]:
+    action, system = step.action, machine.system
+    acting = list_acting(system, action, [value for _, value, _ in step.labels])
+    return {
+        "step": action.origin.title,
+        "role": action.origin.role,
+        "nodes": list(acting),
+        "arguments": list_arguments(step, encode),
+        **_describe_cue(
+            machine, make_cue(step), machine.decode(before), machine.decode(step.target)
+        ),
+    }
+
+
+def _describe_cue(
+    machine: PythonMachine, cue: Cue, before: dict[str, t.Value], after: dict[str, t.Value]
+) -> dict[str, Any]:
+    declared = Purpose.DECLARED.select(machine.system.variables)
+    known = {event.name for event in machine.system.events}
+    events = [one for one in cue.events if one.kind != EMIT or one.text in known]
+    return {
+        "choices": list_choices(events, encode),
+        "events": list(describe_events(events, machine.system, encode)),
+        "variables": {
+            name: encode(one.type, after[name])
+            for name, one in declared.items()
+            if not one.is_hidden and before.get(name) != after[name]
+        },
+        "wide": [[one.name, _flatten(one.value)] for one in cue.list_wide_decisions()],
+    }
+
+
+def _flatten(value: t.Value) -> Any:
+    """Return a value as nested arrays of integers. Each integer is a string, so no tool rounds it."""
+    if isinstance(value, tuple | frozenset):
+        return list(map(_flatten, value if isinstance(value, tuple) else sorted(value)))
+    return str(int(value))
+
+
+def _find_wide_value(entry: dict[str, Any], name: str, of: t.Type, turn: int) -> t.Value | None:
+    """See `WideValues`. A value that does not fit the type counts as missing, so the step will not agree."""
+    try:
+        return _unflatten(of, [data for own, data in entry["wide"] if own == name][turn])
+    except (ValueError, TypeError, IndexError):
+        return None
+
+
+def _unflatten(of: t.Type, data: Any) -> t.Value:
+    """Raises `ValueError`, `TypeError` or `IndexError`."""
+    if isinstance(of, t.VARIANTS):
+        case = _unflatten(t.Int(0, len(t.cases(of)) - 1), data[0])
+        fields = zip(t.field_types(of, case), data[1:], strict=True)
+        return (case, *(_unflatten(*pair) for pair in fields))
+    if isinstance(of, t.SCALARS):
+        low = of.low if isinstance(of, t.Int) else 0
+        if not 0 <= int(data) - low < (t.size(of) or 0):
+            raise ValueError(data)
+        return int(data)
+    parts = tuple(_unflatten(t.parts(of)[-1], one) for one in data)
+    if isinstance(of, t.Set):
+        return frozenset(parts)
+    is_map = isinstance(of, t.Map)
+    most = t.size(t.parts(of)[0]) if is_map else getattr(of, "bound", None)
+    if len(parts) > (most or 0) or (is_map and len(parts) != most):
+        raise ValueError(data)
+    return parts
+
+
+def _is_run(data: Any) -> bool:
+    match data:
+        case {"model": str(), "steps": [_, *_] as steps}:
+            return all(map(_is_step, steps))
+    return False
+
+
+def _is_step(data: Any) -> bool:
+    match data:
+        case {"step": str(), "variables": dict(), "wide": list()}:
+            return True
+    return False
+
+
+def _reject_file(path: Path, reason: str) -> Mistakes:
+    message = show_controls(f"cannot replay `{path}`: {reason}")
+    help = "give a file that `--save` wrote for this spec and model"
+    return Mistakes((Diagnostic("D796", message, NOWHERE, help=help),))
+
+
+def _reject_step(step: str) -> Mistakes:
+    message = show_controls(f"the spec does not have the saved run: it cannot take {step}")
+    help = "use the constants and faults with which it was saved; if the spec has changed, save a new run"
+    return Mistakes((Diagnostic("D797", message, NOWHERE, help=help),))
