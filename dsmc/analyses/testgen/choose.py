@@ -116,6 +116,7 @@ class Walker:
 
             self._sampled = randomised.AdvancingMachine(system, plan.seed)
         self.machine, self.cued = self._sampled or PythonMachine(system), CuedMachine(system)
+        self._pacer = Pacer(system, plan.depth)
         self._boundaries: BoundaryPlanner | None = None
         if list_wide_choices(system):
             from dsmc.analyses.testgen import boundaries
@@ -222,7 +223,7 @@ class Walker:
         schedule = SCHEDULERS[self._plan.scheduler](random, depth)
         cycle = self.tried // _RANDOM_INTERVAL if self._boundaries else self.tried
         interval = _FAULT_INTERVALS[cycle % len(_FAULT_INTERVALS)]
-        pacer = Pacer(self.machine.system, depth, is_gradual=self.tried % 2 == 1)
+        self._pacer.begin_run(is_gradual=not cues and self.tried % 2 == 1)
         self._latest.clear()
         self._writes.clear()
         values = self.machine.decode(state)
@@ -232,7 +233,7 @@ class Walker:
             if option is None:
                 cues, options = (), self._list_options(state)
                 if self._boundaries:
-                    allowed = pacer.allow([(one.choice, one.step) for one in options])
+                    allowed = self._pacer.allow([(one.choice, one.step) for one in options])
                     options = list(compress(options, allowed))
                 if tracker.running:
                     options = self._continue_routines(state, options, tracker)
@@ -242,7 +243,7 @@ class Walker:
                 return
             step = self.machine.decode_step(option.step)
             tracker.split(state, step)
-            pacer.record(option.step)
+            self._pacer.record(option.choice)
             state, before, values = step.target, values, self.machine.decode(step.target)
             self._record(option, before, values)
             yield step, option.path

@@ -5,8 +5,10 @@ Nothing marks a choice as a time, so the rules apply to every wide integer that 
 
 from __future__ import annotations
 
-from collections import Counter
+import math
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from typing import TypeAlias
 
 from dsmc.analyses.testgen.steps import CHOICE, INTERNAL_CHOICE
 from dsmc.backends.codec import decode
@@ -16,49 +18,71 @@ from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.width import has_wide_integer, is_wide_domain
 
-#: A value is extreme if it lies beyond this share of its range, counted from the value nearest to zero.
-_EXTREME = 63 / 64
-#: How many steps of one action may choose an extreme value in a run that is not gradual.
-_MOST_EXTREMES = 3
+#: An action is stuck if its values span less than this share of the most that they have ever spanned.
+_STUCK = 1 / 64
+#: How often a run takes a stuck action before it leaves it alone.
+_MOST_STUCK_STEPS = 3
+
+#: The number of an action, and the node that takes it.
+_Source: TypeAlias = tuple[int, int]
 
 
 class Pacer:
-    """Selects the steps of one run by the size of their wide values.
+    """Selects the steps of runs by the size of their wide values, measured as shares of their ranges.
 
     In a gradual run, a value exceeds the smallest one offered by so little that all steps together
-    could just cross the range. Any other run takes values of any size, but only a few extreme ones.
+    could just cross the range. Any other run takes values of any size, but soon drops an action that
+    has hardly any values left.
     """
 
-    def __init__(self, system: System, depth: int, *, is_gradual: bool) -> None:
-        self._stride, self._is_gradual = 1 / depth, is_gradual
-        self._extremes: Counter[int] = Counter()
+    def __init__(self, system: System, depth: int) -> None:
+        self._stride, self._is_gradual = 1 / depth, False
         self._parameters = [
             [(n, one.type) for n, one in enumerate(action.params) if is_wide_domain(one.domain)]
             for action in system.actions
         ]
+        self._widest: dict[_Source, float] = defaultdict(float)
+        #: For each action that is stuck in the current run, the steps that it has taken since.
+        self._stuck_steps: dict[_Source, int] = {}
+
+    def begin_run(self, *, is_gradual: bool) -> None:
+        """Forget the previous run."""
+        self._is_gradual, self._stuck_steps = is_gradual, {}
 
     def allow(self, steps: Sequence[tuple[Choice, RawStep]]) -> list[bool]:
         """Return for each step from a state whether the run may take it."""
-        shares = [(choice, self._measure(step)) for choice, step in steps]
-        if not self._is_gradual:
-            spent = {action for action, count in self._extremes.items() if count >= _MOST_EXTREMES}
-            return [share <= _EXTREME or choice.action not in spent for choice, share in shares]
-        least: dict[tuple[int, int], float] = {}
-        for (action, actor, _), share in shares:
-            least[action, actor] = min(share, least.get((action, actor), share))
-        return [share <= least[one.action, one.actor] + self._stride for one, share in shares]
+        measured = [((one.action, one.actor), self._measure(step)) for one, step in steps]
+        offered: dict[_Source, list[float]] = defaultdict(list)
+        for source, share in measured:
+            if share is not None:
+                offered[source].append(share)
+        limits = {source: self._find_limit(source, shares) for source, shares in offered.items()}
+        return [share is None or share <= limits[source] for source, share in measured]
 
-    def record(self, step: RawStep) -> None:
+    def record(self, choice: Choice) -> None:
         """Note that the run takes a step."""
-        self._extremes[step[0]] += self._measure(step) > _EXTREME
+        if (source := (choice.action, choice.actor)) in self._stuck_steps:
+            self._stuck_steps[source] += 1
 
-    def _measure(self, step: RawStep) -> float:
-        """Return the largest share of its range that a chosen integer has."""
+    def _find_limit(self, source: _Source, shares: Sequence[float]) -> float:
+        """Return the largest share that an action may choose now, and note whether it is stuck."""
+        if self._is_gradual:
+            return min(shares) + self._stride
+        span = max(shares) - min(shares)
+        self._widest[source] = max(self._widest[source], span)
+        if span >= self._widest[source] * _STUCK:
+            self._stuck_steps.pop(source, None)
+        elif self._stuck_steps.setdefault(source, 0) >= _MOST_STUCK_STEPS:
+            return -math.inf
+        return math.inf
+
+    def _measure(self, step: RawStep) -> float | None:
+        """Return the largest share of its range that a chosen integer has, if the step chooses one."""
         action, labels, events, _ = step
         chosen = [(of, labels[n]) for n, of in self._parameters[action]]
         chosen += [(e[2][0], e[1][0]) for e in events if e[0] in (CHOICE, INTERNAL_CHOICE)]
         values = ((of, decode(of, register)) for of, register in chosen)
-        return max((share for pair in values for share in _list_shares(*pair)), default=0)
+        return max((share for pair in values for share in _list_shares(*pair)), default=None)
 
 
 def _list_shares(of: t.Type, value: t.Value) -> Iterator[float]:

@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from dsmc.analyses.testgen.external.process import resolve_launcher
 from tests.analyses.drive.conftest import run
 from tests.support.processes import find_worker, heed_interrupts, lives, until
 
@@ -139,6 +140,16 @@ def test_the_command_is_not_given_to_a_shell(spec, tmp_path):
     assert not (tmp_path / "made").exists()
 
 
+def test_a_batch_file_is_found_but_gets_no_command_as_an_argument(tmp_path, monkeypatch):
+    launcher = tmp_path / "npx.cmd"
+    launcher.touch(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert resolve_launcher(["npx", "tsx", "a b.ts"]) == [str(launcher), "tsx", "a b.ts"]
+    assert resolve_launcher(["other", "a&b"]) == ["other", "a&b"]
+    with pytest.raises(ValueError, match="batch file"):
+        resolve_launcher(["npx", "a&b"])
+
+
 EARLY = "message M synchronous\nrole A { start { send M to B } }\nrole B { on M { skip } }"
 UNLABELLED = (
     "message M\nevent e\nrole A { var b: bool; process { BODY } }\nrole B { on M { skip } }"
@@ -229,7 +240,8 @@ def test_no_process_is_left_behind(drive, tmp_path, code, end, options, exit_cod
 )
 def test_no_process_outlives_a_signal(spec, program, tmp_path, victim, name, text):
     sessions = [False] if name == "SIGKILL" else [False, True]
-    code = f"SESSIONS = {sessions}{FAMILY}" + in_first_step("publish(); time.sleep(600)")
+    stall = "os.closerange(3, 256); publish(); time.sleep(600)"  # as ssh does
+    code = f"SESSIONS = {sessions}{FAMILY}" + in_first_step(stall)
     command = [sys.executable, "-m", "dsmc", "drive", spec(PING), "--step-timeout", "600", "--"]
     with subprocess.Popen(
         [*command, *program(code)],
