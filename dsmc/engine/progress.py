@@ -16,6 +16,9 @@ from dsmc.engine.outcome import Run
 #: The distance between milestones: at least this many transitions, and this fraction of all so far.
 _LEAST, _FRACTION = 1 << 12, 16
 
+#: The work (see `base.work`) of a transition of the symbolic engine in Python, without the solver.
+SYMBOLIC_TRANSITION = 1.5e-4
+
 #: Returns the run that decided a property, if it can be had while the search is paused.
 FindRun: TypeAlias = Callable[[int], Run | None]
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 
 from dsmc.backends.choices import check_actions
 from dsmc.backends.python.enumeration import is_too_wide
@@ -60,14 +60,8 @@ def open_space(
     """
     requested, note = time.perf_counter(), ""
     if config.engine == "symbolic":
-        from dsmc.search.symbolic.space import SymbolicSpace
-
-        spaces = config.paused.spaces if config.paused else {}
-        key = machine.system, goal, symmetric
-        if key not in spaces:
-            spaces[key] = SymbolicSpace(machine, goal, symmetric, requested)
-        spaces[key].requested = requested
-        yield spaces[key]
+        with _open_symbolic(machine, goal, config, limits, symmetric, requested) as symbolic:
+            yield symbolic
         return
     machine = machine.exact
     with ExitStack() as stack:
@@ -88,6 +82,27 @@ def open_space(
             machine.prepare()
             space = PythonSpace(machine, goal, forms(machine, symmetric), requested, note)
             stack.enter_context(machine.report_choices(space.count_values))
+        yield space
+
+
+@contextmanager
+def _open_symbolic(
+    machine: PythonMachine,
+    goal: Goal,
+    config: SearchConfig,
+    limits: Limits,
+    symmetric: tuple[Symmetric, ...],
+    requested: float,
+) -> Iterator[StateSpace]:
+    """Yield a space of the symbolic engine. One that may be paused lives as long as `config.paused`."""
+    from dsmc.search.handles.turns import TurnSpace
+
+    spaces = config.paused.spaces if config.paused else {}
+    key = machine.system, goal, symmetric
+    if key not in spaces:
+        spaces[key] = TurnSpace(machine, goal, config, limits, symmetric, requested)
+    spaces[key].requested = requested
+    with nullcontext(spaces[key]) if config.paused else closing(spaces[key]) as space:
         yield space
 
 

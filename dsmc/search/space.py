@@ -49,25 +49,29 @@ class LostTraceError(Exception):
     """The run to a stored state could not be reconstructed."""
 
 
-class Control(Protocol):
-    """The loop as an engine sees it. An engine calls it wherever it can pause."""
-
-    #: The milestones passed so far. A checkpoint saves and restores them.
-    milestones: list[Progress]
+class BatchControl(Protocol):
+    """The loop as an engine with fixed batches sees it. An engine calls it wherever it can pause."""
 
     @property
     def seconds_left(self) -> float:
         """The time until the limit, which may be infinite or negative."""
-
-    @property
-    def next_milestone(self) -> int:
-        """The number of transitions at which the next time slice must end."""
 
     def must_stop(self) -> bool:
         """Return whether time or memory is used up. If so, the engine must return to the loop."""
 
     def end_batch(self, counts: Counts, note: str = "", unstored: int = 0) -> None:
         """Report progress, and raise at any limit. `unstored` new states count towards it."""
+
+
+class Control(BatchControl, Protocol):
+    """The loop as any engine sees it, also one that works in time slices."""
+
+    #: The milestones passed so far. A checkpoint saves and restores them.
+    milestones: list[Progress]
+
+    @property
+    def next_milestone(self) -> int:
+        """The number of transitions at which the next time slice must end."""
 
     def end_slice(self, level_start: Counts | None, *, can_trace: bool) -> None:
         """Report progress and milestones after a time slice.

@@ -30,6 +30,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
+from dsmc.search.native import code as compiling
 from dsmc.search.native import space as searching
 from dsmc.search.native.binding import Search, library
 from dsmc.search.native.code import NativeCode
@@ -126,7 +127,7 @@ def test_code_that_takes_over(
     for name in ("_SLICE", "_FIRST_SLICE"):
         monkeypatch.setattr(searching, name, 2e-5)
     for name in ("_RUNTIME_DELAY", "_MODEL_DELAY"):
-        monkeypatch.setattr(searching, name, 1e9)
+        monkeypatch.setattr(compiling, name, 1e9)
     monkeypatch.setattr(Tier, "arrived", arrived)
     monkeypatch.setattr(build, "ready", lambda *_: None)
     agreement.assert_c_agrees(compile_job(ties(8)))
@@ -137,8 +138,8 @@ def test_what_is_ordered_takes_over(
     compiled: None, ties: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """TinyCC's code begins, the compiler's ends: the report names that."""
-    monkeypatch.setattr(searching, "_RUNTIME_DELAY", -1.0)
-    monkeypatch.setattr(searching, "_MODEL_DELAY", -1.0)
+    monkeypatch.setattr(compiling, "_RUNTIME_DELAY", -1.0)
+    monkeypatch.setattr(compiling, "_MODEL_DELAY", -1.0)
     monkeypatch.setattr(searching, "_SLICE", 1e-3)
     monkeypatch.setattr(Tier, "order", _ordered_and_made)
     monkeypatch.setattr(build, "ready", lambda *_: None)
@@ -265,8 +266,8 @@ def test_without_cc_where_it_would_pay(
     no_cc: None, ties: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is said why the search is slower than it could be."""
-    monkeypatch.setattr(searching, "_RUNTIME_DELAY", -1.0)
-    monkeypatch.setattr(searching, "_MODEL_DELAY", -1.0)
+    monkeypatch.setattr(compiling, "_RUNTIME_DELAY", -1.0)
+    monkeypatch.setattr(compiling, "_MODEL_DELAY", -1.0)
     report = in_c(ties(9), to_the_end=True)
     assert report.statistics.engine.compiler == "tcc"
     (note,) = report.notes
@@ -310,7 +311,7 @@ def test_a_compiler_that_fails_is_not_asked_again(
     """TinyCC's code goes on."""
     monkeypatch.setenv("CC", "false")
     for name in ("_RUNTIME_DELAY", "_MODEL_DELAY"):
-        monkeypatch.setattr(searching, name, -1.0)
+        monkeypatch.setattr(compiling, name, -1.0)
     monkeypatch.setattr(searching, "_FIRST_SLICE", 1e-3)
     runs: list[str] = []
     begun = build.Compiling._begun

@@ -16,7 +16,7 @@ from dsmc.ir.evaluate import evaluate, field, members
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
 from dsmc.ir.system import System
-from dsmc.ir.total import total
+from dsmc.ir.total import Functions, total
 from dsmc.ir.types import Type
 from dsmc.ir.width import count_elements, has_wide_integer, is_wide_integer
 
@@ -234,8 +234,7 @@ class Expressions:
     # ------------------------------------------------------------ folds
 
     def _fold(self, e: x.Fold) -> str:
-        is_search = e.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS)
-        is_ordered = not (e.quantifier in _COMMUTATIVE or (is_search and total(e, self._functions)))
+        is_ordered = depends_on_order(e, self._functions)
         is_generated = e.quantifier is x.Quantifier.EXISTS and not e.binders[0].span.text
         use = _ENABLED if is_generated else _LOOP
         loops = "".join(
@@ -263,6 +262,12 @@ class Expressions:
                 return self.call(
                     run.check_capacity, values, self.refer(getattr(e.type, "bound", None))
                 )
+
+
+def depends_on_order(e: x.Fold, functions: Functions) -> bool:
+    """Return whether the result of a fold, or a range error in it, depends on the order of its elements."""
+    is_search = e.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS)
+    return not (e.quantifier in _COMMUTATIVE or (is_search and total(e, functions)))
 
 
 def _is_small_constant(domain: x.Apply | x.Lit) -> bool:

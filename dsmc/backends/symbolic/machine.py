@@ -51,7 +51,7 @@ class SymbolicMachine:
         observe: Callable[..., int] | None = None,
     ) -> None:
         self.system, self.explorer, self.narrow = system, explorer, narrow
-        few = max(1, narrow // _FEW_IN_NARROW)
+        self.few = few = max(1, narrow // _FEW_IN_NARROW)
         self.flow = Flow(system, narrow, narrow if explorer.is_eager else few)
         self.reported = reported = Reported(system, self.flow.observers, narrow)
         #: The type of each item of a state.

@@ -127,7 +127,6 @@ class Explorer:
         self._taken: list[int] = []
         self._counts: list[int] = []
         self._passed = self._forks = 0
-        self._quotients: dict[tuple[Linear, Linear], Term] = {}
         #: The place of the last nonlinear operation on the current path.
         self._nonlinear = NOWHERE
         #: For the place of each nonlinear operation, its first condition and the operands to fork on.
@@ -158,8 +157,6 @@ class Explorer:
                 poll()
             self.condition, self.chosen, self._passed, self._forks = condition, (), 0, 0
             self._nonlinear = NOWHERE
-            if self._quotients:
-                self._quotients = {}
             try:
                 result = code(*args)
             except BlockedError:
@@ -263,13 +260,15 @@ class Explorer:
 
     def divide(self, dividend: Number, divisor: Number) -> Term:
         """Return an unknown for the quotient by a positive number, rounded down."""
-        key = above, below = linearise(dividend), linearise(divisor)
-        if key not in self._quotients:
-            self._quotients[key] = quotient = self._introduce(Quotient, above, below)
-            remainder = above.plus(quotient.linear.multiply(below), -1)
-            self.assume(remainder, AT_LEAST)
-            self.assume(remainder.plus(below, -1).plus(Linear((), 1)), AT_MOST)
-        return self._quotients[key]
+        above, below = linearise(dividend), linearise(divisor)
+        for known in self.condition.origins:
+            if isinstance(known, Quotient) and (known.dividend, known.divisor) == (above, below):
+                return Term(name_unknown(known.unknown), self)
+        quotient = self._introduce(Quotient, above, below)
+        remainder = above.plus(quotient.linear.multiply(below), -1)
+        self.assume(remainder, AT_LEAST)
+        self.assume(remainder.plus(below, -1).plus(Linear((), 1)), AT_MOST)
+        return quotient
 
     def settle_operand(
         self, operands: Sequence[Term], few: int, span: Span

@@ -31,7 +31,7 @@ from dsmc.ir.width import is_wide_integer
 MOST_TOKENS = 32
 
 
-class _Table(NamedTuple):
+class Table(NamedTuple):
     """The tokens for one type of integers in the events of one observer."""
 
     #: Its position in `Reported.values`.
@@ -50,14 +50,14 @@ class Reported:
     def __init__(self, system: System, receivers: Collection[str], narrow: int) -> None:
         self._observers = {observer.variable: observer for observer in system.observers}
         self._narrow = narrow
-        self._tables: dict[tuple[str, t.Int], _Table] = {}
+        self.tables: dict[tuple[str, t.Int], Table] = {}
         self._tokenised = {name for name in receivers if _only_compares(self._observers[name])}
         for observer in system.observers:
             if observer.variable in self._tokenised:
                 for of in self._list_wide_types(observer):
-                    table = _make_table(len(self._tables) + 1, observer, of)
-                    self._tables[observer.variable, of] = table
-        self.type = t.Tuple(tuple(t.Seq(of) for _, of in self._tables))
+                    table = _make_table(len(self.tables) + 1, observer, of)
+                    self.tables[observer.variable, of] = table
+        self.type = t.Tuple(tuple(t.Seq(of) for _, of in self.tables))
         self.values: Value = t.default(self.type)
 
     def _list_wide_types(self, observer: Observer) -> list[t.Int]:
@@ -65,12 +65,16 @@ class Reported:
         parts = dict.fromkeys(part for of in given for part in t.inside(of))
         return [of for of in parts if isinstance(of, t.Int) and is_wide_integer(of, self._narrow)]
 
+    def get_types(self, name: str, event: int) -> tuple[Type, ...]:
+        """Return the types of the arguments of an observer's event."""
+        return self._observers[name].occasions[event].types
+
     def continue_from(self, states: Mapping[str, int]) -> None:
         """Prepare for a step from a concrete state, in which the observers remember real values.
 
         Each value that has been reported is then its own token.
         """
-        for (name, of), table in self._tables.items():
+        for (name, of), table in self.tables.items():
             observer = self._observers[name]
             reported = [
                 integer
@@ -78,12 +82,11 @@ class Reported:
                 for own, register in zip(observer.occasions[event].types, registers, strict=True)
                 for integer in _list_integers(own, decode(own, register))
             ]
-            self._tables[name, of] = _make_table(table.place, observer, of, reported)
+            self.tables[name, of] = _make_table(table.place, observer, of, reported)
 
     def observe(self, name: str, event: int, span: Span, state: int, *args: Value) -> int:
         """Return the state of an observer after an event. The first two arguments name the client."""
-        observer = self._observers[name]
-        types = observer.occasions[event].types
+        observer, types = self._observers[name], self.get_types(name, event)
         if name in self._tokenised:
             values = zip(types[2:], args[2:], strict=True)
             args = (*args[:2], *(self._tokenise(name, of, value, span) for of, value in values))
@@ -98,10 +101,10 @@ class Reported:
         if isinstance(value, tuple):
             parts = zip(list_part_types(of, value), value, strict=True)
             return tuple([self._tokenise(name, own, part, span) for own, part in parts])
-        table = self._tables.get((name, of)) if isinstance(of, t.Int) else None
+        table = self.tables.get((name, of)) if isinstance(of, t.Int) else None
         return self._find_token(table, value, span) if table else value
 
-    def _find_token(self, table: _Table, value: Number, span: Span) -> int:
+    def _find_token(self, table: Table, value: Number, span: Span) -> int:
         earlier = self.values[table.place]
         for other, token in zip((*table.fixed, *earlier), table.fixed + table.tokens, strict=False):
             if value == other:
@@ -119,7 +122,7 @@ def _only_compares(observer: Observer) -> bool:
     return not (observer.refines or history.definition or history.object == "counter")
 
 
-def _make_table(place: int, observer: Observer, of: t.Int, reported: Iterable[int] = ()) -> _Table:
+def _make_table(place: int, observer: Observer, of: t.Int, reported: Iterable[int] = ()) -> Table:
     history = observer.history
     known = list(_list_integers(history.type, history.start)) if history.type else []
     if history.object == "replicas":  # each replica first shows the default value
@@ -128,7 +131,7 @@ def _make_table(place: int, observer: Observer, of: t.Int, reported: Iterable[in
         dict.fromkeys(value for value in (*known, *reported) if of.low <= value <= of.high)
     )
     free = (value for value in range(of.low, of.high + 1) if value not in fixed)
-    return _Table(place, fixed, tuple(islice(free, MOST_TOKENS)))
+    return Table(place, fixed, tuple(islice(free, MOST_TOKENS)))
 
 
 def _list_integers(of: Type, value: Value) -> Iterator[int]:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from dsmc.base.frozen import cache_on_node
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.results import LogEntry
-from dsmc.engine.progress import ObservedMilestone, Progress, WideProgress
+from dsmc.engine.progress import SYMBOLIC_TRANSITION, ObservedMilestone, Progress, WideProgress
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import System
@@ -17,8 +17,8 @@ from dsmc.ir.system import System
 _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
 #: If an observer's calls are counted: each of them, and in place of `_OBSERVER` the look in C's cache.
 _CALL, _CACHED = 4e-5, 2e-7
-#: One transition of the symbolic engine, without the solver, and one value of a wide choice in Python.
-_SYMBOLIC, _VALUE = 1.5e-4, 5e-7
+#: One value of a wide choice in Python.
+_VALUE = 5e-7
 #: A step of a random run in Python, which labels all successors.
 _PYTHON_STEP = 2e-4
 #: The factors for canonicalising a state, for selecting a stubborn set and for saturating a state.
@@ -53,7 +53,7 @@ def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> f
     if attempt.config.engine == "python":
         return _PYTHON
     if attempt.config.engine == "symbolic":
-        return _SYMBOLIC
+        return SYMBOLIC_TRANSITION
     from dsmc.backends.c.codegen.layout import Layout
     from dsmc.backends.c.codegen.support import find_obstacle
 

@@ -104,5 +104,7 @@ def switch_to_symbolic(query: Query) -> Choice:
         "searches breadth-first": config.depth_first,
     }
     notes = tuple(f"the symbolic engine {does}" for does, is_set in ignored.items() if is_set)
-    symbolic = SearchConfig(engine="symbolic", paused=config.paused)
+    symbolic = SearchConfig(
+        threads=config.threads, compiler=config.compiler, engine="symbolic", paused=config.paused
+    )
     return Choice(replace(query, config=symbolic, width=0), notes)

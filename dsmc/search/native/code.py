@@ -7,6 +7,11 @@ from dsmc.backends.c.toolchain.tier import Tier
 from dsmc.engine.outcome import Engine
 from dsmc.search.native.stack import Stack
 
+#: After these seconds the system compiler starts on the runtime, whose code all searches share.
+_RUNTIME_DELAY = 0.1
+#: The same for the model, per character of its code: about half of the time that compiling it takes.
+_MODEL_DELAY = 5e-6
+
 
 class NativeCode:
     """Compiles a model and a runtime with TinyCC at once, and with the system compiler on request.
@@ -19,7 +24,7 @@ class NativeCode:
         self.runtime = Tier(
             runtime or build.search_text(), build.SEARCH_FLAGS, shared=True, compiler=compiler
         )
-        self.stack = Stack(model)
+        self.stack, self._model_delay = Stack(model), _MODEL_DELAY * len(model)
         try:
             self.model.begin()
             self.runtime.begin()
@@ -33,6 +38,13 @@ class NativeCode:
         """Start the system compiler on both parts, in the background."""
         self.runtime.order()
         self.model.order()
+
+    def optimise_if_due(self, seconds: float) -> None:
+        """Start the system compiler on each part once a search has run long enough for that to pay."""
+        if seconds > _RUNTIME_DELAY:
+            self.runtime.order()
+        if seconds > self._model_delay:
+            self.model.order()
 
     @property
     def compiler(self) -> str:

@@ -43,10 +43,6 @@ from dsmc.search.space import Control, Counts, Event
 
 #: The seconds of a slice. They are shorter while a search is young, so that faster code takes over soon.
 _FIRST_SLICE, _SLICE, _YOUNG = 0.02, 0.1, 0.2
-#: After these seconds the system compiler starts on the runtime, whose code all searches share.
-_RUNTIME_DELAY = 0.1
-#: The same for the model, per character of its code: about half of the time that compiling it takes.
-_MODEL_DELAY = 5e-6
 #: The share of the remaining time for finding the Python engine's trace, before any shortest one will do.
 _FIRST_RUN_SHARE = 0.5
 
@@ -82,7 +78,6 @@ class NativeSpace(CompiledSpace):
         self.is_depth_first = config.depth_first
         self._deadline = math.inf if limits.seconds is None else requested + limits.seconds
         text = generate(system, layout, symmetric, stubborn=machine.stubborn)
-        self._model_delay = _MODEL_DELAY * len(text)
         with ExitStack() as stack:
             self._code = stack.enter_context(closing(NativeCode(text, config.compiler)))
             self._spill = stack.enter_context(closing(SpillFile()))
@@ -146,7 +141,8 @@ class NativeSpace(CompiledSpace):
             event = self.search.advance(min(seconds, control.seconds_left), control.next_milestone)
         with self._look_ahead(control, event):
             self._end_slice(control, event)
-        self._upgrade_code()
+        self._code.optimise_if_due(time.perf_counter() - self._opened)
+        self.search.upgrade_code()
         if self._checkpoint is not None:
             self._checkpoint.save_if_due()
         self._spill.spill_if_due(self.search)
@@ -189,15 +185,6 @@ class NativeSpace(CompiledSpace):
         if event is binding.Event.DECIDED and not self.counts().frontier:
             return Event.EXHAUSTED  # the hit was in the last level
         return _EVENTS[event]
-
-    def _upgrade_code(self) -> None:
-        """Start the system compiler once the search is long enough, and adopt its code when ready."""
-        age = time.perf_counter() - self._opened
-        if age > _RUNTIME_DELAY:
-            self._code.runtime.order()
-        if age > self._model_delay:
-            self._code.model.order()
-        self.search.upgrade_code()
 
     # ------------------------------------------------------------ checkpoints
 

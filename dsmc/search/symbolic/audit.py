@@ -7,21 +7,22 @@ near. The runs are seeded, and passing proves nothing.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from itertools import islice
 from random import Random
 
-from dsmc.backends.symbolic.machine import SymbolicMachine
-from dsmc.backends.symbolic.paths import UnsupportedError
+from dsmc.backends.symbolic.machine import SymbolicMachine, Values
+from dsmc.backends.symbolic.paths import Condition, UnsupportedError, list_terms
 from dsmc.backends.symbolic.sampled import SampledMachine
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
+from dsmc.ir.system import System
 from dsmc.ir.types import Value
 from dsmc.reduce.symmetry.permute import permuted_state
-from dsmc.search.symbolic.regions import Region
 from dsmc.search.symbolic.shapes import Shape
 from dsmc.search.symbolic.store import Store
+from dsmc.smt.linear.constraints import has_product, is_nonlinear
 
 #: The steps of all runs: this many, and one more for each few stored states.
 _LEAST_STEPS, _STATES_PER_STEP = 150, 10
@@ -34,12 +35,22 @@ _LOOKUP_WORK = 0.003
 def audit_search(
     machine: SymbolicMachine, store: Store, hidden: set[str], claims: frozenset[int]
 ) -> str:
+    """Audit the states of the engine in Python. See `audit_by_runs`."""
+    lookup, steps = _Lookup(machine, store, hidden), store.count // _STATES_PER_STEP
+    return audit_by_runs(
+        machine.system, claims, steps, lambda states: all(map(lookup.contains, states))
+    )
+
+
+def audit_by_runs(
+    system: System,
+    claims: frozenset[int],
+    more_steps: int,
+    are_stored: Callable[[Sequence[dict[str, Value]]], bool],
+) -> str:
     """Return why the audit has failed, or an empty string. No run may decide the `claims`."""
     random = Random(0)  # noqa: S311
-    concrete, lookup = (
-        SampledMachine(machine.system, random=random),
-        _Lookup(machine, store, hidden),
-    )
+    concrete = SampledMachine(system, random=random)
     initial, violated = concrete.initial()
     decided = [*violated, *(n for n, _ in judge_states(concrete, initial, claims.__contains__))]
 
@@ -56,10 +67,10 @@ def audit_search(
                 if not choices:
                     break
 
-    for state in dict.fromkeys(islice(take_runs(), _LEAST_STEPS + store.count // _STATES_PER_STEP)):
-        if not lookup.contains(concrete.decode(state)):
-            return "a random run reaches a state that the search has missed"
-    names = (machine.system.properties[number].name for number in decided if number in claims)
+    states = dict.fromkeys(islice(take_runs(), _LEAST_STEPS + more_steps))
+    if not are_stored(list(map(concrete.decode, states))):
+        return "a random run reaches a state that the search has missed"
+    names = (system.properties[number].name for number in decided if number in claims)
     return next((f"a random run contradicts the verdict on `{name}`" for name in names), "")
 
 
@@ -81,16 +92,29 @@ class _Lookup:
             state = (*permuted_state(system, values, permutation).values(), None)
             key = tuple(shapes.split(n, state[n]).number for n in self._visible)
             for shape in self._stored.get(key, ()):
-                if any(self._is_in(state, shape, region) for region in self._store.visited[shape]):
-                    return True
+                for region in self._store.visited[shape]:
+                    stored = self._store.load(shape, region)
+                    if is_in_region(self._machine, state, stored, region.condition, self._visible):
+                        return True
         return False
 
-    def _is_in(self, state: Sequence[Value], shape: Shape, region: Region) -> bool:
-        """Z3 may be unable to factorise a value, so an open query about products shows no fault."""
-        machine, stored = self._machine, self._store.load(shape, region)
-        with machine.explorer.solver.hurry(_LOOKUP_WORK) if region.has_products else nullcontext():
-            if machine.equate(stored, tuple(state), region.condition, self._visible):
-                return True
-            paths = machine.compare(stored, tuple(state), region.condition, self._visible)
-        is_open = any(isinstance(path.result, UnsupportedError) for path in paths)
-        return any(path.result is True for path in paths) or (is_open and region.has_products)
+
+def is_in_region(
+    machine: SymbolicMachine,
+    state: Values,
+    stored: Values,
+    condition: Condition,
+    visible: Sequence[int],
+) -> bool:
+    """Return whether the `visible` variables of a stored state can have the values of a concrete one.
+
+    Z3 may be unable to factorise a value, so an open query about products shows no fault.
+    """
+    forms = (term.linear.form for term in list_terms(stored))
+    has_products = is_nonlinear(condition.constraints) or any(map(has_product, forms))
+    with machine.explorer.solver.hurry(_LOOKUP_WORK) if has_products else nullcontext():
+        if machine.equate(stored, state, condition, visible):
+            return True
+        paths = machine.compare(stored, state, condition, visible)
+    is_open = any(isinstance(path.result, UnsupportedError) for path in paths)
+    return any(path.result is True for path in paths) or (is_open and has_products)

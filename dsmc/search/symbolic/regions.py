@@ -113,7 +113,8 @@ class Regions:
     def _get_condition(self, constraints: tuple[Constraint, ...], fresh: int) -> Condition:
         return self._conditions.setdefault((constraints, fresh), Condition(constraints, fresh))
 
-    def _get_region(self, slots: Slots, condition: Condition) -> Region:
+    def get_region(self, slots: Slots, condition: Condition) -> Region:
+        """Return the one region with these slots and this condition."""
         if (region := self._regions.get((slots, condition))) is None:
             region = self._regions[slots, condition] = Region(slots, condition, len(self._regions))
         return region
@@ -124,7 +125,7 @@ class Regions:
             terms, regions = _list_terms(slots, condition), []
             for part, projected in self._project_terms(terms, condition):
                 new = dict(zip(terms, part.slots, strict=True))
-                regions.append(self._get_region(tuple([new.get(s, s) for s in slots]), projected))
+                regions.append(self.get_region(tuple([new.get(s, s) for s in slots]), projected))
             self._projected[slots, condition] = regions
         return regions
 
@@ -161,7 +162,7 @@ class Regions:
                 constraints = self._solver.drop_implied(constraints)
             tidied = self._tidied[condition] = self._get_condition(constraints, condition.fresh)
             self._tidied[tidied] = tidied
-        region.tidied = self._get_region(region.slots, self._tidied[condition])
+        region.tidied = self.get_region(region.slots, self._tidied[condition])
         return region.tidied
 
     def is_covered(self, region: Region, others: Iterable[Region]) -> bool:

@@ -32,7 +32,12 @@ def exclude_moves(
                 if outcome.condition is condition:
                     return None
                 moves.append(outcome.condition)
-    exclusions = [one for move in moves for one in _exclude(move, condition)]
+    return exclude_conditions(moves, condition)
+
+
+def exclude_conditions(moves: Iterable[Condition], start: Condition) -> list[Exclusion] | None:
+    """Return the facts that hold where a state takes none of some paths, or None if it always takes one."""
+    exclusions = [one for move in moves for one in _exclude(move, start)]
     return exclusions if all(one.constraints for one in exclusions) else None
 
 
@@ -52,14 +57,14 @@ def _exclude(move: Condition, start: Condition) -> list[Exclusion]:
 
     If some stay quantified, add the instances for the ends of their ranges, which Z3 may not think of.
     """
-    if Exclusion not in move.known:
+    if (Exclusion, start) not in move.known:
         origins = [one for one in move.origins if one.unknown >= start.fresh]
         exclusions = _project_choices(move, start, origins)
         if any(one.quantified for one in exclusions):
             added = _list_added(move.constraints, start)
             exclusions += (Exclusion(added, (), ends) for ends in _choose_ends(origins))
-        move.known[Exclusion] = exclusions
-    known: list[Exclusion] = move.known[Exclusion]
+        move.known[Exclusion, start] = exclusions
+    known: list[Exclusion] = move.known[Exclusion, start]
     return known
 
 

@@ -15,7 +15,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.types import Value
 from dsmc.reduce.symmetry.permute import Named, Permutation, permuted
-from dsmc.search.space import LostTraceError
+from dsmc.search.space import LostTraceError, Recovered
 from dsmc.search.symbolic.store import Node, Store
 from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain, shift_form
 from dsmc.smt.linear.exclusions import Exclusion
@@ -149,6 +149,14 @@ class RunBuilder:
                 if state not in reached and wanted.items() <= machine.decode(state).items():
                     reached[state] = (*path, state)
         return list(reached.values())
+
+
+def excuse_lost_runs(lost: frozenset[int], hits: Sequence[int], error: int) -> Recovered:
+    """Return which of the hits without a run are none in the reference engine.
+
+    There, a range error hides the later choices of its action, and so each run that needs one of them.
+    """
+    return Recovered({}, lost if error in hits and error not in lost else frozenset())
 
 
 def _shift(value: Linear, by: int) -> Linear:

@@ -67,6 +67,7 @@ class Shapes:
         while math.prod(math.factorial(of.size) for of in symmetric) > _MOST_PERMUTATIONS:
             self.unpermuted.insert(0, symmetric[-1].name)
             symmetric = symmetric[:-1]
+        self.symmetric = symmetric
         self.permutations = list(list_permutations(symmetric))
         self._permute_state = make_permuter(system, symmetric)
         self._observers = {names.index(observer.variable) for observer in system.observers}

@@ -28,11 +28,11 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.width import NARROW
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
-from dsmc.search.space import Control, Counts, Event, LostTraceError, Recovered, StateSpace
+from dsmc.search.space import BatchControl, Counts, Event, LostTraceError, Recovered, StateSpace
 from dsmc.search.symbolic.audit import audit_search
 from dsmc.search.symbolic.loops import Loops
 from dsmc.search.symbolic.properties import Judge
-from dsmc.search.symbolic.runs import Hit, RunBuilder
+from dsmc.search.symbolic.runs import Hit, RunBuilder, excuse_lost_runs
 from dsmc.search.symbolic.store import Node, Source, Store
 from dsmc.search.symbolic.widening import WideningStore
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
@@ -116,25 +116,30 @@ class SymbolicSpace(StateSpace):
 
     # ------------------------------------------------------------ levels
 
-    def begin(self, control: Control) -> Event:
+    def begin(self, control: BatchControl) -> Event:
         """Store and evaluate the initial states, unless that has been done."""
         self._metered, self._earlier = measure_work(), self._sum_effort()
         return Event.PAUSED if self._has_begun else self._store_initial(control)
 
-    def _store_initial(self, control: Control) -> Event:
-        variables = self._system.variables
-        for path in self._sort_out(None, _INIT, self.machine.list_initial()):
-            *values, reported = path.result[0]
-            pairs = zip(variables, values, strict=True)
-            kept = (t.default(v.type) if v.name in self._unused else value for v, value in pairs)
-            self._store(None, _INIT, path, (*kept, reported))
+    def _store_initial(self, control: BatchControl) -> Event:
+        for _ in self._store_each_initial():
             self._initial += 1
             if self._initial % BATCH == 0:
                 self._pause(control)
         self._has_begun = True
         return self._begin_level()
 
-    def advance(self, control: Control) -> Event:
+    def _store_each_initial(self) -> Iterator[None]:
+        """Yield after each path through the initialisation."""
+        variables = self._system.variables
+        for path in self._sort_out(None, _INIT, self.machine.list_initial()):
+            *values, reported = path.result[0]
+            pairs = zip(variables, values, strict=True)
+            kept = (t.default(v.type) if v.name in self._unused else value for v, value in pairs)
+            self._store(None, _INIT, path, (*kept, reported))
+            yield
+
+    def advance(self, control: BatchControl) -> Event:
         """Expand one level in batches, and evaluate the next."""
         if not self._level_size:
             if self._is_widening or (self._wants_widening and not (self._widens or self._widened)):
@@ -156,7 +161,7 @@ class SymbolicSpace(StateSpace):
         self._expanded_levels += not self._unsupported
         return self._begin_level()
 
-    def _pause(self, control: Control) -> None:
+    def _pause(self, control: BatchControl) -> None:
         """Report progress. The work that others do meanwhile is not that of this search."""
         self._solving += measure_work() - self._metered
         control.end_batch(self.counts()._replace(frontier=self._level_size))
@@ -207,9 +212,12 @@ class SymbolicSpace(StateSpace):
                     if is_outside:
                         self._judge.judge_state(node, self.states.load(node.shape, node.region))
                     else:
-                        self.states.add(node)
+                        self._add(node)
             except OpenQueryError:
                 self._refuse(UnsupportedError(OPEN_QUERY), action)
+
+    def _add(self, node: Node) -> None:
+        self.states.add(node)
 
     def _begin_level(self) -> Event:
         """Evaluate the state properties on the new states, and look for signs of an endless search."""
@@ -249,7 +257,7 @@ class SymbolicSpace(StateSpace):
     def _should_start_over(self) -> bool:
         return bool(self._find_obstacle()) and not self._widens and self.machine.could_fork()
 
-    def _start_over(self, control: Control) -> Event:
+    def _start_over(self, control: BatchControl) -> Event:
         """Start an eager search, which has more states but simpler regions. The hits so far remain."""
         self._obstacle, hits = self._find_obstacle(), self._judge.hits
         self._earlier_runs = dict.fromkeys(hits, self._runs)
@@ -266,7 +274,7 @@ class SymbolicSpace(StateSpace):
     def _list_needed(self) -> frozenset[int]:
         return self._judge.list_open() - self._goal.probes
 
-    def _widen(self, control: Control) -> None:
+    def _widen(self, control: BatchControl) -> None:
         """Search again with widening. That proves what it does not hit, unless it has a range error."""
         self._solving += measure_work() - self._metered
         if (space := self._widened) is None:
@@ -385,11 +393,8 @@ class SymbolicSpace(StateSpace):
         return prop in (*steps.violated, *steps.judge_end(prop.__eq__))
 
     def recover_runs(self, lost: frozenset[int]) -> Recovered:
-        """In the reference engine, a range error hides the later choices of its action. A run that needs
-        one of them is no run there.
-        """
-        has_error = self.error in self._judge.hits and self.error not in lost
-        return Recovered({}, lost if has_error else frozenset())
+        """See `excuse_lost_runs`."""
+        return excuse_lost_runs(lost, self.list_hits(), self.error)
 
     def measure(self, *, is_exhausted: bool) -> Statistics:
         """Return the final counts."""

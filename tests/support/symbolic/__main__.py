@@ -11,6 +11,7 @@ import sys
 import time
 from collections import Counter
 from contextlib import suppress
+from functools import partial
 from itertools import count, islice, takewhile
 from pathlib import Path
 
@@ -35,13 +36,15 @@ def parse_arguments(arguments):
     add("--shrink", type=float, default=10, help="seconds for each kind of failure")
     add("--out", type=Path, default=Path("out/symbolic"), help="folder for failing specs")
     add("--file", type=Path, help="compare this spec only, with the settings of the seed")
+    add("--in-c", action="store_true", help="test the symbolic search in C, not that in Python")
     return parser.parse_args(arguments)
 
 
 def main(arguments=None):
     options = parse_arguments(arguments)
     if options.file:
-        trial = run_trial(options.seed, options.file.read_text(encoding="utf-8"))
+        text = options.file.read_text(encoding="utf-8")
+        trial = run_trial(options.seed, text, in_c=options.in_c)
         print(trial.message or trial.skipped or "no difference")
         return int(bool(trial.kind or trial.skipped))
     trials = run_trials(options)
@@ -49,7 +52,7 @@ def main(arguments=None):
     failed = {seed: trial for seed, trial in trials.items() if trial.kind}
     seconds = sum(trial.seconds for trial in trials.values())
     print(f"{len(trials):,} specs in {seconds:.0f} CPU seconds; skipped: {dict(skipped)}")
-    save_failures(failed, options.out, options.shrink)
+    save_failures(failed, options.out, options.shrink, in_c=options.in_c)
     print(f"failures: {len(failed)}")
     skips_too_many = skipped.total() > MAX_SKIPPED * max(len(trials), _ENOUGH_SPECS)
     if skips_too_many:
@@ -64,7 +67,7 @@ def run_trials(options):
     seeds = takewhile(lambda _: time.monotonic() - began < budget, count(options.seed))
     print(f"seeds from {options.seed}", flush=True)
     with suppress(KeyboardInterrupt), open_executor(options.processes) as executor:
-        results = executor.map(run_trial, islice(seeds, options.specs))
+        results = executor.map(partial(run_trial, in_c=options.in_c), islice(seeds, options.specs))
         for seed, result in enumerate(results, options.seed):
             is_lost = isinstance(result, WorkerLost)
             trial = trials[seed] = Trial("", "lost worker", result.reason) if is_lost else result
@@ -73,17 +76,17 @@ def run_trials(options):
     return trials
 
 
-def save_failures(trials, folder, seconds):
+def save_failures(trials, folder, seconds, *, in_c):
     """Write each failing spec to a file, and shrink the first of each kind."""
-    kinds = set()
+    kinds, run = set(), partial(run_trial, in_c=in_c)
     for seed, (text, kind, *_) in trials.items():
         if not text:
             continue
         path, smallest = folder / f"{seed}.dsm", text
         if kind not in kinds:
-            smallest, _ = shrink(text, lambda t, s=seed, k=kind: run_trial(s, t).kind == k, seconds)
+            smallest, _ = shrink(text, lambda t, s=seed, k=kind: run(s, t).kind == k, seconds)
         kinds.add(kind)
-        command = f"{COMMAND} --seed {seed} --file {path}"
+        command = f"{COMMAND} --seed {seed} --file {path}{' --in-c' * in_c}"
         folder.mkdir(parents=True, exist_ok=True)
         path.write_text(f"# {kind}\n# {command}\n{smallest}", encoding="utf-8")
         print(f"{kind}:\n  {command}", flush=True)

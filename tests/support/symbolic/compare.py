@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import time
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from unittest.mock import patch
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.operations import sort_bags
+from dsmc.backends.symbolic.paths import UnsupportedError, list_terms, map_terms
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.sampling import list_nearest
@@ -19,10 +20,11 @@ from dsmc.reduce.symmetry.detect import symmetry
 from dsmc.reduce.symmetry.permute import list_permutations, permuted
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
+from dsmc.search.handles.space import HandleSpace
 from dsmc.search.loop import explore
 from dsmc.search.symbolic import loops
 from dsmc.search.symbolic.space import SymbolicSpace
-from dsmc.smt.linear.constraints import Linear
+from dsmc.smt.linear.constraints import Linear, constrain
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import validate
 from tests.support.skips import NotCompared
@@ -31,6 +33,7 @@ from tests.support.symbolic.points import list_points
 MAX_STATES = 1_500
 #: With hidden unknowns, the engine may miss that a region has nothing new, and search on for long.
 _SPARE_LEVELS, _QUERIES_PER_STATE = 2, 8
+_FAR = 500
 
 
 class Mismatch(Exception):
@@ -54,37 +57,71 @@ def compare_engines(
 
     Each choice among more than `narrow` integers becomes an unknown. `widens` applies to any loop.
     """
-    machine, limits = PythonMachine(system), Limits(states=2 * max_states)
-    states = _list_reachable(machine, max_states)
-    wanted = (n for n, prop in enumerate(system.properties) if not isinstance(prop, APART))
-    goal = Goal(frozenset(wanted), exhaustive=True)
-    expected = search(machine, goal, SearchConfig(engine="python"), limits)
-    if not expected.statistics.complete:
-        raise NotCompared("too large")
-    group = symmetry(system).group if uses_symmetry else ()
+    reference = _Reference(system, max_states, uses_symmetry=uses_symmetry)
+    machine, goal, group = reference.machine, reference.goal, reference.group
     space = SymbolicSpace(machine, goal, group, time.perf_counter(), narrow, eager=eager)
-
-    def stop_if_endless(_):
-        is_deep = space.counts().levels > expected.statistics.depth + _SPARE_LEVELS
-        if is_deep or space.machine.explorer.solver.queries > _QUERIES_PER_STATE * max_states:
-            raise NotCompared("too much symbolic work")
-
     at_once = patch.multiple(loops, WIDENING_EFFORT=-1, WIDENING_ROUNDS=2)
     with at_once if widens else nullcontext():
-        found = explore(space, goal, limits, stop_if_endless)
-    has_error = machine.error in expected.hit
-    if found.statistics.cause is Cause.UNSUPPORTED or found.refused:
-        raise NotCompared("unsupported")
-    if found.statistics.cause is Cause.STATE_LIMIT:
-        raise NotCompared("too many symbolic states")
-    if has_error and found.pump:
-        raise NotCompared("unbounded behind a range error")
-    if not found.statistics.complete:
-        raise Mismatch("stop", found.statistics.stopped)
-    has_more = has_error or space.is_widened
-    _compare_states(space, group, map(machine.decode, states), has_more=has_more)
-    _compare_hits(machine, space, expected, found)
+        found = reference.explore(space)
+    has_more = reference.has_error or space.is_widened
+    _compare_states(space, reference, _list_denoted(space), has_more=has_more)
+    _compare_hits(machine, space, reference.expected, found)
     return space
+
+
+def compare_handles(
+    system, narrow=1, *, uses_symmetry=True, uses_zones=True, max_states=MAX_STATES
+):
+    """Like `compare_engines`, for the symbolic search in C. Return its result."""
+    reference = _Reference(system, max_states, uses_symmetry=uses_symmetry)
+    config = SearchConfig(threads=1, compiler="tcc")
+    arguments = reference.machine, reference.goal, config, reference.limits, reference.group
+    try:
+        with closing(
+            HandleSpace(*arguments, time.perf_counter(), narrow, uses_zones=uses_zones)
+        ) as space:
+            found = reference.explore(space)
+            has_more = reference.has_error
+            _compare_states(space.guide, reference, _list_decoded(space), has_more=has_more)
+            _compare_hits(reference.machine, space, reference.expected, found)
+    except UnsupportedError as error:
+        raise NotCompared(f"declined: {error.operation.partition(' of the type')[0]}") from error
+    return found
+
+
+class _Reference:
+    """The states and the result of the reference engine."""
+
+    def __init__(self, system, max_states, *, uses_symmetry):
+        self.machine, self.limits = PythonMachine(system), Limits(states=2 * max_states)
+        self.states = _list_reachable(self.machine, max_states)
+        wanted = (n for n, prop in enumerate(system.properties) if not isinstance(prop, APART))
+        self.goal = Goal(frozenset(wanted), exhaustive=True)
+        self.expected = search(self.machine, self.goal, SearchConfig(engine="python"), self.limits)
+        if not self.expected.statistics.complete:
+            raise NotCompared("too large")
+        self.group = symmetry(system).group if uses_symmetry else ()
+        self.has_error = self.machine.error in self.expected.hit
+        self._most_queries = _QUERIES_PER_STATE * max_states
+
+    def explore(self, space):
+        """Return the result of a symbolic search that can be compared."""
+
+        def stop_if_endless(_):
+            is_deep = space.counts().levels > self.expected.statistics.depth + _SPARE_LEVELS
+            if is_deep or space.measure(is_exhausted=False).queries > self._most_queries:
+                raise NotCompared("too much symbolic work")
+
+        found = explore(space, self.goal, self.limits, stop_if_endless)
+        if found.statistics.cause is Cause.UNSUPPORTED or found.refused:
+            raise NotCompared("unsupported")
+        if found.statistics.cause is Cause.STATE_LIMIT:
+            raise NotCompared("too many symbolic states")
+        if self.has_error and found.pump:
+            raise NotCompared("unbounded behind a range error")
+        if not found.statistics.complete:
+            raise Mismatch("stop", found.statistics.stopped)
+        return found
 
 
 def _list_reachable(machine, most):
@@ -114,14 +151,35 @@ def _list_denoted(space):
                 yield {variable.name: value for variable, value in values}
 
 
-def _compare_states(space, group, expected, *, has_more):
+def _list_decoded(space):
+    """Yield the concrete states that those in C stand for."""
+    variables = space.guide.machine.system.variables
+    for index in range(space.counts().states):
+        state, condition = space.decode(space.search.get_key(index))
+        slots = tuple(term.linear for term in list_terms(state))
+        if not (points := list_points(*_move_to_zero(slots, condition.constraints))):
+            raise Mismatch("region", f"{condition.constraints} is empty")
+        for numbers in map(iter, points):
+            values = map_terms(state, lambda _, numbers=numbers: next(numbers))
+            yield {v.name: value for v, value in zip(variables, values, strict=False)}
+
+
+def _move_to_zero(slots, constraints):
+    """Shift each unknown with a large bound, so that `list_points` has few values to try."""
+    far = (one for one in constraints if len(one.form) == 1 and abs(one.bound) > _FAR)
+    shifts = {one.form[0][0]: Linear(one.form, one.bound) for one in far}
+    moved = (constrain(one.difference.substitute(shifts), one.relation) for one in constraints)
+    return tuple(slot.substitute(shifts) for slot in slots), tuple(moved)
+
+
+def _compare_states(space, reference, denoted, *, has_more):
     """A range error hides later choices from the reference engine, and widening adds states.
 
     Observers receive tokens, so all that their states have in common is whether they are violated.
     """
     system = space.machine.system
     visible = [variable for variable in system.variables if variable.name not in space.hidden]
-    permutations = list(list_permutations(group))
+    permutations = list(list_permutations(reference.group))
 
     def collect_orbits(states):
         return {
@@ -133,7 +191,8 @@ def _compare_states(space, group, expected, *, has_more):
             for by in permutations
         }
 
-    reachable, denoted = collect_orbits(expected), collect_orbits(_list_denoted(space))
+    reachable = collect_orbits(map(reference.machine.decode, reference.states))
+    denoted = collect_orbits(denoted)
     differences = {"lost state": reachable - denoted}
     if not has_more:
         differences["invented state"] = denoted - reachable

@@ -11,14 +11,16 @@ from typing import NamedTuple
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
 from tests.support.generator import generate, load_text
-from tests.support.generator.shapes.amounts import write_spec
+from tests.support.generator.shapes.amounts import write_differences, write_spec
 from tests.support.skips import NotCompared
-from tests.support.symbolic.compare import Mismatch, compare_engines
+from tests.support.symbolic.compare import Mismatch, compare_engines, compare_handles
 
 #: The largest share of generated specs that may be skipped.
 MAX_SKIPPED = 0.1
 #: One spec in so many gets the constructs, faults and sharp properties of the whole generator.
 _ELABORATE = 12
+#: For the search in C, one in so many is about differences.
+_ZONES = 3
 _SHAPES = ["amounts", "amounts", "transfers", "valued history", "choosers"]
 _MAX_STATES = 600
 
@@ -51,13 +53,22 @@ def draw_settings(seed):
     }
 
 
-def run_trial(seed, text=None):
+def draw_settings_in_c(seed):
+    """Return the arguments of `compare_handles` for a seed."""
+    shared = {name: draw_settings(seed)[name] for name in ("narrow", "uses_symmetry")}
+    return shared | {"uses_zones": Random(f"zones {seed}").random() < 0.85}
+
+
+def run_trial(seed, text=None, *, in_c=False):
     """Compare the engines with the settings of a seed, on its own spec or on another."""
     began = time.process_time()
-    trial = Trial(text or write_text(seed))
+    has_zones = in_c and seed % _ZONES == 0
+    trial = Trial(text or (write_differences(Random(seed)) if has_zones else write_text(seed)))
+    compare, draw = (
+        (compare_handles, draw_settings_in_c) if in_c else (compare_engines, draw_settings)
+    )
     try:
-        system = compile_job(load_text(trial.text))
-        compare_engines(system, max_states=_MAX_STATES, **draw_settings(seed))
+        compare(compile_job(load_text(trial.text)), max_states=_MAX_STATES, **draw(seed))
     except Mistakes as mistakes:
         trial = trial._replace(skipped=f"invalid ({mistakes.diagnostics[0].code})")
     except NotCompared as error:

@@ -32,7 +32,7 @@ class Functions:
         return [*prototypes, *(line for f in self._all for line in self._function(f))]
 
     def _signature(self, function: Function, e: Expressions) -> str:
-        params = [f"{_pointer(of)}{e.bind(name)}" for name, of in function.parameters]
+        params = [f"{write_parameter_type(of)}{e.bind(name)}" for name, of in function.parameters]
         wide = form(function.result) is Form.WIDE
         room = ["u64 *result"] if wide else []
         result = "void " if wide else c_type(function.result)
@@ -62,6 +62,6 @@ class Functions:
         return [head, "{", *used(e, "c"), *e.w.lines, *failed(e, failure), "}", ""]
 
 
-def _pointer(of: t.Type) -> str:
-    """A parameter's C type."""
+def write_parameter_type(of: t.Type) -> str:
+    """Return the C type of a parameter."""
     return "const u64 *" if form(of) is Form.WIDE else c_type(of)

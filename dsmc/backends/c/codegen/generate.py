@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.codegen.canonical import Canonical
 from dsmc.backends.c.codegen.deciders import Deciders
@@ -77,15 +79,15 @@ class _Module:
 
     def text(self) -> str:
         """The whole file."""
-        headers = [_header(name) for name in ("model.h", "values.h")]
+        headers = [read_header(name) for name in ("model.h", "values.h")]
         deciders = self._deciders
         functions = Functions(self._system, self._layout, self._pool).lines()
         body = [
             *deciders.within(), *deciders.steps(), *self._selection(),
             *self._steps.lines(selects=self._stubborn is not None),
             *deciders.looks(), *deciders.ends("rest", Quiescent), *deciders.ends("stuck", NoDeadlock),
-            *self._in_flight(),
-            *(self._canonical.lines(_header("canonical.h")) if self._canonical else ()),
+            *write_load(self._channels(), self._layout, self._pool),
+            *(self._canonical.lines(read_header("canonical.h")) if self._canonical else ()),
             *self._whole_runs(),
         ]  # fmt: skip
         offered = self._offered()
@@ -111,26 +113,16 @@ class _Module:
     def _channels(self) -> list[str]:
         return [name for name in self._layout.boxed if name in self._system.channels]
 
-    def _in_flight(self) -> list[str]:
-        """How many messages are in flight, if their number has no bound."""
-        parts = [
-            f"in_flight(BOX(s[{self._layout.box_at[n]}]), {self._pool.shape(self._layout.boxed[n])})"
-            for n in self._channels()
-        ]
-        if not parts:
-            return []
-        return ["static u64 load(const u64 *s)", "{", f"\treturn {' + '.join(parts)};", "}", ""]
-
     def _selection(self) -> list[str]:
         if self._stubborn is None:
             return []
-        return generate_selection(self._stubborn, self._deciders, _header("stubborn.h"))
+        return generate_selection(self._stubborn, self._deciders, read_header("stubborn.h"))
 
     def _ranking(self) -> list[str]:
         """Stubborn sets differ between symmetric states, so other canonical forms would change counts."""
         if self._canonical is None or self._stubborn is not None:
             return []
-        lines = self._canonical.rank(_header("ranking.h"))
+        lines = self._canonical.rank(read_header("ranking.h"))
         return ["/*begin ranking*/", *lines, "/*end ranking*/"] if lines else []
 
     def _offered(self) -> list[str]:
@@ -153,5 +145,16 @@ class _Module:
         ]
 
 
-def _header(name: str) -> str:
+def write_load(channels: Sequence[str], layout: Layout, pool: Pool) -> list[str]:
+    """Return the function that counts the messages in some unbounded channels, if there are any."""
+    parts = [
+        f"in_flight(BOX(s[{layout.box_at[n]}]), {pool.shape(layout.boxed[n])})" for n in channels
+    ]
+    if not parts:
+        return []
+    return ["static u64 load(const u64 *s)", "{", f"\treturn {' + '.join(parts)};", "}", ""]
+
+
+def read_header(name: str) -> str:
+    """Return the text of a header of the runtime, which generated code contains."""
     return (RUNTIME / name).read_text(encoding="utf-8")

@@ -68,15 +68,7 @@ class Steps:
 
     def _start(self, e: Expressions) -> None:
         """The state in which every variable has its type's default."""
-        total = 0
-        for v in self._system.variables:
-            if v.name in self._layout.packed:
-                total |= code(v.type, t.default(v.type)) << self._layout.packed[v.name].offset
-        parts = [
-            f"{total >> 64 * i & (1 << 64) - 1:#x}ull" for i in range(self._layout.packed_words)
-        ]
-        boxes = [f"WORD({self._pool.box(of, t.default(of))})" for of in self._layout.boxed.values()]
-        words_ = [*parts, *boxes]
+        words_ = list_default_words(self._system, self._layout, self._pool)
         e.w.line(f"const u64 s[{max(1, len(words_))}] = {{{', '.join(words_) or '0'}}};")
 
     def _forget_calls(self) -> list[str]:
@@ -209,6 +201,16 @@ class Steps:
         for name, key in zip(action.key, owed.keys, strict=True):
             text = f"({text} * {key.size} + {e.rank(values[_key(name)], key.type)})"
         return f"{owed.first} + {text}"
+
+
+def list_default_words(system: System, layout: Layout, pool: Pool) -> list[str]:
+    """Return the words of the state in which every variable has its type's default."""
+    total = 0
+    for v in system.variables:
+        if v.name in layout.packed:
+            total |= code(v.type, t.default(v.type)) << layout.packed[v.name].offset
+    parts = [f"{total >> 64 * i & (1 << 64) - 1:#x}ull" for i in range(layout.packed_words)]
+    return [*parts, *(f"WORD({pool.box(of, t.default(of))})" for of in layout.boxed.values())]
 
 
 def _phase(action: Action) -> int:

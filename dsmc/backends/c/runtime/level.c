@@ -236,6 +236,8 @@ int next_level(search *s)
 	s->questions = (s->workers->c.memory->shared ? &s->answers : s->workers->c.memory)->count;
 	if (!take_all_over(s))
 		return NO_MEMORY;
+	if (s->m->subsumption && !drop_covered(s))
+		return why(s);
 	for (u32 i = 0; i < s->threads; i++) {
 		overloaded |= s->workers[i].overloaded;
 		s->workers[i].overloaded = 0;
@@ -244,7 +246,8 @@ int next_level(search *s)
 	if ((s->hashed && !find_units(s)) || (overloaded && !find_loaded(s)))
 		return NO_MEMORY;
 	decided |= merge(s, STATE, level + 1);
-	int event = s->loaded.count ? LOADED : decided ? DECIDED : PAUSED;
+	/* The work of Python in a level is the same in every run, but not that in a part of it. */
+	int event = s->loaded.count ? LOADED : decided || s->m->subsumption ? DECIDED : PAUSED;
 	mark_level(s, event);
 	return event;
 }

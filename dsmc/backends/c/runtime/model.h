@@ -79,10 +79,23 @@ struct ctx {
 	u32 self_loops;          /* does `owing` keep the steps that change nothing? */
 	u32 is_tracing;          /* does `expand` ignore stubborn sets? They differ between symmetric states. */
 	ranking *rankings;       /* 1 << RANKING_BITS of them */
+	void *workspace;         /* of a model with a `subsumption` */
 };
 
 /* Stands in every loop and recursion that can make a single state expensive. */
 #define CANCEL_POINT(c) ((c)->cancelled ? (c)->abandon(c) : (void)0)
+
+/* What a model offers if each of its states stands for many (`handles.h`). */
+typedef struct subsumption {
+	u64 workspace;           /* the bytes that each thread needs */
+	/* A state without its wide integers. */
+	void (*find_shape)(ctx *, const u64 *state, u64 *shape);
+	/* The values that those may have. The first word orders regions in the same way in every run. */
+	const box *(*find_region)(ctx *, const u64 *state);
+	int (*covers)(ctx *, const box *outer, const box *inner);
+	/* A shape without the variables that differ from those of a concrete run. */
+	void (*find_outline)(ctx *, const u64 *state, u64 *outline);
+} subsumption;
 
 /* What a generated model offers. */
 typedef struct model {
@@ -105,6 +118,7 @@ typedef struct model {
 	 * whom the step is owed (~0: to nobody); and what is true of a state. */
 	void (*owing)(ctx *, const u64 *state);
 	u64 (*facts)(ctx *, const u64 *state);
+	const subsumption *subsumption; /* none: each state stands for itself */
 } model;
 
 #endif

@@ -229,6 +229,7 @@ void dsmc_close(search *s)
 	deallocate(s->way);
 	deallocate(s->nothing);
 	forget_answers(&s->answers);
+	close_covering(s);
 	deallocate(s->shapes);
 	deallocate(s->slot_of);
 	deallocate(s->height_of);

@@ -112,6 +112,22 @@ typedef struct extent {
 	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, unused, unreduced;
 } extent;
 
+/* A hash table of pairs: a key, and a value that is not 0. */
+typedef struct key_map {
+	u64 *slot;
+	u64 size, count;
+} key_map;
+
+/* What `cover.c` knows of the stored states. */
+typedef struct covering {
+	key_map shapes;          /* the latest entry of each shape */
+	list entries, regions;
+	list shared, sorted;     /* of the last level: the shapes with several entries; the new entries of one */
+	u64 comparisons, longest;
+	key_map outlines;        /* for `dsmc_match` */
+	list alike;
+} covering;
+
 enum { STEP, STATE, OUTSIDE, NOT, KEY }; /* how a property was decided */
 enum { FINISHED, PAUSED, DECIDED, LOADED, NO_MEMORY, TOO_MANY };
 /* The result of reconstructing a trace. It can be lost under symmetry after a range error, because the
@@ -158,6 +174,7 @@ struct search {
 	u32 stop, no_memory, ended; /* stop soon; with what is under way left as it is, and for ever */
 	u32 active, parked, generation;
 	growth growth;
+	covering covering;
 	worker *workers;
 	void (*task)(worker *, void *), *argument; /* of `run_workers` */
 	list loaded;             /* states with more messages than the limit; depth first: the way to one */
@@ -296,6 +313,11 @@ void lend_room(search *s);
 void share_level(search *s);
 /* The states of the last level with more messages than the limit. False: no memory. */
 int find_loaded(search *s);
+
+/* cover.c */
+/* Remove the states of the last level that others cover. False: the search cannot go on. */
+int drop_covered(search *s);
+void close_covering(search *s);
 
 /* search.c */
 /* Why the search has stopped. */

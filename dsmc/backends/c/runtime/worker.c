@@ -252,6 +252,8 @@ int open_worker(worker *w, search *s)
 	w->c.depth = padded(m->functions + 1, sizeof(u32));
 	w->c.memory = allocate_zeroed(1, sizeof(memory));
 	w->c.rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));
+	if (m->subsumption && !(w->c.workspace = padded(m->subsumption->workspace, 1)))
+		return 0;
 	if (!w->state || !w->out || !w->keys || !w->orbit || !w->form || !w->c.choice || !w->c.depth
 	    || !w->c.memory || !w->c.rankings)
 		return 0;
@@ -276,6 +278,7 @@ void close_worker(worker *w)
 	deallocate(w->c.choice);
 	deallocate(w->c.depth);
 	deallocate(w->c.rankings);
+	deallocate(w->c.workspace);
 	if (w->c.memory)
 		forget_answers(w->c.memory);
 	deallocate(w->c.memory);

@@ -82,7 +82,7 @@ class ObserverCallback:
     ) -> None:
         errors: list[Exception] = []
         self.function, self._errors = OBSERVER_CALLBACK(), errors
-        if not observers:
+        if not (observers or resolver):
             return
         resolve = resolver or make_resolver(observers)
 

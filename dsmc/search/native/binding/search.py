@@ -20,6 +20,8 @@ from dsmc.search.native.binding.library import (
     Resource,
     make_words,
     require_memory,
+    require_nonnegative,
+    view_array,
     view_bytes,
 )
 from dsmc.search.native.binding.signatures import POINTER, STOP_CALLBACK, U32, U64
@@ -82,6 +84,14 @@ class Counts(NamedTuple):
     unreduced: int
     #: The storage of the states that may go to a file: the expanded ones, or all with fingerprints.
     spillable_words: int
+
+
+class Covering(NamedTuple):
+    """The effort of subsumption in a search whose states stand for many (`runtime/cover.c`)."""
+
+    comparisons: int
+    #: The most regions of one shape.
+    longest: int
 
 
 class Extent(NamedTuple):
@@ -274,6 +284,26 @@ class Search(Resource):
         keys = (U64 * self.counts().overloaded)()
         self._c.dsmc_loaded(self._handle, keys)
         return list(keys)
+
+    def measure_covering(self) -> Covering:
+        """Return the effort of subsumption so far, if the model has it."""
+        numbers = (U64 * len(Covering._fields))()
+        self._c.dsmc_covering(self._handle, numbers)
+        return Covering(*numbers)
+
+    def match_outlines(self, states: Sequence[Sequence[int]]) -> list[list[int]]:
+        """Return for each state, given by its words, the keys of the stored ones with its outline."""
+        words = make_words([word for state in states for word in state])
+        groups, address = (U64 * len(states))(), POINTER()
+        count = require_nonnegative(
+            self._run(self._c.dsmc_match, words, len(states), groups, ctypes.byref(address))
+        )
+        pairs = view_array(address.value, 2 * count, "Q")
+        keys: dict[int, list[int]] = {group: [] for group in groups}
+        for group, key in zip(pairs[::2], pairs[1::2], strict=True):
+            if group in keys:
+                keys[group].append(key)
+        return [keys[group] for group in groups]
 
     # ------------------------------------------------------------ checkpoints
 

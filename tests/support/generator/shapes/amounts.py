@@ -360,6 +360,61 @@ invariant in_time {{ Till.1.day > 0 or Till.1.done or $state $compare $constant 
     return _write_head(rng, "timed", 5) + writer.expand(text)
 
 
+#: Code whose constraints mostly form zones: clocks that advance, timers that run down, and expiry times.
+_DIFFERENCES = {
+    "constant": ("LOW", "HIGH", "(LOW + 1)", "(HIGH - 1)"),
+    "gap": ("0", "1", "2", "(-1)"),
+    "bool": (
+        *("$state $compare $state", "$state $compare $constant") * 3,
+        *("$state - $state $compare $gap", "$state + $gap $compare $state") * 2,
+        *("($bool and $bool)", "($bool or $bool)", "flag"),
+        "(exists e in due: e $compare $state)",
+    ),
+    "update": (
+        *("$state := $constant", "$state := $state") * 2,
+        *("$state := min(HIGH, $state + 1)", "$state := max($state, $state)"),
+        *("$state := LOW + HIGH - $state", "flag := $bool", "if $bool { $update }"),
+        *("if due.len < 2 { due += $state }", "if x in due { due -= x }"),
+        "for e in due { if e $compare $state { z := e } }",
+    ),
+    "action": (
+        *("action NAME when $bool { $update }", "action NAME when $bool { $update; $update }") * 2,
+        *("action NAME(v in Amount) when v $compare $state { $state := v }",) * 2,
+        "action NAME(v in $state..$state) { $state := v; $update }",
+        "action NAME(v in 0..HIGH - LOW) when x + v <= HIGH { x += v }",
+        "action NAME(v in 1..HIGH - LOW) when v + y <= $state { y += v; $update }",
+        "action NAME(v in 1..HIGH - LOW) when x - v >= $state { x -= v }",
+        "action NAME(v in 1..HIGH - LOW) when x == LOW or v <= x - LOW"
+        " { x := max(LOW, x - v); y := max(LOW, y - v) }",
+        "action NAME(v in 1..HIGH - LOW) when $bool"
+        " { x := max(LOW, x - v); y := max(LOW, y - v); z := max(LOW, z - v) }",
+    ),
+    "claim": ("$bool or $bool", "$bool or $bool or $bool"),
+    "bound": ("$bool or $bool",),
+}
+
+
+def write_differences(rng):
+    """A few actions that mostly compare and shift three integers, which may be far from zero."""
+    low = rng.choice((0, 0, -2, 1000, 10**12, 2**59 - 2))
+    writer = _Writer(rng, ("x", "y", "z"), **_DIFFERENCES)
+    actions = (
+        writer.expand("$action", 9).replace("NAME", f"act{n}") for n in range(rng.randint(2, 4))
+    )
+    starts = [rng.choice(("= LOW", "= HIGH", "in Amount")) for _ in "xy"]
+    return f"""spec differences
+const LOW = {low}
+const HIGH = {low + rng.choice((3, 4))}
+{AMOUNT}
+var x: Amount {starts[0]}
+var y: Amount {starts[1]}
+var z: Amount = HIGH
+var flag: bool = false
+var due: bag<Amount, 2> = []
+{chr(10).join(actions)}
+{_write_properties(rng, writer)}"""
+
+
 # ---------------------------------------------------------------- machine words
 
 #: The ends of `Word`. The C engine declines the first two, and arithmetic soon leaves the others.

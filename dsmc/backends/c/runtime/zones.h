@@ -1,0 +1,195 @@
+/* Zones: bounds on the differences of unknowns, as a matrix (Dill, "Timing Assumptions and Verification of
+ * Finite-State Concurrent Systems", 1989). Clocks, timers and most comparisons need no other constraints.
+ *
+ * A node stands for an unknown, and node 0 for the number zero. Every bound is the tightest possible. So a
+ * difference takes each integer between its bounds, and leaving out a node projects its unknown out exactly.
+ */
+
+enum { MOST_NODES = 32 };
+/* The values of nodes and the offsets of differences stay below this, so that no sum overflows. */
+#define LARGEST (1ll << 59)
+
+typedef struct zone {
+	u32 nodes, stride;
+	i64 *bounds;
+} zone;
+
+/* The largest value of node `i` minus node `j`. */
+#define BOUND(z, i, j) ((z)->bounds[(i) * (z)->stride + (j)])
+
+/* One node minus another, plus a number. */
+typedef struct difference {
+	u32 plus, minus;
+	i64 offset;
+} difference;
+
+static inline int fits(i64 value)
+{
+	return -LARGEST < value && value < LARGEST;
+}
+
+static inline difference make_difference(u32 plus, u32 minus, i64 offset)
+{
+	difference made;
+	made.plus = plus, made.minus = minus, made.offset = offset;
+	return made;
+}
+
+static inline difference negate(difference d)
+{
+	return make_difference(d.minus, d.plus, -d.offset);
+}
+
+static inline i64 find_highest(const zone *z, difference d)
+{
+	return d.offset + BOUND(z, d.plus, d.minus);
+}
+
+static inline i64 find_lowest(const zone *z, difference d)
+{
+	return d.offset - BOUND(z, d.minus, d.plus);
+}
+
+/* Return a difference that has only one value as that number, and any other unchanged. */
+static inline difference simplify(const zone *z, difference d)
+{
+	i64 highest = find_highest(z, d);
+	return highest == find_lowest(z, d) ? make_difference(0, 0, highest) : d;
+}
+
+/* Add two differences. Return false if the sum is not a difference. */
+static int add_differences(difference a, difference b, difference *sum)
+{
+	if (a.plus == b.minus)
+		a.plus = b.minus = 0;
+	if (b.plus == a.minus)
+		b.plus = a.minus = 0;
+	*sum = make_difference(a.plus | b.plus, a.minus | b.minus, a.offset + b.offset);
+	return !(a.plus && b.plus) && !(a.minus && b.minus) && fits(sum->offset);
+}
+
+/* Keep the points at which a difference is at most zero. There must be one. */
+static void restrict_zone(zone *z, difference d)
+{
+	if (find_highest(z, d) <= 0)
+		return;
+	for (u32 i = 0; i < z->nodes; i++) {
+		i64 through = BOUND(z, i, d.plus) - d.offset;
+		if (through >= BOUND(z, i, d.minus))
+			continue;
+		for (u32 j = 0; j < z->nodes; j++)
+			if (through + BOUND(z, d.minus, j) < BOUND(z, i, j))
+				BOUND(z, i, j) = through + BOUND(z, d.minus, j);
+	}
+}
+
+/* Keep the other points, at which it is positive. */
+static void restrict_to_positive(zone *z, difference d)
+{
+	restrict_zone(z, make_difference(d.minus, d.plus, 1 - d.offset));
+}
+
+/* Let a node exceed the node `origin` by any number of a range, and forget its other bounds. */
+static void place_node(zone *z, u32 node, u32 origin, i64 low, i64 high)
+{
+	for (u32 other = 0; other < z->nodes; other++)
+		if (other != node) {
+			BOUND(z, node, other) = high + BOUND(z, origin, other);
+			BOUND(z, other, node) = BOUND(z, other, origin) - low;
+		}
+	BOUND(z, node, node) = 0;
+}
+
+/* Return whether the bounds between two nodes follow from the range of each. */
+static int are_independent(const zone *z, u32 i, u32 j)
+{
+	return BOUND(z, i, j) == BOUND(z, i, 0) + BOUND(z, 0, j) && BOUND(z, j, i) == BOUND(z, j, 0) + BOUND(z, 0, i);
+}
+
+/* ---- zones in boxes: the number of nodes, and then the matrix */
+
+static inline zone view_zone(const u64 *words)
+{
+	zone z;
+	z.nodes = z.stride = (u32)words[0], z.bounds = (i64 *)words + 1;
+	return z;
+}
+
+static box *allocate_zone(ctx *c, u32 nodes)
+{
+	box *made = box_new(c, 1 + nodes * nodes, 1);
+	made->count = made->room;
+	made->item[0] = nodes;
+	return made;
+}
+
+/* Return the projection of a zone onto its first nodes. */
+static box *pack_zone(ctx *c, const zone *z, u32 nodes)
+{
+	box *made = allocate_zone(c, nodes);
+	for (u32 i = 0; i < nodes; i++)
+		copy(made->item + 1 + i * nodes, (const u64 *)&BOUND(z, i, 0), nodes);
+	return made;
+}
+
+/* Return the largest value of `a` minus `b`. If they subtract different nodes, they must be independent. */
+static inline i64 bound_gap(const zone *z, difference a, difference b)
+{
+	if (a.minus == b.minus)
+		return BOUND(z, a.plus, b.plus) + a.offset - b.offset;
+	return find_highest(z, a) - find_lowest(z, b);
+}
+
+/* Return whether the values of some differences form a zone.
+ *
+ * Those that subtract a node must all subtract the same, as running timers subtract the time that has
+ * passed. The others must be independent of them.
+ */
+static int can_project(const zone *z, const difference *terms, u32 count)
+{
+	for (const difference *a = terms; a < terms + count; a++) {
+		if (!fits(find_highest(z, *a)) || !fits(find_lowest(z, *a)))
+			return 0;
+		for (const difference *b = terms; a->minus && b < terms + count; b++) {
+			if (b->minus && b->minus != a->minus)
+				return 0;
+			if (!b->minus && !(are_independent(z, b->plus, a->plus) && are_independent(z, b->plus, a->minus)))
+				return 0;
+		}
+	}
+	return 1;
+}
+
+/* Return the zone whose nodes are some differences, of which the first is zero. See `can_project`. */
+static box *project_zone(ctx *c, const zone *z, const difference *terms, u32 count)
+{
+	box *made = allocate_zone(c, count);
+	zone projected = view_zone(made->item);
+	for (u32 i = 0; i < count; i++)
+		for (u32 j = 0; j < count; j++)
+			BOUND(&projected, i, j) = bound_gap(z, terms[i], terms[j]);
+	return made;
+}
+
+/* Return whether a zone has a point outside some others, which are in boxes and have the same nodes. */
+static int has_point_outside(ctx *c, const zone *z, const u64 *others, u32 count)
+{
+	if (!count)
+		return 1;
+	CANCEL_POINT(c);
+	zone other = view_zone(BOX(others[0])->item), inside = view_zone(pack_zone(c, z, other.nodes)->item);
+	for (u32 i = 0; i < other.nodes; i++)
+		for (u32 j = 0; j < other.nodes; j++) {
+			difference excess = make_difference(i, j, -BOUND(&other, i, j));
+			if (find_lowest(&inside, excess) > 0)
+				return has_point_outside(c, &inside, others + 1, count - 1);
+			if (find_highest(&inside, excess) <= 0)
+				continue;
+			zone outside = view_zone(pack_zone(c, &inside, inside.nodes)->item);
+			restrict_to_positive(&outside, excess);
+			if (has_point_outside(c, &outside, others + 1, count - 1))
+				return 1;
+			restrict_zone(&inside, excess);
+		}
+	return 0;
+}

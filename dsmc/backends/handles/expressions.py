@@ -1,0 +1,349 @@
+"""Rewrites expressions so that each value that may have a term is held.
+
+The type of a result says whether it is held. An expression that no term can reach stays as it is. On held
+operands only the operators in `_RULES` are allowed, and any other raises `UnsupportedError`.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Mapping, Sequence
+from typing import TypeAlias, assert_never
+
+from dsmc.backends.handles.comparing import Comparer
+from dsmc.backends.handles.integers import Integers, is_too_large
+from dsmc.backends.handles.interface import HANDLE, Primitive
+from dsmc.backends.handles.values import COUNT, count_items, get_element_type, is_held
+from dsmc.backends.symbolic.expressions import depends_on_order
+from dsmc.backends.symbolic.paths import UnsupportedError
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.elimination.quantifiers import restrict_quantifier
+from dsmc.ir.joining import ends_of
+from dsmc.ir.ops import Op
+from dsmc.ir.system import System
+from dsmc.ir.types import Type
+from dsmc.ir.width import count_elements, has_wide_integer
+
+_COMBINED = {
+    x.Quantifier.SUM: Primitive.SUM_TERMS,
+    x.Quantifier.MIN: Primitive.FIND_MINIMUM,
+    x.Quantifier.MAX: Primitive.FIND_MAXIMUM,
+}
+#: The operators that only move elements, with the numbers of their operands that are positions or keys.
+_MOVING: dict[Op, tuple[int, ...]] = {
+    **dict.fromkeys((Op.LEN, Op.BAG_LEN, Op.FIRST, Op.LAST, Op.REVERSE, Op.CONCAT, Op.BAG_ADD), ()),
+    **dict.fromkeys((Op.GET, Op.PUT, Op.AT, Op.INSERT, Op.REMOVE, Op.REPLACE), (1,)),
+    Op.SLICE: (1, 2),
+}
+
+
+class Expressions:
+    """Rewrites the expressions of one system, whose held `variables` are given with their new types."""
+
+    def __init__(self, system: System, integers: Integers, variables: Mapping[str, Type]) -> None:
+        self._system, self._variables = system, variables
+        self.integers, self.comparer = integers, Comparer(integers)
+        #: The new type of each local name that is in scope.
+        self.locals: dict[str, Type] = {}
+        #: A copy of each function for each set of held parameters with which it is called.
+        self._copies: dict[str, x.Function | None] = {}
+
+    def list_functions(self) -> tuple[x.Function, ...]:
+        """Return the functions that the rewritten expressions call."""
+        return (*filter(None, self._copies.values()), *self.comparer.functions)
+
+    def _should_hold(self, of: Type, parts: Sequence[x.Expr]) -> bool:
+        """Return whether a value that is made from some rewritten parts is held."""
+        has_handles = any(is_held(part.type) for part in parts)
+        return has_wide_integer(of, self.integers.narrow) and (has_handles or is_too_large(of))
+
+    def rewrite_plain(self, e: x.Expr) -> x.Expr:
+        """Return an expression whose value is plain."""
+        return self.integers.release(self.rewrite(e), e.type)
+
+    def rewrite(self, e: x.Expr) -> x.Expr:
+        """Return an expression with the same value, which is held or plain."""
+        ints = self.integers
+        match e:
+            case x.Lit():
+                return ints.hold(e, e.type) if self._should_hold(e.type, ()) else e
+            case x.Local(name):
+                return x.Local(name, self.locals[name]) if is_held(self.locals[name]) else e
+            case x.Global(name):
+                return replace(e, type=self._variables[name]) if name in self._variables else e
+            case x.Apply():
+                return self._apply(e)
+            case x.Make(of, args):
+                parts = list(map(self.rewrite, args))
+                if self._should_hold(of, parts):
+                    return ints.make(e, parts)
+                return replace(e, args=tuple(map(ints.release, parts, (a.type for a in args))))
+            case x.Field(of):
+                whole = self.rewrite(of)
+                return replace(
+                    e, of=whole, type=ints.hold_type(e.type) if is_held(whole.type) else e.type
+                )
+            case x.IsCase(of):
+                return replace(e, of=self.rewrite(of))
+            case x.Cond(condition, yes, no, of):
+                test, arms = self.rewrite(condition), [self.rewrite(yes), self.rewrite(no)]
+                if self._should_hold(of, arms):
+                    return x.Cond(
+                        test, ints.hold(arms[0], of), ints.hold(arms[1], of), ints.hold_type(of)
+                    )
+                return x.Cond(test, ints.release(arms[0], of), ints.release(arms[1], of), of)
+            case x.Let(name, value, body):
+                bound = self.bind_local(name, value)
+                result = self.rewrite(body)
+                return x.Let(name, bound, result, result.type)
+            case x.Fold():
+                return self._fold(
+                    restrict_quantifier(e, self._system.functions_by_name, ints.narrow)
+                )
+            case x.Call():
+                return self._call(e)
+            case x.Convert(of, target):
+                value = self.rewrite(of)
+                if is_held(value.type) or self._should_hold(target, ()):
+                    return ints.convert(ints.hold(value, of.type), of.type, target)
+                return x.Convert(value, target)
+            case x.Observe(args=args):
+                return replace(e, args=tuple(map(self.rewrite_plain, args)))
+            case _:
+                assert_never(e)
+
+    def bind_local(self, name: str, value: x.Expr) -> x.Expr:
+        """Rewrite the value of a local name, and record its type."""
+        bound = self.rewrite(value)
+        self.locals[name] = bound.type
+        return bound
+
+    def _call(self, e: x.Call) -> x.Expr:
+        if e.function == Primitive.REFUSE.function:
+            return e
+        function, ints = self._system.functions_by_name[e.function], self.integers
+        args, parameters = [], []
+        for given, (name, of) in zip(map(self.rewrite, e.args), function.parameters, strict=True):
+            holds = self._should_hold(of, [given])
+            args.append(ints.hold(given, of) if holds else ints.release(given, of))
+            parameters.append((name, ints.hold_type(of) if holds else of))
+        holds = self._should_hold(function.result, args)
+        result = ints.hold_type(function.result) if holds else function.result
+        name = function.name + "#" + "".join(str(int(is_held(of))) for _, of in parameters)
+        if name not in self._copies:
+            self._copies[name] = None  # it may call itself
+            outer, self.locals = self.locals, dict(parameters)
+            body = (ints.hold if holds else ints.release)(
+                self.rewrite(function.body), function.result
+            )
+            self._copies[name], self.locals = (
+                x.Function(name, tuple(parameters), result, body),
+                outer,
+            )
+        return x.Call(name, tuple(args), result)
+
+    # ------------------------------------------------------------ operators
+
+    def _apply(self, e: x.Apply) -> x.Expr:
+        if e.op is Op.IN and (ends := ends_of(e.args[1])):
+            return self._test_range(*map(self.rewrite, (e.args[0], *ends)))
+        args = list(map(self.rewrite, e.args))
+        is_large = e.op is not Op.RANGE and any(is_too_large(one.type) for one in (e, *e.args))
+        if not (is_large or any(is_held(arg.type) for arg in args)):
+            return replace(e, args=tuple(args))
+        if e.op not in _RULES:
+            raise UnsupportedError(f"the operator {e.op.name} on wide values", e.span)
+        return _RULES[e.op](self, e, args)
+
+    def _bind_all(self, values: Sequence[x.Expr], use: Callable[..., x.Expr]) -> x.Expr:
+        """Evaluate some expressions once and in order, and pass their values to `use`."""
+        if not values:
+            return use()
+        return self.integers.bind(
+            values[0], lambda first: self._bind_all(values[1:], functools.partial(use, first))
+        )
+
+    def _calculate(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        return self.integers.calculate(e, args)
+
+    def _order(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        return self.integers.compare(e.op, *args)
+
+    def _equate(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        ints, of = self.integers, e.args[0].type
+        held = (ints.hold_integer(a) if isinstance(of, t.Int) else ints.hold(a, of) for a in args)
+        test = self.comparer.compare_values(*held)
+        return test if e.op is Op.EQ else x.negation(test)
+
+    def _test_range(self, *args: x.Expr) -> x.Expr:
+        def test(value: x.Expr, low: x.Expr, high: x.Expr) -> x.Expr:
+            compare = functools.partial(self.integers.compare, Op.LE)
+            return x.conjunction([compare(low, value), compare(value, high)])
+
+        return self._bind_all(args, test)
+
+    def _test_set(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        """A dense set is plain, so each of its elements is compared with the held value."""
+        ints, of = self.integers, e.args[0].type
+
+        def test(value: x.Expr, among: x.Expr) -> x.Expr:
+            def is_equal(element: x.Expr) -> x.Expr:
+                return self.comparer.compare_values(value, ints.hold(element, of))
+
+            return ints.fold(x.Quantifier.EXISTS, among, is_equal)
+
+        return self._bind_all((ints.hold(args[0], of), args[1]), test)
+
+    def _test_collection(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        ints, of = self.integers, e.args[1].type
+        element, among = ints.hold(args[0], get_element_type(of)), ints.hold(args[1], of)
+        return self._bind_all((among, element), self.comparer.contains)
+
+    def _remove_element(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        ints, of = self.integers, e.args[0].type
+
+        def remove(bag: x.Expr, element: x.Expr) -> x.Expr:
+            has_bits = x.Apply(Op.BAG_HAS, (element, bag), t.BOOL)
+            found = x.Cond(has_bits, element, self.comparer.find(bag, element), element.type)
+            return x.Apply(Op.BAG_REMOVE, (bag, found), ints.hold_type(e.type))
+
+        return self._bind_all(
+            (ints.hold(args[0], of), ints.hold(args[1], get_element_type(of))), remove
+        )
+
+    def _drop_repeats(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        """Equal elements first get the same bits."""
+        ints = self.integers
+
+        def drop(bag: x.Expr) -> x.Expr:
+            firsts = ints.fold(
+                x.Quantifier.BAG, bag, functools.partial(self.comparer.find, bag), bag.type
+            )
+            return x.Apply(Op.BAG_DISTINCT, (firsts,), ints.hold_type(e.type))
+
+        return ints.bind(ints.hold(args[0], e.args[0].type), drop)
+
+    def _move_elements(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        ints, positions, whole = self.integers, _MOVING[e.op], e.args[0].type
+        holds = self._should_hold(whole, [a for n, a in enumerate(args) if n not in positions])
+        made: list[x.Expr] = []
+        for n, (arg, source) in enumerate(zip(args, e.args, strict=True)):
+            if n in positions:
+                is_index = e.op not in (Op.GET, Op.PUT) and is_held(arg.type)
+                made.append(
+                    self._settle_index(made[0], arg) if is_index else ints.release(arg, source.type)
+                )
+            else:
+                of = source.type if n == 0 or e.op is Op.CONCAT else get_element_type(whole)
+                made.append((ints.hold if holds else ints.release)(arg, of))
+        has_elements = holds and e.op not in (Op.LEN, Op.BAG_LEN)
+        return x.Apply(e.op, tuple(made), ints.hold_type(e.type) if has_elements else e.type)
+
+    def _settle_index(self, sequence: x.Expr, index: x.Expr) -> x.Expr:
+        """All indices far outside a sequence fail alike, so they need no forks of their own."""
+        ints = self.integers
+        beyond = x.Apply(Op.ADD, (count_items(sequence), x.number(1)), COUNT)
+        index = Primitive.TAKE_GREATEST.call(index, ints.hold_integer(x.number(-2)))
+        index = Primitive.TAKE_LEAST.call(index, ints.hold_integer(beyond))
+        return ints.release(index, t.Int(-2, COUNT.high))
+
+    def _settle_range(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        """An empty range needs no forks on its ends."""
+        ints, is_filled = self.integers, self.integers.compare(Op.LE, *args)
+        ends = []
+        for end, source, otherwise in zip(args, e.args, (1, 0), strict=True):
+            assert isinstance(source.type, t.Int)
+            of = t.Int(min(source.type.low, 0), max(source.type.high, 1))
+            ends.append(x.Cond(is_filled, ints.release(end, source.type), x.number(otherwise), of))
+        return replace(e, args=tuple(ends))
+
+    def _settle_operands(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
+        return replace(e, args=tuple(map(self.integers.release, args, (a.type for a in e.args))))
+
+    # ------------------------------------------------------------ domains and folds
+
+    def rewrite_domain(self, e: x.Expr, *, is_ordered: bool) -> x.Expr:
+        """Return what a loop, a fold or a narrow choice goes through, in type order if `is_ordered`."""
+        is_long = count_elements(e) > t.MAX_DENSE and isinstance(e, x.Apply)
+        if is_long and e.op is Op.ALL:
+            raise UnsupportedError(f"a loop over {count_elements(e):,} values", e.span)
+        domain = self.rewrite(e)
+        if is_long and isinstance(domain, x.Apply) and domain.op is Op.RANGE:
+            first, last = domain.args
+            return replace(
+                domain, args=(first, Primitive.LIMIT_RANGE.call(first, last, of=last.type))
+            )
+        is_unsorted = is_ordered and is_held(domain.type) and isinstance(domain.type, t.Bag)
+        return self.comparer.sort(domain) if is_unsorted else domain
+
+    def bind_element(self, name: str, declared: Type, domain: x.Expr) -> Type:
+        """Record and return the type of a local name that stands for the elements of a rewritten domain."""
+        self.locals[name] = get_element_type(domain.type) if is_held(domain.type) else declared
+        return self.locals[name]
+
+    def _fold(self, e: x.Fold) -> x.Expr:
+        ints, is_ordered = self.integers, depends_on_order(e, self._system.functions_by_name)
+        binders = []
+        for binder in e.binders:
+            domain = self.rewrite_domain(binder.domain, is_ordered=is_ordered)
+            of = self.bind_element(binder.name, binder.type, domain)
+            binders.append(x.Binder(binder.name, of, domain, self.rewrite(binder.where)))
+        body, first = self.rewrite(e.body), x.Local(binders[0].name, binders[0].type)
+        made = x.Fold(e.quantifier, tuple(binders), body, e.type)
+        match e.quantifier:
+            case x.Quantifier.FORALL | x.Quantifier.EXISTS:
+                return made
+            case x.Quantifier.CHOOSE | x.Quantifier.THE if not is_held(first.type):
+                return made
+            case x.Quantifier.CHOOSE:
+                return replace(made, type=first.type)
+            case x.Quantifier.THE:
+                return self._take_only(made, first)
+            case x.Quantifier.SUM | x.Quantifier.MIN | x.Quantifier.MAX if is_held(body.type):
+                terms = x.Fold(x.Quantifier.SEQ, made.binders, body, t.Seq(HANDLE))
+                return ints.fit(_COMBINED[e.quantifier].call(terms), e.type)
+            case x.Quantifier.SUM if is_too_large(e.type):
+                terms = x.Fold(
+                    x.Quantifier.SEQ, made.binders, ints.hold_integer(body), t.Seq(HANDLE)
+                )
+                return Primitive.SUM_TERMS.call(terms)
+            case x.Quantifier.SEQ | x.Quantifier.BAG | x.Quantifier.MAP if self._should_hold(
+                e.type, [body]
+            ):
+                element = ints.hold(body, get_element_type(e.type))
+                return replace(made, body=element, type=ints.hold_type(e.type))
+        return replace(made, body=ints.release(body, e.body.type))
+
+    def _take_only(self, e: x.Fold, first: x.Local) -> x.Expr:
+        """Return the held value that satisfies a condition, and fail unless all that do are equal."""
+        *outer, last = e.binders
+        binders = (*outer, replace(last, where=x.conjunction([last.where, e.body])))
+        fold = self.integers.fold
+
+        def take(matches: x.Expr) -> x.Expr:
+            def equals_all(one: x.Expr) -> x.Expr:
+                equal = functools.partial(self.comparer.compare_values, one)
+                return fold(x.Quantifier.FORALL, matches, equal)
+
+            return fold(x.Quantifier.CHOOSE, matches, equals_all, first.type)
+
+        return self.integers.bind(x.Fold(x.Quantifier.SEQ, binders, first, t.Seq(first.type)), take)
+
+
+_Rule: TypeAlias = Callable[[Expressions, x.Apply, Sequence[x.Expr]], x.Expr]
+_ARITHMETIC = (Op.ADD, Op.SUB, Op.MUL, Op.DIV, Op.MOD, Op.NEG, Op.LEAST, Op.GREATEST)
+#: How each operator is rewritten if an operand is held. No rule depends on the order of handles.
+_RULES: dict[Op, _Rule] = {
+    **dict.fromkeys(_ARITHMETIC, Expressions._calculate),
+    **dict.fromkeys((Op.LT, Op.LE, Op.GT, Op.GE), Expressions._order),
+    **dict.fromkeys((Op.EQ, Op.NE), Expressions._equate),
+    **dict.fromkeys((Op.CONTAINS, Op.BAG_HAS), Expressions._test_collection),
+    **dict.fromkeys(_MOVING, Expressions._move_elements),
+    Op.IN: Expressions._test_set,
+    Op.RANGE: Expressions._settle_range,
+    Op.NODE_AT: Expressions._settle_operands,
+    Op.BAG_REMOVE: Expressions._remove_element,
+    Op.BAG_DISTINCT: Expressions._drop_repeats,
+}

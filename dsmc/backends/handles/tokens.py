@@ -1,0 +1,100 @@
+"""Makes the tokens of `symbolic.tokens` explicit in a system, so that its observers get only known values."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterator
+
+from dsmc.backends.handles.interface import Primitive
+from dsmc.backends.handles.values import (
+    COUNT,
+    Builder,
+    count_items,
+    get_item,
+    list_fields,
+    list_positions,
+)
+from dsmc.backends.symbolic.paths import UnsupportedError
+from dsmc.backends.symbolic.tokens import Reported, Table
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.ops import Op
+from dsmc.ir.types import Type
+
+#: The variable for `Reported.values`.
+REPORTED = "#reported"
+#: An event begins with the observer's state and the two arguments that name the client.
+_BEFORE_VALUES = 3
+
+
+class Tokeniser:
+    """Rewrites the events for the observers that take tokens. It works on code without handles."""
+
+    def __init__(self, reported: Reported, builder: Builder) -> None:
+        self._reported, self._b = reported, builder
+        self._variable = x.Global(REPORTED, reported.type)
+
+    def rewrite(self, block: s.Block) -> s.Block:
+        """Return code that first records the new values of each event. Raises `UnsupportedError`."""
+        return tuple(made for statement in block for made in self._rewrite_statement(statement))
+
+    def _has_tokens(self, e: x.Expr) -> bool:
+        is_event = isinstance(e, x.Observe) and len(e.args) > _BEFORE_VALUES
+        return is_event and any(name == e.observer for name, _ in self._reported.tables)
+
+    def _rewrite_statement(self, statement: s.Statement) -> Iterator[s.Statement]:
+        match statement:
+            case s.Assign(place, x.Observe() as event) if self._has_tokens(event):
+                types = self._reported.get_types(event.observer, event.event)[_BEFORE_VALUES - 1 :]
+                tokens = []
+                for value, of in zip(event.args[_BEFORE_VALUES:], types, strict=True):
+                    local = self._b.make_local(value.type)
+                    yield s.Let(local.name, value)
+                    yield from self._record_values(event, local, of)
+                    find = functools.partial(self._find_token, event.observer)
+                    tokens.append(self._b.map_integers(local, of, of, of, find))
+                yield s.Assign(place, replace(event, args=(*event.args[:_BEFORE_VALUES], *tokens)))
+            case _:
+                if any(self._has_tokens(e) for root in s.exprs_of(statement) for e in x.walk(root)):
+                    raise UnsupportedError("an event inside an expression", statement.span)
+                yield s.map_parts(statement, lambda e: e, self.rewrite)
+
+    def _record_values(self, event: x.Observe, value: x.Expr, of: Type) -> Iterator[s.Statement]:
+        tables = self._reported.tables
+        in_sets = (part for own in t.inside(of) if isinstance(own, t.Set) for part in t.inside(own))
+        if any((event.observer, part) in tables for part in in_sets):
+            raise UnsupportedError("a set of wide values in a history", event.span)
+
+        def record(integer: x.Expr, own: t.Int) -> s.Block:
+            if (table := tables.get((event.observer, own))) is None:
+                return ()
+            place = s.Place(self._variable, (s.Part(table.place - 1),))
+            is_known = x.Apply(Op.CONTAINS, (integer, self._list_known(table, own)), t.BOOL)
+            is_full = x.equal(count_items(place.value), x.number(len(table.tokens)))
+            refusal = s.Let(self._b.make_local(COUNT).name, Primitive.REFUSE.call(of=COUNT))
+            longer = x.Apply(Op.CONCAT, (place.value, x.Make(place.type, (integer,))), place.type)
+            return (
+                s.If(x.negation(is_known), (s.If(is_full, (refusal,)), s.Assign(place, longer))),
+            )
+
+        return self._b.visit_integers(value, of, record)
+
+    def _list_known(self, table: Table, of: t.Int) -> x.Expr:
+        earlier = list_fields(self._variable, 0)[table.place - 1]
+        return x.Apply(Op.CONCAT, (x.Lit(table.fixed, t.Seq(of)), earlier), t.Seq(of))
+
+    def _find_token(self, observer: str, value: x.Expr, of: t.Int, _: t.Int) -> x.Expr:
+        if (table := self._reported.tables.get((observer, of))) is None:
+            return value
+        b = self._b
+
+        def find_position(known: x.Expr) -> x.Expr:
+            positions = list_positions(count_items(known))
+            return b.fold(
+                x.Quantifier.CHOOSE, positions, lambda i: x.equal(get_item(known, i), value), COUNT
+            )
+
+        tokens = x.Lit(table.fixed + table.tokens, t.Seq(of))
+        return get_item(tokens, b.bind(self._list_known(table, of), find_position))
