@@ -53,6 +53,7 @@ from dsmc.traces.record.threads import find_node, find_thread
 from dsmc.traces.record.timers import is_tick, list_ticking
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
+from dsmc.traces.runs.ticks import count_leaped
 from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
 from dsmc.traces.wording.formulas import describe_claims
 from dsmc.traces.wording.reasons import headline, reasons
@@ -291,7 +292,10 @@ class _Teller:
             operations=tuple(list_operations(self._system, step, before, after)),
         )  # fmt: skip
         world = make_world(self._system, before)
-        return add_title(self._lanes, step, found, self._ledger.messages, world)
+        found = add_title(self._lanes, step, found, self._ledger.messages, world)
+        if leap := count_leaped(step):
+            return replace(found, title=Phrase(found.title, f" ({leap:,} ticks)"), leap=leap)
+        return found
 
     def _list_emits(self, events: Sequence[Event], lane: int | None) -> tuple[str, ...]:
         found = []

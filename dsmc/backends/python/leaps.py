@@ -3,30 +3,36 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.backends.python.access import Sampler
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.expr import Expr
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Value
-from dsmc.reduce.delays.step import add_delays, add_long_delays, find_tick
+from dsmc.reduce.delays.step import add_delays, add_long_delays, find_delay
 
 if TYPE_CHECKING:
     from dsmc.backends.python.machine import PythonMachine, RawStep
+
+Builder: TypeAlias = Callable[[y.System, Sampler], "PythonMachine"]
 
 
 class Leaps:
     """A *leap* is a series of ticks that one delay step can take. Its states are those of the system."""
 
-    def __init__(
-        self, delayed: y.System, tick: y.Action, build: Callable[[y.System, Sampler], PythonMachine]
-    ) -> None:
-        self.tick = tick
-        (step,) = (action for action in delayed.actions if action.name == tick.name)
+    def __init__(self, delayed: y.System, build: Builder) -> None:
+        step = find_delay(delayed)
+        assert step is not None
+        of = step.params[0].type
+        assert isinstance(of, t.Int)
+        #: The name of the tick, and the most ticks of one leap.
+        self.name, self.longest = step.name, of.high
         alone = replace(delayed, actions=(step,), tries_all=True)
         self._machine = build(alone, lambda *_: self._list_chosen)
         self._chosen = 1
@@ -41,8 +47,9 @@ class Leaps:
             self._machine.raw_actions[0](state, found, [(), (), ""])
         return found[0][3] if found else None
 
-    def measure(self, state: State, most: int) -> int:
+    def measure(self, state: State, most: int | None = None) -> int:
         """Return the ticks of the longest leap from a state, up to a limit; 0 if time cannot pass."""
+        most = min(most or self.longest, self.longest)
         if self.take(state, most) is not None:
             return most
         return bisect_left(range(1, most), True, key=lambda n: self.take(state, n) is None)
@@ -63,14 +70,9 @@ def _measure_change(before: Value, after: Value) -> int:
     return abs(before - after) if isinstance(before, int) and isinstance(after, int) else 0
 
 
-def build_leaps(
-    system: y.System, build: Callable[[y.System, Sampler], PythonMachine], *, watches: bool = False
-) -> Leaps | None:
-    """Return the leaps of a system with wide durations.
-
-    If it `watches`, each leap ends where an invariant may change.
-    """
-    tick, delayed = find_tick(system), add_long_delays(system)
-    if delayed and watches:
-        delayed = add_delays(system, [p.expr for p in system.properties if type(p) is y.Invariant])
-    return Leaps(delayed, tick, build) if tick and delayed else None
+def build_leaps(system: y.System, build: Builder, watched: Sequence[Expr] = ()) -> Leaps | None:
+    """Return the leaps of a system with wide durations. Each ends where a `watched` condition may change."""
+    delayed = add_long_delays(system)
+    if delayed and watched:
+        delayed = add_delays(system, watched)
+    return Leaps(delayed, build) if delayed else None

@@ -6,6 +6,7 @@ import hashlib
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
@@ -18,8 +19,15 @@ from dsmc.frontend.project import Job
 from dsmc.ir import types as t
 from dsmc.traces.model import Trace
 from dsmc.traces.record.choices import offer_arguments, translate_state
-from dsmc.traces.record.following import Follower, Path, count_differences, encode_arguments
+from dsmc.traces.record.following import (
+    Follower,
+    Path,
+    count_differences,
+    encode_arguments,
+    extend_paths,
+)
 from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.ticks import Schedule, count_leaped
 from dsmc.traces.runs.validate import validate
 
 #: So many runs with the same actions are followed: more would be a search.
@@ -27,10 +35,17 @@ _MOST = 64
 
 
 class _Step(NamedTuple):
-    """The name of an action, and its arguments as `encode_arguments` gives them."""
+    """The name of an action, and its arguments as `encode_arguments` gives them.
+
+    The argument of a leap is the number of its ticks.
+    """
 
     action: str
     arguments: str
+
+    @property
+    def leap(self) -> int:
+        return int(self.arguments) if self.arguments.isdecimal() else 0
 
 
 def remember(store: Store, job: Job, decided: Mapping[str, Trace | None]) -> None:
@@ -73,7 +88,9 @@ def retrace(machine: PythonMachine, number: int, trace: Trace, *, fair: bool = T
 
 def _list_steps(trace: Trace) -> list[_Step]:
     steps = trace.execution.steps if trace.execution else ()
-    return [_Step(step.action.name, encode_arguments(step)) for step in steps]
+    return [
+        _Step(step.action.name, str(count_leaped(step) or encode_arguments(step))) for step in steps
+    ]
 
 
 def _read_stored(store: Store, job: Job) -> dict[str, Any]:
@@ -89,7 +106,7 @@ def _build_key(job: Job) -> str:
 def _offer_numbers(machine: PythonMachine, steps: Sequence[_Step]) -> None:
     """Offer the integer arguments of stored steps to the wide parameters."""
     params = {action.name: action.params for action in machine.system.actions}
-    for step in steps if machine.is_sampled else ():
+    for step in (one for one in steps if machine.is_sampled and not one.leap):
         given = zip(params.get(step.action, ()), json.loads(step.arguments), strict=False)
         machine.offer(
             (param.name, value, param.type)
@@ -146,7 +163,9 @@ def _follow(
             paths.sort(key=lambda path: count_differences(machine, path.state, recorded))
         paths = paths[:_MOST]
         yield paths
-        if number < len(steps):
+        if number < len(steps) and (leap := steps[number].leap):
+            paths = extend_paths(paths, partial(follower.wait, Schedule((), (0,), leap)))
+        elif number < len(steps):
             if trace and machine.is_sampled:
                 for path in paths:
                     machine.aim(path.state, translate_state(machine, trace, number + 1))

@@ -1,18 +1,25 @@
-"""Lets a symbolic plan search the system with a delay step, and translates its runs back into ticks."""
+"""Lets a symbolic plan search the system with a delay step, and translates its results back into ticks."""
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.wide import build_machine
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import Ledger, RunFound, record_stop
 from dsmc.checker.plan.requests import Query
 from dsmc.engine.outcome import Run
 from dsmc.engine.progress import Progress
+from dsmc.engine.stop import Cause, Stop
 from dsmc.reduce.delays.step import add_long_delays
+from dsmc.traces.runs.steps import ReplayError
 
 DELAYS = "durations are long, so one step of the search passes any time up to the next deadline"
+_DEFECT = Stop(Cause.FAILED_AUDIT, detail="its delay step differs from the ticks")
 
 
 class Delays:
@@ -21,20 +28,25 @@ class Delays:
     def __init__(self, original: PythonMachine, query: Query) -> None:
         is_wanted = query.has_delays and query.config.engine == "symbolic"
         delayed = add_long_delays(original.system) if is_wanted else None
-        self._original = original
+        self._original, self._is_audited = original, bool(query.audit)
         self.machine = build_machine(delayed) if delayed else original
-        self._restored: dict[Run, Run] = {}
+        self._restored: dict[Run, Run | None] = {}
 
+    @overtime()  # the verdicts would be lost
     def restore(self, found: Outcome) -> Outcome:
-        """Return an outcome in the terms of the original. A run of few steps may have many ticks."""
+        """Return an outcome in the terms of the original. No run is known to have the fewest ticks."""
         if self.machine is self._original:
             return found
-        entries = found.ledger.entries
-        runs = {
-            number: replace(entries[number], run=self._restore_run(run), shortest=not run.states)
-            for number, run in found.ledger.runs.items()
+        ledger, runs = found.ledger, found.ledger.runs
+        restored = {
+            number: RunFound(ticked, shortest=run.length < 1, note=ledger.get_run_note(number))
+            for number, run in runs.items()
+            if (ticked := self._restore_run(run))
         }
-        ledger = replace(found.ledger, entries={**entries, **runs})
+        if len(restored) < len(runs) or (ledger.proved and not self._passes_audit):
+            statistics = replace(found.statistics, complete=False, stopped=_DEFECT)
+            found = Outcome(record_stop(ledger.entries, _DEFECT), statistics)
+        ledger = Ledger({**found.ledger.entries, **restored})
         return replace(found, ledger=ledger, notes=(*found.notes, DELAYS))
 
     def restore_progress(self, now: Progress) -> Progress:
@@ -43,10 +55,18 @@ class Delays:
             return now
         return replace(now, find_run=lambda n: (run := find_run(n)) and self._restore_run(run))
 
-    @overtime()  # the run would be lost
-    def _restore_run(self, run: Run) -> Run:
+    def _restore_run(self, run: Run) -> Run | None:
         from dsmc.traces.lifting.delays import restore_ticks
 
         if run not in self._restored:
-            self._restored[run] = restore_ticks(self._original, run)
+            restored = None
+            with suppress(ReplayError):
+                restored = restore_ticks(self._original, run)
+            self._restored[run] = restored
         return self._restored[run]
+
+    @cached_property
+    def _passes_audit(self) -> bool:
+        from dsmc.checker.audit.delays import has_every_tick
+
+        return not self._is_audited or has_every_tick(self._original)

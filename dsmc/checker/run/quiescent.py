@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -12,13 +13,15 @@ from dsmc.checker.ledger import Ledger, Open, record_quiescence, record_runs, re
 from dsmc.checker.plan.requests import Attempt, Query
 from dsmc.checker.run.lassos import find_lasso_among
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
-from dsmc.engine.outcome import NOT_TOLD
+from dsmc.engine.outcome import NOT_TOLD, Run
 from dsmc.engine.stop import CUT_OFF, Cause, Stop
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.reduce.interface import describe
 from dsmc.reduce.quiescence import can_restate
 from dsmc.traces.lifting.lasso import follow_to_end
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
 
 _SWITCH = "quiescence"
 _CONSTRAINED = Stop(Cause.UNSUPPORTED, detail="liveness together with `explore while`")
@@ -82,8 +85,7 @@ def check_quiescence(
     ledger += record_runs({numbers[n]: NOT_TOLD for n in aside - restated if n in runs})
     with blame(_SWITCH), overtime():  # the runs would be lost
         for n in restated.intersection(runs) - aside:
-            states = follow_to_end(original, machine, runs[n])
-            if lasso := find_lasso_among(original, properties[n].name, states).run:
+            if lasso := _find_lasso(original, numbers[n], machine, runs[n]):
                 ledger += record_runs({numbers[n]: lasso}, found.ledger.get_run_note(n))
     asked, has_error = query.temporal - query.temporal_probes, machine.error in runs
     unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
@@ -105,6 +107,19 @@ def check_quiescence(
         graph_note=names and f"{names}: decided on the states in which a run can end",
         doubts=(doubt,) if unknown and not stopped else (),
     )
+
+
+def _find_lasso(
+    original: PythonMachine, number: int, sliced: PythonMachine, run: Run
+) -> Run | None:
+    """Return a counterexample along a run of the restated system. A state graph has no edge for a leap."""
+    path, has_leaps = follow_to_end(original, sliced, run)
+    if not has_leaps:
+        return find_lasso_among(original, original.system.properties[number].name, set(path)).run
+    with suppress(ReplayError):
+        validate(original, number, lasso := Run(tuple(path), start=len(path) - 1))
+        return lasso
+    return None
 
 
 def _explain(found: Outcome, number: int, error: int) -> Open:

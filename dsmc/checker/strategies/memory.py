@@ -18,6 +18,7 @@ from dsmc.engine.outcome import Limits, Run
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.traces.model import Trace
+from dsmc.traces.runs.ticks import count_leaped
 
 #: The options that change no final findings, as `tests/checker/test_cache_key.py` shows.
 UNKEYED_OPTIONS = (
@@ -72,11 +73,13 @@ class Memory:
         Those from fingerprints would lose the note on their error bound. The note on a range error
         in a scenario can give a line number, which the key omits. The steps of a scenario are stored by
         their positions, which vary if wide choices are sampled. So do the numbers of an observer's states.
+        A leap has no such position.
         """
         cites_line = any(scenario.undefined for scenario in found.enacted.values())
         is_observed = self._subject.system.observers and found.outcome.list_runs()
         varies = self._subject.machine.is_sampled and (found.enacted or is_observed)
-        is_storable = not (cites_line or varies)
+        leaps = (count_leaped(step) for one in found.enacted.values() for step in one.steps)
+        is_storable = not (cites_line or varies or any(leaps))
         if self._options.store == "exact" and found.is_final and is_storable:
             self._cache.answers.put(self._key, as_data(found, self._steps_from))
 

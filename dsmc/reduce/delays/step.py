@@ -42,6 +42,11 @@ def find_tick(system: y.System) -> y.Action | None:
     return ticks[0] if len(ticks) == 1 and not (ticks[0].params or drifts) else None
 
 
+def find_delay(system: y.System) -> y.Action | None:
+    """Return the delay step of a system that has one."""
+    return next((a for a in system.actions if a.params and a.params[0].name == TICKS), None)
+
+
 def measure_longest_wait(system: y.System) -> int:
     """Return the most ticks that one timer or clock can count, or 0 if there is no common tick."""
     tick = find_tick(system)

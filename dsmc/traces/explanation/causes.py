@@ -10,7 +10,7 @@ from dsmc.traces.explanation.certainty import mark_certain_causes
 from dsmc.traces.explanation.counterfactual import find_missed, narrow_chain
 from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
-from dsmc.traces.explanation.replays import Replays
+from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.reversals import find_decision
 from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.explanation.turning_point import find_turning_point
@@ -28,6 +28,8 @@ def add_causes(
     number, suspected = machine.system.properties.index(prop), trace
     trace = drop_untested(trace)
     if not isinstance(prop, (y.Invariant, y.Transition, y.Assertion, y.Temporal, *y.AT_REST)):
+        return trace
+    if not can_replay(trace, machine):
         return trace
     replays = Replays(trace, machine, number)
     trace = replace(trace, is_about_end=replays.is_about_end)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from contextlib import suppress
@@ -31,18 +32,21 @@ _LONGEST = 200
 _TRANSITIONS = 20_000
 #: Looking for other steps beside a tick makes it cost so many ticks of the budget.
 _IDLE_COST = 4
+_FOREVER = sys.maxsize
 
 
 class Continuation:
     """Judges and continues changed runs within one budget: every method may raise `Spent`."""
 
-    def __init__(self, machine: PythonMachine, number: int) -> None:
+    def __init__(self, machine: PythonMachine, number: int, *, has_leaps: bool = False) -> None:
         system = machine.system
         self._machine, self._number = machine, number
         self.budget, self._transitions = Budget(system, is_sampled=machine.is_sampled), 0
         self._work = [action for action in system.actions if action.origin.kind.is_work]
         self._timed = {action.name for action in list_timed_timeouts(system)}
         self._ticks = Ticks(machine)
+        #: Longer waits are taken as leaps.
+        self._most_ticks = 1 if has_leaps else ticks.find_tick_limit(machine)
         self.is_about_end = isinstance(system.properties[number], (y.Temporal, *y.AT_REST))
         #: Of a lasso: the condition that never becomes true in it.
         self.goal: Goal | None = None
@@ -78,8 +82,11 @@ class Continuation:
         self.spend(len(steps) * weigh_state(self._machine, state))
         return [step for step in steps if step.target not in (None, state)]
 
-    def idle(self, state: State, tick: TracedStep, most: int = TICKS) -> TracedStep:
+    def idle(self, state: State, tick: TracedStep, most: int = _FOREVER) -> TracedStep:
         """Return an enabled tick and up to `most` in all as one step, until another step is enabled."""
+        leap = ticks.find_watching_leaps(self._machine) and self._ticks.leap(state, most, once=True)
+        if leap and leap.ticks >= self._most_ticks:
+            return leap
         wait = self._ticks.idle(state, tick.key, min(most, TICKS // _IDLE_COST))
         self.budget.wait(_IDLE_COST * len(list_targets(wait or tick)))
         return wait or tick
@@ -90,7 +97,9 @@ class Continuation:
         The `skipped` steps of the original run are taken as soon as they are enabled again. A run
         ends at the goal, at rest, at the state constraint, or in a cycle that neglects no work.
         """
-        pending = Counter(map(_identify_step, skipped))
+        pending = Counter[Hashable]()
+        for one in skipped:
+            pending[_identify_step(one)] += ticks.count_ticks(one)
         codes = {identify_code(step.action) for step in skipped}
         actions = self._machine.system.actions
         others = [a for a in actions if not a.origin.kind.is_work and identify_code(a) in codes]
@@ -113,9 +122,9 @@ class Continuation:
                 waited + 1 if is_global_tick(step.action) else 0,
             )
             if waited > ticks.SHORTEST:
-                step = self.idle(path.state, step, pending[identity] or TICKS)
+                step = self.idle(path.state, step, pending[identity] or _FOREVER)
             if pending[identity]:
-                pending[identity] -= len(list_targets(step))
+                pending[identity] -= min(ticks.count_ticks(step), pending[identity])
             left -= not is_global_tick(step.action)
             if left < 0:
                 return path if self._is_settled(steps) else None

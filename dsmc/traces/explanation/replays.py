@@ -28,7 +28,15 @@ from dsmc.traces.record.findings import Alternative
 from dsmc.traces.record.following import Follower, Path, encode_arguments, extend_paths
 from dsmc.traces.record.messages import takes_message
 from dsmc.traces.record.threads import find_thread, name_node
-from dsmc.traces.runs.ticks import Schedule, Wait, group_ticks, list_targets
+from dsmc.traces.runs.ticks import (
+    Schedule,
+    Wait,
+    count_leaped,
+    count_ticks,
+    find_watching_leaps,
+    group_ticks,
+    list_targets,
+)
 
 #: A step of the run by its number, the delivery of a message, or a step that the run does not take.
 Item: TypeAlias = int | Message | TracedStep
@@ -88,7 +96,7 @@ class Replays:
         assert trace.execution is not None
         self._trace, self._machine, self._number = trace, machine, number
         self._run = trace.execution
-        self.continuation = Continuation(machine, number)
+        self.continuation = Continuation(machine, number, has_leaps=has_leaps(trace))
         self.is_about_end, budget = self.continuation.is_about_end, self.continuation.budget
         self._follower = Follower(machine, charge=budget.step, charge_ticks=budget.wait)
         self._grouped = group_ticks([step for step in self._run.steps if step.target is not None])
@@ -206,10 +214,10 @@ class Replays:
     def _wait(
         self, paths: list[Path], wait: Schedule, violated: set[int]
     ) -> tuple[list[Path], int]:
-        """Take the enabled ticks of a long wait. Also return how many every run has taken."""
+        """Take the enabled ticks of a long wait. Also return how many of its steps every run has taken."""
         waited = self._extend(paths, partial(self._follower.wait, wait), violated)
-        counts = [len(list_targets(path.step)) for path in waited if path.step]
-        return waited or paths, min(counts, default=0)
+        count = min((count_ticks(path.step) for path in waited if path.step), default=0)
+        return waited or paths, count // (wait.leap or 1)
 
     def _advance(
         self, paths: list[Path], number: int, alignment: Alignment | None, violated: set[int]
@@ -287,10 +295,10 @@ class Replays:
             handlers = (a for a in actions if a.origin.receives == item.kind and not a.origin.fault)
             steps = self.list_steps(state, handlers)
             return list(islice((step for step in steps if takes_message(step, item)), 1))
-        if isinstance(item, Wait):
-            waits = self._follower.wait(item.schedule, state)
-            return [wait for wait in waits if len(list_targets(wait)) == len(item.states)]
         original = self._run.steps[item - 1] if isinstance(item, int) else item
+        if isinstance(original, Wait):
+            waits = self._follower.wait(original.schedule, state)
+            return [wait for wait in waits if count_ticks(wait) == original.ticks]
         self.continuation.spend(1)
         same = self._follower.repeat(state, *original.key)
         if not same and isinstance(item, int):  # a label may hold the remaining delay of a message
@@ -358,6 +366,16 @@ class Replays:
             before = after
             after = next((step.target for step in self.list_exact(item, before)), before)
         return changes(self._machine.system, *map(self._machine.decode, (before, after)))
+
+
+def has_leaps(trace: TraceData) -> bool:
+    """Return whether a step of a run stands for many ticks."""
+    return any(map(count_leaped, trace.execution.steps if trace.execution else ()))
+
+
+def can_replay(trace: TraceData, machine: PythonMachine) -> bool:
+    """Return whether a replay would see every violation, although it skips the states within leaps."""
+    return not has_leaps(trace) or find_watching_leaps(machine) is not None
 
 
 def find_actor(system: y.System, step: TracedStep) -> Actor:

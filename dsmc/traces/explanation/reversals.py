@@ -30,6 +30,7 @@ from dsmc.traces.explanation.replays import (
     Confirmation,
     Outcome,
     Replays,
+    can_replay,
     find_actor,
     list_routes,
 )
@@ -107,7 +108,7 @@ class _Reversals(Replays):
             start, wait = [Path(states[-1])], self.find_wait(n)
             paths, taken = self._wait(start, wait, violated) if wait else (start, 0)
             if taken:
-                states += paths[0].list_states()[1:]
+                states += paths[0].list_states()[-taken:]
             else:
                 path = self._advance(start, n, AT_ONCE, violated)[0][0]
                 states.append(path.state)
@@ -238,8 +239,10 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | St
             rebuild_machine(trace.execution).for_system(known[names].system), decisions
         )
         numbers = {one.name: n for n, one in enumerate(machine.system.properties)}
-        replays = _Reversals(trace, machine, numbers[prop.name]) if prop.name in numbers else None
-        if replays is None or not replays.has_violation():
+        if prop.name not in numbers or not can_replay(trace, machine):
+            return None
+        replays = _Reversals(trace, machine, numbers[prop.name])
+        if not replays.has_violation():
             return None
         found = _find_switch(trace, replays, likely)
         if found := found or _find_switch(trace, replays, others, is_local=bool(likely)):

@@ -16,7 +16,7 @@ from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Stall
 from dsmc.traces.record.threads import name_node
-from dsmc.traces.runs.ticks import list_targets
+from dsmc.traces.runs.ticks import Ticks, count_leaped, count_ticks
 
 #: The most steps that are put before one tick. A thread that needs more may never wait.
 _MOST_STEPS = 50
@@ -35,7 +35,8 @@ def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> St
             plan = run.hurry(number, nodes)
             outcome = replays.run(number, plan, ()) if plan else None
             if outcome and (alternative := replays.finish(outcome)):
-                count = sum(other == code for other in ticks.values())
+                taken = trace.execution.steps
+                count = sum(count_ticks(taken[n - 1]) for n, one in ticks.items() if one == code)
                 return Stall(number, count, tuple(nodes), code, alternative)
     return None
 
@@ -55,7 +56,7 @@ class _Run:
         work = [
             a for a in machine.system.actions if a.origin.kind.is_work and not is_global_tick(a)
         ]
-        self._neglected = list_neglected(machine.system)
+        self._neglected, self._ticks = list_neglected(machine.system), Ticks(machine)
         self._work = sorted(work, key=lambda action: not action.origin.receives)
 
     def find_stalls(self) -> dict[str, dict[int, y.Origin]]:
@@ -77,17 +78,20 @@ class _Run:
         later = defaultdict[StepKey, deque[int]](deque)
         for number, original in enumerate(self._steps[start - 1 :], start):
             later[original.key].append(number)
-        number = start
+        number, waited = start, 0
         while number <= len(self._steps):
             original = self._steps[number - 1]
             if (numbers := later[original.key]) and numbers[0] == number:
                 numbers.popleft()
             for _ in range(_MOST_STEPS):
                 step = next(iter(self._replays.list_exact(number, state)), None)
+                if leap := count_leaped(original):
+                    step = self._ticks.leap(state, leap - waited, once=True)
                 if is_global_tick(original.action):
                     step = self._find_own(state, nodes, later) or step or self._find_work(state)
                 if (
                     step
+                    and not leap
                     and is_global_tick(step.action)
                     and (wait := self._replays.find_wait(number))
                 ):
@@ -101,7 +105,11 @@ class _Run:
                 return None
             if step is None and is_global_tick(original.action):
                 return None
-            number += len(list_targets(step)) if step else 1
+            if step and leap:  # a timer that the other steps have set may divide it
+                waited = (waited + count_ticks(step)) % leap
+                number += not waited
+            else:
+                number += count_ticks(step) if step else 1
         return plan
 
     def _find_own(

@@ -5,17 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import accumulate, pairwise
 
-from dsmc.backends.python.machine import PythonMachine, StepKey
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import polled
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.traces.runs.steps import ReplayError
-from dsmc.traces.runs.ticks import Ticks
-
-#: A run with more ticks keeps its long waits as leaps. The limit is lower if wide choices are sampled,
-#: because Z3 does that anew in each state.
-MOST_TICKS, MOST_SAMPLED_TICKS = 100_000, 5_000
+from dsmc.traces.runs.ticks import Ticks, find_tick_limit
 
 
 def restore_ticks(machine: PythonMachine, run: Run) -> Run:
@@ -28,11 +24,10 @@ def restore_ticks(machine: PythonMachine, run: Run) -> Run:
     counts = [machine.leaps.count(*pair) for pair in pairs]
     if max(counts, default=0) <= 1:
         return run
-    is_long = sum(counts) > (MOST_SAMPLED_TICKS if machine.is_sampled else MOST_TICKS)
-    ticks, key = Ticks(machine), StepKey(machine.leaps.tick.name, ())
-    parts = []
+    is_long = sum(counts) > find_tick_limit(machine)
+    ticks, parts = Ticks(machine), []
     for (here, there), count in zip(pairs, counts, strict=True):
-        states = list(_list_states(ticks, key, here, count, is_long=is_long)) if count else [there]
+        states = list(_list_states(ticks, here, count, is_long=is_long)) if count else [there]
         if states[-1] != there:
             raise ReplayError("the ticks of a delay step lead to another state")
         parts.append(states)
@@ -43,14 +38,12 @@ def restore_ticks(machine: PythonMachine, run: Run) -> Run:
     return replace(restored, start=[0, *accumulate(map(len, parts))][run.start], owed=owed)
 
 
-def _list_states(
-    ticks: Ticks, key: StepKey, state: State, count: int, *, is_long: bool
-) -> Iterator[State]:
+def _list_states(ticks: Ticks, state: State, count: int, *, is_long: bool) -> Iterator[State]:
     """The last tick stays a step of its own, because a timer may expire in it."""
     if is_long and count > 1 and (leaped := ticks.leap(state, count - 1)):
         yield from leaped.states
         state, count = leaped.target, count - leaped.ticks
     for _ in polled(range(count)):
-        if (state := ticks.take(state, key)) is None:
+        if (state := ticks.take(state, ticks.key)) is None:
             raise ReplayError("a delay step passes a deadline")
         yield state

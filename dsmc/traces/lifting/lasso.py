@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Sequence
+from itertools import pairwise
 from typing import Any
 
 from dsmc.backends.python.forms import forms
+from dsmc.backends.python.leaps import Leaps
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.judge import expand
@@ -18,10 +20,12 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Fairness, Purpose
 from dsmc.ir.types import sort_key
+from dsmc.reduce.delays.step import find_delay
 from dsmc.reduce.interface import Expand, Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.traces.lifting.lifter import Lifter, list_forgotten
 from dsmc.traces.record.choices import share_choices
+from dsmc.traces.runs.ticks import Ticks, find_tick_limit
 
 #: The most states that are expanded in search of the cycle. The check goes on without it after that.
 _CYCLE_STATES = 400
@@ -46,8 +50,11 @@ def select_along(
     return {*stem.states, *_dive(original, stem.states[-1], is_above)}
 
 
-def follow_to_end(original: PythonMachine, sliced: PythonMachine, run: Run) -> set[State]:
-    """Return the original states along a run of a slice, continued until no fair step is enabled.
+def follow_to_end(
+    original: PythonMachine, sliced: PythonMachine, run: Run
+) -> tuple[list[State], bool]:
+    """Return the original states along a run of a slice, continued until no fair step is enabled, and
+    whether it has leaps.
 
     Every run of the original must end. The slice may have ghost variables of its own.
     """
@@ -59,20 +66,30 @@ def follow_to_end(original: PythonMachine, sliced: PythonMachine, run: Run) -> s
         return [values[name] for name in shared]
 
     share_choices(sliced, run.path)
-    path: list[State] = []
-    for wanted in (project(sliced, state) for state in run.states):
-        steps = original.steps_from(path[-1]) if path else ()
+    path, has_leaps = list[State](), False
+    for before, state in pairwise((None, *run.states)):
+        ticks = sliced.leaps.count(before, state) if sliced.leaps and path else 0
+        if ticks > 1 and (leap := Ticks(original).leap(path[-1], ticks)):
+            path, has_leaps = [*path, *leap.states], True
+            continue
+        steps, wanted = original.steps_from(path[-1]) if path else (), project(sliced, state)
         targets = [step.target for step in steps] if path else original.initial()[0]
         path.append(
             next(to for to in targets if to is not None and project(original, to) == wanted)
         )
     fair = [action for action in original.system.actions if action.fairness is not Fairness.NONE]
-    selected, state = set(path), path[-1]
+    has_delay = find_delay(original.system) is not None
+    leaps = Leaps(original.system, PythonMachine) if has_delay else original.leaps
+    selected, most = set(path), 1 if has_delay else find_tick_limit(original)
     while True:
-        targets = [step.target for step in original.steps_from(state, fair)]
-        state = next((to for to in targets if to is not None and to not in selected), None)
+        if leaps and (ticks := leaps.measure(path[-1])) > most:
+            state, has_leaps = leaps.take(path[-1], ticks), True
+        else:
+            targets = [step.target for step in original.steps_from(path[-1], fair)]
+            state = next((to for to in targets if to is not None and to not in selected), None)
         if state is None:
-            return selected
+            return path, has_leaps
+        path.append(state)
         selected.add(state)
 
 

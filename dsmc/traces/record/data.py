@@ -270,6 +270,8 @@ class Step(Frozen):
     calculations: tuple[str, ...] = ()
     #: Whether one of them does more than round.
     wraps_or_caps: bool = False
+    #: The ticks that it stands for, if the run has too many to list each one; otherwise 0.
+    leap: int = 0
 
     @property
     def plain_title(self) -> str:

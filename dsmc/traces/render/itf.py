@@ -85,7 +85,7 @@ def _describe_step(trace: TraceData, number: int) -> dict[str, Any]:
     return {
         "action": shown(step.action) if number else "init",
         "node": "" if step.lane is None else trace.lanes[step.lane].name,
-        "parameters": dict(step.labels),
+        "parameters": {"ticks": str(step.leap)} if step.leap else dict(step.labels),
         "description": step.title,
     }
 

@@ -35,7 +35,7 @@ _KEYS: dict[type, list[str]] = {
     Diagnosis: "name sentence details".split(),
     AbstractStep: "spec actions state hidden allowed".split(),
     Step: "number lane title sort fault action place sent received lost dropped changes labels"
-    " crashed restarted cut error said emits abstract picks calculations".split(),
+    " crashed restarted cut error said emits abstract picks calculations leap".split(),
     Need: "fault steps most verdict text".split(),
     Dependency: "before after kind key because steps".split(),
 }
@@ -49,6 +49,7 @@ _OPTIONAL = (
     "picks",
     "calculations",
     "iteration",
+    "leap",
 )
 
 
@@ -86,7 +87,7 @@ def _list_steps(trace: TraceData) -> Iterator[dict[str, Any]]:
     """The ticks of one clock in a wait differ only in their numbers and changes."""
     ticks: dict[object, dict[str, Any]] = {}
     for step in trace.steps:
-        if not step.is_merged or step.abstract:
+        if not step.is_merged or step.abstract or step.leap:
             yield _data(step)
         elif like := ticks.get(clock := (step.action, step.labels)):
             yield like | {"number": step.number, "changes": _data(step.changes)}
@@ -112,7 +113,9 @@ def _data(value: Any) -> Any:
     found = {}
     for key in _KEYS[type(value)]:
         field = getattr(value, key)
-        if key not in _OPTIONAL or not (field is False or field in (None, ())):
+        if key not in _OPTIONAL or not (
+            field is False or field in (None, ()) or (key, field) == ("leap", 0)
+        ):
             found[key] = _data(field)
     if isinstance(value, AbstractStep):
         found["state"] = dict(found["state"])

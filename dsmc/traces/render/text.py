@@ -38,7 +38,8 @@ def render_for_terminal(trace: TraceData) -> str:
     for step in (entries.get(one.number, one) for one in trace.steps if one.number not in hidden):
         ticks.append(step)
         if not step.is_merged:
-            steps += [_fold(ticks)] if len(ticks) > _TICKS else ticks
+            is_long = sum(tick.leap or 1 for tick in ticks) > _TICKS and not step.leap
+            steps += [_fold(ticks)] if is_long else ticks
             ticks = []
     return _render(trace, steps)
 

@@ -8,14 +8,22 @@ from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.machine import PythonMachine, RawStep, StepKey, TracedStep
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll, polled
 from dsmc.engine.machine import State
+from dsmc.ir.build import quantify
+from dsmc.ir.expr import Quantifier, substitute
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Construct
+from dsmc.ir.system import Construct, Invariant, Kind
 
 #: Fewer consecutive ticks are recorded and replayed one by one.
 SHORTEST = 30
+#: A run with more ticks keeps its long waits as leaps. The limit is lower if wide choices are sampled,
+#: because Z3 does that anew in each state.
+MOST_TICKS, MOST_SAMPLED_TICKS = 100_000, 5_000
+#: The ticks of a leap that are taken one by one: its first, and so many more at equal distances.
+_CONFIRMED = 16
 _watching: WeakKeyDictionary[PythonMachine, Leaps | None] = WeakKeyDictionary()
 
 
@@ -47,10 +55,27 @@ def count_leaped(step: TracedStep) -> int:
     return step.schedule.leap if isinstance(step, Wait) else 0
 
 
+def count_ticks(step: TracedStep) -> int:
+    """Return the ticks of a wait, and 1 for any other step."""
+    return step.ticks if isinstance(step, Wait) else 1
+
+
+def find_tick_limit(machine: PythonMachine) -> int:
+    """Return the most ticks that a run lists one by one."""
+    return MOST_SAMPLED_TICKS if machine.is_sampled else MOST_TICKS
+
+
 def find_watching_leaps(machine: PythonMachine) -> Leaps | None:
-    """Return the leaps that skip no change of an invariant, if the analysis can tell where those are."""
+    """Return the leaps within which no invariant and no guard of a timeout changes, if they are known."""
     if machine not in _watching:
-        _watching[machine] = build_leaps(machine.system, PythonMachine, watches=True)
+        system = machine.system
+        watched = [prop.expr for prop in system.properties if isinstance(prop, Invariant)]
+        watched += (
+            quantify(Quantifier.EXISTS, one.params, substitute(one.guard, dict(one.names)))
+            for one in (system.actions if machine.leaps else ())
+            if one.origin.kind is Kind.TIMEOUT
+        )
+        _watching[machine] = build_leaps(system, PythonMachine, watched)
     return _watching[machine]
 
 
@@ -127,33 +152,37 @@ class Ticks:
                 blocked.clear()
         return self._build_wait(Schedule(schedule.clocks, tuple(order)), states)
 
+    @cached_property
+    def key(self) -> StepKey:
+        """The key of the tick, in a machine that has leaps."""
+        assert self._machine.leaps is not None
+        return StepKey(self._machine.leaps.name, ())
+
     def find_leap(self, here: State, there: State) -> Wait | None:
-        """Return the leap of several ticks that leads from one state to another, if there is one."""
+        """Return the leap from one state to another, if a sample of its ticks confirms it."""
         leaps = self._machine.leaps
-        ticks = leaps.count(here, there) if leaps else 0
-        return self._build_leap(ticks, [there]) if ticks > 1 else None
+        if leaps is None or (ticks := leaps.count(here, there)) < 2:
+            return None
+        for count in {(ticks - 1) * n // _CONFIRMED for n in range(_CONFIRMED + 1)}:
+            before = leaps.take(here, count) if count else here
+            if before is None or self.take(before, self.key) != leaps.take(here, count + 1):
+                return None
+        return self._build_wait(Schedule((self.key,), (0,), ticks), [there])
 
     def leap(self, state: State, most: int, *, once: bool = False) -> Wait | None:
-        """Take up to `most` ticks in as few leaps as possible, or only `once`. Return None if time waits.
-
-        The first tick of each leap is the machine's own, so the machine decides whether time can pass.
-        """
+        """Take up to `most` ticks in as few leaps as possible, or only `once`. Return None if time waits."""
         machine, states, left = self._machine, list[State](), most
         if (leaps := find_watching_leaps(machine) or machine.leaps) is None:
             return None
-        key, is_within = StepKey(leaps.tick.name, ()), machine.is_within
+        is_within = machine.is_within
         while left and not (once and states) and (not is_within or is_within(state)):
             poll()
-            if self.take(state, key) is None or not (ticks := leaps.measure(state, left)):
+            # An instrumented machine may have changed the guard of its own tick.
+            if self.take(state, self.key) is None or not (ticks := leaps.measure(state, left)):
                 break
             state, left = leaps.take(state, ticks), left - ticks
             states.append(state)
-        return self._build_leap(most - left, states)
-
-    def _build_leap(self, ticks: int, states: Sequence[State]) -> Wait | None:
-        assert self._machine.leaps is not None
-        key = StepKey(self._machine.leaps.tick.name, ())
-        return self._build_wait(Schedule((key,), (0,), ticks), states)
+        return self._build_wait(Schedule((self.key,), (0,), most - left), states)
 
     def idle(self, state: State, key: StepKey, most: int) -> Wait | None:
         """Repeat a tick up to `most` times, until it enables or disables another step."""

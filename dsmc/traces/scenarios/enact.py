@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.enumeration import may_enumerate
+from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Frozen, replace
@@ -24,6 +25,7 @@ from dsmc.ir.selections import PartialValue
 from dsmc.ir.stmt import assigned
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
+from dsmc.traces.runs.ticks import MOST_SAMPLED_TICKS, MOST_TICKS, Ticks
 from dsmc.traces.scenarios.matching import (
     Remainder,
     can_be_copied,
@@ -101,25 +103,38 @@ def enact(
     machine: PythonMachine, scenario: y.Scenario, *, within: Callable[[int], bool]
 ) -> Enacted:
     """Follow a script from the initial states. `within` says whether so many states may be seen."""
+    has_gap = any(isinstance(line, y.AnySteps) for line in scenario.steps)
+    if has_gap and machine.leaps and machine.leaps.longest > MOST_SAMPLED_TICKS:
+        return _enact_with_leaps(machine, scenario, within)
     if machine.is_sampled:
         return _enact_widely(machine.system, scenario, within)
     return _Play(machine, within).enact(scenario)
+
+
+def _enact_with_leaps(
+    machine: PythonMachine, scenario: y.Scenario, within: Callable[[int], bool]
+) -> Enacted:
+    """A `...` could pass through a state for each tick. If those are few, the run lists them all.
+
+    Otherwise each `...` is first taken for a wait, as in a saved scenario, and then left to the solver.
+    """
+    assert machine.leaps is not None
+    if machine.leaps.longest <= MOST_TICKS and not machine.is_sampled:
+        ticked = _Play(machine, lambda n: n <= 2 * MOST_TICKS and within(n)).enact(scenario)
+        if ticked.complete or ticked.stuck is None:
+            return ticked
+    system = machine.system
+    expected = [line.expr for line in scenario.steps if isinstance(line, y.Expectation)]
+    waits = build_leaps(system, PythonMachine, expected) or machine.leaps
+    waited = _Play(_offer_arguments(system, scenario), within, waits=waits).enact(scenario)
+    return waited if waited.stuck is None else _enact_widely(system, scenario, within)
 
 
 def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int], bool]) -> Enacted:
     """Try the script's own values and those that the solver suggests, and only then all values."""
     from dsmc.traces.scenarios.guide import find_guidance
 
-    machine = build_machine(system)  # the values of one script would slow down every other replay
-    for line in scenario.steps:
-        if isinstance(line, y.Take) and line.sort == "action":
-            given = {name: v for name, v in line.labels if not isinstance(v, PartialValue)}
-            for action in list_beginning_actions(system, line):
-                machine.offer(
-                    (param.name, given[param.name], param.type)
-                    for param in action.params
-                    if param.name in given and is_wide_domain(param.domain)
-                )
+    machine = _offer_arguments(system, scenario)
     guidance = find_guidance(machine, scenario)
     found = _Play(machine, within, guidance.states).enact(scenario)
     if found.stuck is not None and guidance.doubt:
@@ -132,16 +147,35 @@ def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int]
     return replace(found, complete=False, doubt=guidance.doubt)
 
 
+def _offer_arguments(system: y.System, scenario: y.Scenario) -> PythonMachine:
+    """Return a new machine with the script's own values, which would slow down every other replay."""
+    machine = build_machine(system)
+    for line in scenario.steps:
+        if isinstance(line, y.Take) and line.sort == "action":
+            given = {name: v for name, v in line.labels if not isinstance(v, PartialValue)}
+            for action in list_beginning_actions(system, line):
+                machine.offer(
+                    (param.name, given[param.name], param.type)
+                    for param in action.params
+                    if param.name in given and is_wide_domain(param.domain)
+                )
+    return machine
+
+
 class _Play:
-    """Follows one script. With a `route`, a `...` passes only through states that have its values."""
+    """Follows one script. With a `route`, a `...` passes only through states that have its values.
+
+    With `waits`, it only lets time pass, by those leaps.
+    """
 
     def __init__(
         self,
         machine: PythonMachine,
         within: Callable[[int], bool],
         route: Sequence[dict[str, Value]] | None = None,
+        waits: Leaps | None = None,
     ) -> None:
-        self._machine, self._route = machine, route
+        self._machine, self._route, self._waits = machine, route, waits
         self._within = within
         self._seen = 0
         self._complete = True
@@ -173,7 +207,7 @@ class _Play:
         for stage in reversed(stages):
             while position not in stage.came_from:
                 after, position = position.state, stage.inside[position]
-                steps.append(self._machine.list_steps_between(position.state, after)[0])
+                steps.append(self._find_step(position.state, after))
             position, taken = stage.came_from[position]
             steps += [taken] if taken else []
         undefined = (*self._undefined, CUT_SHORT) if self._has_error else self._undefined
@@ -181,6 +215,12 @@ class _Play:
         return Enacted(
             position.state, tuple(reversed(steps)), stuck, self._complete, undefined, is_open
         )
+
+    def _find_step(self, here: State, there: State) -> TracedStep:
+        steps = self._machine.list_steps_between(here, there)
+        step = steps[0] if steps else Ticks(self._machine).find_leap(here, there)
+        assert step is not None
+        return step
 
     # ------------------------------------------------------------ stages
 
@@ -246,7 +286,9 @@ class _Play:
                 violated: list[int] = []
                 is_full = self._machine.is_sampled and len(found) >= _SAMPLED_STATES
                 if not is_full and self._may_go_on():
-                    self._machine.expand(position.state, successors, violated)
+                    successors += self._list_leaps(position.state)
+                    if not self._waits:
+                        self._machine.expand(position.state, successors, violated)
                 self._has_error |= self._machine.error in violated
                 for target in (
                     _Position(state, spent=position.spent)
@@ -258,6 +300,16 @@ class _Play:
                         reached.append(target)
             level = reached
         return found
+
+    def _list_leaps(self, state: State) -> Iterator[State]:
+        """Yield the end of the next wait, or the states of the route to which a leap leads."""
+        machine = self._machine
+        if self._waits and (ticks := self._waits.measure(state)):
+            yield self._waits.take(state, ticks)
+        elif self._route and machine.leaps:
+            values = machine.decode(state)
+            targets = (machine.encode(values | one) for one in self._route)
+            yield from (target for target in targets if machine.is_wait(state, target))
 
     def _thin_out(self, positions: list[_Position]) -> list[_Position]:
         """Each line would multiply the positions by the values that its step samples."""

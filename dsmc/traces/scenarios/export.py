@@ -7,7 +7,7 @@ matches the step, because not every value has a literal. `expect` lines resolve 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from itertools import takewhile
+from itertools import groupby, takewhile
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import TracedStep
@@ -31,6 +31,7 @@ from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.phrases import Part, Phrase, fill, map_values
 from dsmc.traces.record.terms import Shown, Term, expand
+from dsmc.traces.record.timers import is_tick
 from dsmc.traces.scenarios.enact import enact, match_steps
 
 #: `reproduces` gives up after this many states.
@@ -137,6 +138,7 @@ def _write_script(job: Job, trace: TraceData) -> list[str]:
     steps = list(zip(trace.execution.steps, trace.steps[1:], strict=True))
     candidates = [list(_propose(trace, taken, step)) for taken, step in steps]
     compiled = _compile(job, [line for lines in candidates for line in lines])
+    waits = {step.number: wait for wait in _list_waits(trace) for step in wait}
     script = _expect(trace, trace.steps[0].changes)
     script += [
         _Line(f"expect not {trace.lanes[lane].name}.up", is_expectation=True)
@@ -148,6 +150,12 @@ def _write_script(job: Job, trace: TraceData) -> list[str]:
             break
         if step.number - 1 == trace.loop:
             script.append(_Line("# The cycle starts here."))
+        if step.number in waits:
+            script += (
+                _write_wait(trace, waits[step.number]) if waits[step.number][-1] is step else ()
+            )
+            state = taken.target
+            continue
         line, others = _ANY_STEPS, {state}
         for candidate in filter(compiled.__contains__, lines):
             take = compiled[candidate]
@@ -168,6 +176,25 @@ def _write_script(job: Job, trace: TraceData) -> list[str]:
         script += [line for line in final if line not in stated]
     valid = _compile(job, [line for line in script if line.is_expectation])
     return [line.text for line in script if line in valid or not line.is_expectation] + invariant
+
+
+def _list_waits(trace: TraceData) -> Iterator[list[Step]]:
+    """Yield each series of ticks that has a leap."""
+    assert trace.execution is not None
+    steps = zip(trace.execution.steps, trace.steps[1:], strict=True)
+    for are_ticks, group in groupby(steps, lambda pair: is_tick(pair[0])):
+        wait = [step for _, step in group]
+        if are_ticks and any(step.leap for step in wait):
+            yield wait
+
+
+def _write_wait(trace: TraceData, wait: list[Step]) -> list[_Line]:
+    """No line stands for many ticks, so a gap does, and the timers after it say how long it is."""
+    assert trace.execution is not None
+    before, after = trace.states[wait[0].number - 1], trace.states[wait[-1].number]
+    ticks = sum(step.leap or 1 for step in wait)
+    gap = _Line(f"{_ANY_STEPS.text}  # {ticks:,} ticks pass")
+    return [gap, *_expect(trace, chosen(trace.execution.system, after, [before]))]
 
 
 def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[_Line]:

@@ -13,6 +13,7 @@ from itertools import pairwise, takewhile
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause, cause_of, raise_stop
@@ -26,9 +27,11 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.selections import build_fit
 from dsmc.ir.types import Value
+from dsmc.reduce.delays.step import add_long_delays, measure_longest_wait
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.result import Exhausted, SearchResult
+from dsmc.traces.runs.ticks import MOST_SAMPLED_TICKS
 from dsmc.traces.scenarios.conditions import (
     build_fault_condition,
     build_flight_condition,
@@ -54,7 +57,8 @@ class Guidance(NamedTuple):
 
 def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
     """Search symbolically, and let a sampled machine make the choices of the run that is found."""
-    scripted = machine.for_system(_Script(machine.system, scenario).build())
+    script = _Script(machine.system, scenario).build()
+    scripted = machine.for_system(script) if machine.is_sampled else build_machine(script)
     last = len(scenario.steps)
     prefixes = frozenset(range(last))
     found = _search(scripted, Goal(prefixes | {last}, probes=prefixes, untraced=prefixes))
@@ -89,6 +93,9 @@ class _Script:
 
     def __init__(self, system: y.System, scenario: y.Scenario) -> None:
         self._system, self._lines = system, scenario.steps
+        #: Where a wait can have very many ticks, a `...` takes delay steps.
+        is_long = measure_longest_wait(system) > MOST_SAMPLED_TICKS
+        self._delayed = add_long_delays(system) if is_long else None
         self._takes = {n: line for n, line in enumerate(self._lines) if isinstance(line, y.Take)}
         self._counter = internal(own("script line"), t.Int(0, len(scenario.steps)))
         self._observers = {observer.variable for observer in system.observers}
@@ -136,7 +143,7 @@ class _Script:
 
         match line:
             case y.AnySteps():
-                yield from map(place, system.actions)
+                yield from map(place, (self._delayed or system).actions)
                 yield skip(x.TRUE)
             case y.Expectation():
                 yield skip(line.expr)

@@ -210,7 +210,9 @@ def _describe_decisive(trace: TraceData) -> list[str]:
 
 def title_ticks(title: str, ticks: Sequence[Step]) -> str:
     """Return the title of consecutive ticks that are shown as one."""
-    return Phrase(title, f" ({len(ticks)} ticks, steps {ticks[0].number} to {ticks[-1].number})")
+    count = sum(tick.leap or 1 for tick in ticks)
+    shown = f"{count:,}" if count > len(ticks) else count
+    return Phrase(title, f" ({shown} ticks, steps {ticks[0].number} to {ticks[-1].number})")
 
 
 def goes_on(trace: TraceData) -> str:
