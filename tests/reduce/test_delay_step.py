@@ -1,0 +1,133 @@
+"""The delay step takes exactly the ticks that time may take."""
+
+from random import Random
+
+import pytest
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import compile_job
+from dsmc.reduce.delays import step
+from tests.support import generator
+from tests.support.common import small_jobs, system_of
+from tests.support.laws.delays import compare_with_ticks
+from tests.support.laws.law import AGREES
+
+TEMPLATE = """
+message Ping(n: 0..1)
+network {network} delay at most 3
+role A {{
+  timer a: 0..7 = 7
+  timer b: 0..5 = 0
+  timer o: option<0..6> = some(6)
+  timer m: map<bool, 0..4>
+  {clock}
+  var done: bool = false
+  var used: bool = false
+  fun late(): bool = a < 3
+  action arm when not used {{ used := true; b := 5; m[true] := 4; send Ping(1) to B }}
+  deadline due when not done and ({guard}) {{ done := true }}
+}}
+role B {{ on Ping(_) {{ }} }}
+{rest}
+"""
+GUARDS = {
+    "expiry": "a == 0 and b > 0",
+    "equality": "a == 3",
+    "inequality": "a != 4 and a < 6",
+    "interval": "2 <= a and a <= 3",
+    "two timers": "a == b + 2",
+    "sum": "a + b == 6",
+    "multiple": "2 * a == b + 3",
+    "minimum": "min(a, 9 - a) == 4",
+    "branch": "(if b > 2 then a else b) == 2",
+    "option": "o == some(2)",
+    "unwrapped option": "o != none and o? == 4",
+    "quantifier": "exists k in bool: m[k] == 2",
+    "function": "late() and a > 1",
+    "clock": "now == 3",
+    "clock and timer": "now == b",
+}
+
+
+def build(guard="a == 0", rest="", network="unordered"):
+    clock = "clock now: 0..9" if "now" in guard else ""
+    return system_of(TEMPLATE.format(guard=guard, rest=rest, network=network, clock=clock))
+
+
+def count_first_delays(system):
+    delayed = step.add_delays(system)
+    machine = PythonMachine(delayed)
+    return len(machine.steps_from(machine.initial()[0][0], [step.find_delay(delayed)]))
+
+
+@pytest.mark.parametrize("name", GUARDS)
+def test_no_deadline_is_skipped(name):
+    assert list(compare_with_ticks(build(GUARDS[name]))) == [AGREES]
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "explore while A.1.a != 4",
+        "eventually seen { A.1.a == 5 }",
+        "faults { restart A at most 1 }",
+        "transition stays { A.1.done or not old(A.1.done) }",
+    ],
+    ids=["constraint", "formula", "crash", "transition"],
+)
+def test_other_declarations(rest):
+    assert list(compare_with_ticks(build("a == 2", rest, "fifo"))) == [AGREES]
+
+
+def test_a_timer_stands_still_while_its_node_is_down():
+    text = """
+    role A { timer t: 0..4 = 4 }
+    role B { timer u: 0..7 = 7 }
+    faults { crash A at most 1 }
+    eventually meet { A.1.t == B.1.u }
+    """
+    assert list(compare_with_ticks(system_of(text))) == [AGREES]
+
+
+@pytest.mark.parametrize(("guard", "ticks"), [("a == 0", 6), ("a == 3", 4), ("a == b", 6)])
+def test_a_step_reaches_the_next_expiry_or_threshold(guard, ticks):
+    assert count_first_delays(build(guard)) == ticks
+
+
+@pytest.mark.parametrize(
+    ("guard", "rest"),
+    [
+        ("a mod 3 == 2", ""),
+        ("a * b == 4", ""),
+        ("a == 0", "faults { drift at most 1 }"),
+        ("a == 0", "transition slowly { A.1.a >= old(A.1.a) - 1 }"),
+        ("a == 0", "ltl soon { next A.1.done }"),
+    ],
+    ids=["remainder", "product", "drift", "transition", "next"],
+)
+def test_ticks_are_kept(guard, rest):
+    assert step.add_delays(build(guard, rest)) is None
+
+
+@pytest.mark.parametrize(("high", "is_long"), [(63, False), (64, True)])
+def test_only_wide_durations_get_a_delay_step(high, is_long):
+    system = system_of(f"role A {{ timer t: 0..{high} = 1 }}")
+    assert (step.add_long_delays(system) is not None) is is_long
+
+
+@pytest.mark.slow
+def test_random_guards():
+    rng = Random(1)
+    for _ in range(12):
+        first, second = rng.sample(sorted(GUARDS.values()), 2)
+        guard = f"({first}) {rng.choice(['and', 'or', 'and not'])} ({second})"
+        assert list(compare_with_ticks(build(guard))) == [AGREES], guard
+
+
+@pytest.mark.slow
+def test_generated_specs():
+    shapes = ["leases", "heartbeats", "sleepers", "piles", "overflows"]
+    systems = (system_of(generator.generate(seed, shapes).text) for seed in range(12))
+    outcomes = [outcome for system in systems for outcome in compare_with_ticks(system)]
+    assert not any(outcome.differences for outcome in outcomes)
+    assert outcomes.count(AGREES) >= 5
