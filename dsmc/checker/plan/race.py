@@ -27,6 +27,8 @@ from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 
 #: The work of the explicit engines before the first symbolic turn.
 HEAD_START = 0.75
+#: The same if single ticks may be enough. Their runs are the shortest, and list every tick.
+TICKS_HEAD_START = 2.0
 #: Their work between two turns: at least this much, and this share of all so far.
 _LEAST_TURN, _TURN_SHARE = 0.5, 1 / 8
 #: The work that transitions do not show: to compile a system or to analyse it, to store a state, and for C
@@ -62,7 +64,7 @@ class _Rival:
         self._query = query
         #: The work of the explicit engines: of their transitions, and all other.
         self._searched = self._charged = 0.0
-        self._due = HEAD_START
+        self._due = TICKS_HEAD_START if query.may_tick else HEAD_START
         self._has_begun = self._has_ended = False
         #: What the symbolic engine has found so far.
         self.found = skip_search()

@@ -75,6 +75,8 @@ class Query(Frozen):
     first_steps: int = 0
     #: Whether the symbolic engine takes many ticks in one step. The runner fills it in.
     has_delays: bool = False
+    #: With a `width`, whether only durations are wide, and so short that single ticks may be enough.
+    may_tick: bool = False
     #: These three are passed on to the `Goal` of each search.
     stop_at_any: frozenset[int] = frozenset()
     probes: frozenset[int] = frozenset()

@@ -19,7 +19,7 @@ from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices, most_choices
-from dsmc.reduce.delays.step import add_long_delays
+from dsmc.reduce.delays.step import TICKS_IN_REACH, add_long_delays, measure_longest_wait
 
 
 class Choice(NamedTuple):
@@ -81,7 +81,9 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
     elif can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
         width, fixed_width = most_choices(system), count_fixed_choices(system)
         first_steps = 0 if query.stays_explicit else estimate_first_steps(system)
-        yield Choice(replace(query, width=width, fixed_width=fixed_width, first_steps=first_steps))
+        may_tick = not has_choices and measure_longest_wait(system) <= TICKS_IN_REACH
+        race = replace(query, width=width, fixed_width=fixed_width, first_steps=first_steps)
+        yield Choice(replace(race, may_tick=may_tick))
         yield switch_to_symbolic(query)
     else:
         yield switch_to_symbolic(query)

@@ -33,6 +33,8 @@ from dsmc.reduce.delays.steady import (
 
 #: The parameter of the delay step.
 TICKS = own("ticks")
+#: A search can go through a wait of this length tick by tick, if little else happens meanwhile.
+TICKS_IN_REACH = 100_000
 
 
 def find_tick(system: y.System) -> y.Action | None:

@@ -16,6 +16,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
+from dsmc.reduce.delays.step import TICKS_IN_REACH
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Goal
 from dsmc.traces.explanation.why import make_world
@@ -46,7 +47,7 @@ class Continuation:
         self._timed = {action.name for action in list_timed_timeouts(system)}
         self._ticks = Ticks(machine)
         #: Longer waits are taken as leaps.
-        self._most_ticks = 1 if has_leaps else ticks.find_tick_limit(machine)
+        self._most_ticks = 1 if has_leaps else TICKS_IN_REACH
         self.is_about_end = isinstance(system.properties[number], (y.Temporal, *y.AT_REST))
         #: Of a lasso: the condition that never becomes true in it.
         self.goal: Goal | None = None

@@ -11,7 +11,7 @@ from dsmc.base.limits import polled
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.traces.runs.steps import ReplayError
-from dsmc.traces.runs.ticks import Ticks, find_tick_limit
+from dsmc.traces.runs.ticks import MOST_TICKS, Ticks
 
 
 def restore_ticks(machine: PythonMachine, run: Run) -> Run:
@@ -24,7 +24,7 @@ def restore_ticks(machine: PythonMachine, run: Run) -> Run:
     counts = [machine.leaps.count(*pair) for pair in pairs]
     if max(counts, default=0) <= 1:
         return run
-    is_long = sum(counts) > find_tick_limit(machine)
+    is_long = sum(counts) > MOST_TICKS
     ticks, parts = Ticks(machine), []
     for (here, there), count in zip(pairs, counts, strict=True):
         states = list(_list_states(ticks, here, count, is_long=is_long)) if count else [there]

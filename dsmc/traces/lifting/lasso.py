@@ -20,12 +20,12 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Fairness, Purpose
 from dsmc.ir.types import sort_key
-from dsmc.reduce.delays.step import find_delay
+from dsmc.reduce.delays.step import TICKS_IN_REACH, find_delay
 from dsmc.reduce.interface import Expand, Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.traces.lifting.lifter import Lifter, list_forgotten
 from dsmc.traces.record.choices import share_choices
-from dsmc.traces.runs.ticks import Ticks, find_tick_limit
+from dsmc.traces.runs.ticks import Ticks
 
 #: The most states that are expanded in search of the cycle. The check goes on without it after that.
 _CYCLE_STATES = 400
@@ -80,7 +80,7 @@ def follow_to_end(
     fair = [action for action in original.system.actions if action.fairness is not Fairness.NONE]
     has_delay = find_delay(original.system) is not None
     leaps = Leaps(original.system, PythonMachine) if has_delay else original.leaps
-    selected, most = set(path), 1 if has_delay else find_tick_limit(original)
+    selected, most = set(path), 1 if has_delay else TICKS_IN_REACH
     while True:
         if leaps and (ticks := leaps.measure(path[-1])) > most:
             state, has_leaps = leaps.take(path[-1], ticks), True

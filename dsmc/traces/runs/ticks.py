@@ -19,9 +19,8 @@ from dsmc.ir.system import Construct, Invariant, Kind
 
 #: Fewer consecutive ticks are recorded and replayed one by one.
 SHORTEST = 30
-#: A run with more ticks keeps its long waits as leaps. The limit is lower if wide choices are sampled,
-#: because Z3 does that anew in each state.
-MOST_TICKS, MOST_SAMPLED_TICKS = 100_000, 5_000
+#: A run with delay steps gets single ticks up to this number, and otherwise keeps its waits as leaps.
+MOST_TICKS = 5_000
 #: The ticks of a leap that are taken one by one: its first, and so many more at equal distances.
 _CONFIRMED = 16
 _watching: WeakKeyDictionary[PythonMachine, Leaps | None] = WeakKeyDictionary()
@@ -58,11 +57,6 @@ def count_leaped(step: TracedStep) -> int:
 def count_ticks(step: TracedStep) -> int:
     """Return the ticks of a wait, and 1 for any other step."""
     return step.ticks if isinstance(step, Wait) else 1
-
-
-def find_tick_limit(machine: PythonMachine) -> int:
-    """Return the most ticks that a run lists one by one."""
-    return MOST_SAMPLED_TICKS if machine.is_sampled else MOST_TICKS
 
 
 def find_watching_leaps(machine: PythonMachine) -> Leaps | None:

@@ -25,7 +25,8 @@ from dsmc.ir.selections import PartialValue
 from dsmc.ir.stmt import assigned
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
-from dsmc.traces.runs.ticks import MOST_SAMPLED_TICKS, MOST_TICKS, Ticks
+from dsmc.reduce.delays.step import TICKS_IN_REACH
+from dsmc.traces.runs.ticks import MOST_TICKS, Ticks
 from dsmc.traces.scenarios.matching import (
     Remainder,
     can_be_copied,
@@ -104,7 +105,7 @@ def enact(
 ) -> Enacted:
     """Follow a script from the initial states. `within` says whether so many states may be seen."""
     has_gap = any(isinstance(line, y.AnySteps) for line in scenario.steps)
-    if has_gap and machine.leaps and machine.leaps.longest > MOST_SAMPLED_TICKS:
+    if has_gap and machine.leaps and machine.leaps.longest > MOST_TICKS:
         return _enact_with_leaps(machine, scenario, within)
     if machine.is_sampled:
         return _enact_widely(machine.system, scenario, within)
@@ -119,8 +120,8 @@ def _enact_with_leaps(
     Otherwise each `...` is first taken for a wait, as in a saved scenario, and then left to the solver.
     """
     assert machine.leaps is not None
-    if machine.leaps.longest <= MOST_TICKS and not machine.is_sampled:
-        ticked = _Play(machine, lambda n: n <= 2 * MOST_TICKS and within(n)).enact(scenario)
+    if machine.leaps.longest <= TICKS_IN_REACH and not machine.is_sampled:
+        ticked = _Play(machine, lambda n: n <= 2 * TICKS_IN_REACH and within(n)).enact(scenario)
         if ticked.complete or ticked.stuck is None:
             return ticked
     system = machine.system

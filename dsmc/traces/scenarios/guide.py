@@ -31,7 +31,7 @@ from dsmc.reduce.delays.step import add_long_delays, measure_longest_wait
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.result import Exhausted, SearchResult
-from dsmc.traces.runs.ticks import MOST_SAMPLED_TICKS
+from dsmc.traces.runs.ticks import MOST_TICKS
 from dsmc.traces.scenarios.conditions import (
     build_fault_condition,
     build_flight_condition,
@@ -94,7 +94,7 @@ class _Script:
     def __init__(self, system: y.System, scenario: y.Scenario) -> None:
         self._system, self._lines = system, scenario.steps
         #: Where a wait can have very many ticks, a `...` takes delay steps.
-        is_long = measure_longest_wait(system) > MOST_SAMPLED_TICKS
+        is_long = measure_longest_wait(system) > MOST_TICKS
         self._delayed = add_long_delays(system) if is_long else None
         self._takes = {n: line for n, line in enumerate(self._lines) if isinstance(line, y.Take)}
         self._counter = internal(own("script line"), t.Int(0, len(scenario.steps)))
