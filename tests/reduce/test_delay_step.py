@@ -109,7 +109,7 @@ def test_ticks_are_kept(guard, rest):
     assert step.add_delays(build(guard, rest)) is None
 
 
-@pytest.mark.parametrize(("high", "is_long"), [(63, False), (64, True)])
+@pytest.mark.parametrize(("high", "is_long"), [(64, False), (65, True)])
 def test_only_wide_durations_get_a_delay_step(high, is_long):
     system = system_of(f"role A {{ timer t: 0..{high} = 1 }}")
     assert (step.add_long_delays(system) is not None) is is_long

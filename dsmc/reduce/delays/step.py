@@ -58,8 +58,8 @@ def measure_longest_wait(system: y.System) -> int:
 
 @cache_on_node
 def add_long_delays(system: y.System) -> y.System | None:
-    """Like `add_delays`, but only if some duration is wide."""
-    return add_delays(system) if measure_longest_wait(system) >= NARROW else None
+    """Like `add_delays`, but only if the number of ticks is a wide choice."""
+    return add_delays(system) if measure_longest_wait(system) > NARROW else None
 
 
 def add_delays(system: y.System, watched: Iterable[x.Expr] = ()) -> y.System | None:
