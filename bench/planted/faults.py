@@ -376,4 +376,27 @@ SYMBOLIC = {
         Edit("backends.symbolic.tokens", ' or history.object == "counter"', ""),
     ),
 }
-FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC
+_DEADLINES = "reduce/test_delay_step.py::test_no_deadline_is_skipped"
+DELAYS = {
+    "delay step: it passes an expiry": Fault(
+        f"{_DEADLINES}[expiry]",
+        Edit("reduce.delays.step", "return self._limit_value(value)", "return x.TRUE"),
+    ),
+    "delay step: an equation is compared only at the ends": Fault(
+        f"{_DEADLINES}[equality]",
+        Edit("reduce.delays.steady", "else (Op.LE, Op.GE)", "else (op,)"),
+    ),
+    "delay step: `min` is linear": Fault(
+        f"{_DEADLINES}[minimum]",
+        Edit("reduce.delays.steady", "if is_extreme else", "if False else"),
+    ),
+    "delay step: it leaves `explore while`": Fault(
+        "reduce/test_delay_step.py::test_other_declarations[constraint]",
+        Edit("reduce.delays.step", "(tick.guard, self._system.within)", "(tick.guard,)"),
+    ),
+    "delay step: timers run while their node is down": Fault(
+        "reduce/test_delay_step.py::test_a_timer_stands_still_while_its_node_is_down",
+        Edit("reduce.delays.steady", "advanced if is_always else", "advanced if True else"),
+    ),
+}
+FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC | DELAYS

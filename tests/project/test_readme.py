@@ -15,6 +15,7 @@ from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
 from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
 from dsmc.ir.types import MAX_DENSE, MAX_DOMAIN
 from dsmc.search.python import BATCH
+from dsmc.traces.runs.ticks import MOST_TICKS
 from tests.support import readme
 from tests.support.manual import read_page
 from tests.support.readme import PICTURE, README, ROOT, SPEC, TUTORIAL
@@ -111,6 +112,7 @@ def test_guide_output(path: Path) -> None:
         ("handled in one `synchronous` step |", MAX_DEPTH),
         ("Distinct wide values in the history of one run |", MOST_TOKENS),
         ("States searched for a scenario |", MAX_SCENARIO_STATES),
+        ("always lists one by one |", MOST_TICKS),
         ("overshoot `--max-states` by up to", BATCH),
     ],
 )

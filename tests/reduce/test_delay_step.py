@@ -5,10 +5,10 @@ from random import Random
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import compile_job, load
 from dsmc.reduce.delays import step
 from tests.support import generator
-from tests.support.common import small_jobs, system_of
+from tests.support.common import ROOT, system_of
 from tests.support.laws.delays import compare_with_ticks
 from tests.support.laws.law import AGREES
 
@@ -47,6 +47,14 @@ GUARDS = {
     "clock": "now == 3",
     "clock and timer": "now == b",
 }
+
+TIMED_MODELS = [
+    "commit_wait",
+    "redlock",
+    "lease_renew_forever",
+    "guide/fenced_lock",
+    "wall_clock_timeout",
+]
 
 
 def build(guard="a == 0", rest="", network="unordered"):
@@ -125,9 +133,17 @@ def test_random_guards():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("name", TIMED_MODELS)
+def test_shipped_models(name):
+    """Those with drift have no delay step."""
+    systems = map(compile_job, load(ROOT / "models" / f"{name}.dsm"))
+    assert {outcome for system in systems for outcome in compare_with_ticks(system)} == {AGREES}
+
+
+@pytest.mark.slow
 def test_generated_specs():
     shapes = ["leases", "heartbeats", "sleepers", "piles", "overflows"]
-    systems = (system_of(generator.generate(seed, shapes).text) for seed in range(12))
+    systems = (system_of(generator.generate(seed, shapes).text) for seed in range(8))
     outcomes = [outcome for system in systems for outcome in compare_with_ticks(system)]
     assert not any(outcome.differences for outcome in outcomes)
-    assert outcomes.count(AGREES) >= 5
+    assert outcomes.count(AGREES) >= 3

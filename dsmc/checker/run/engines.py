@@ -71,7 +71,7 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
     """Yield the ways to search a system, the best first."""
     engine, has_choices = query.config.engine, bool(list_wide_choices(system))
     # Counts and lengths are those of single ticks.
-    may_delay = query.reductions.any and not (query.stays_explicit or query.shortest)
+    may_delay = not (query.stays_explicit or query.shortest)
     has_delays = engine in ("auto", "symbolic") and may_delay and bool(add_long_delays(system))
     query = replace(query, width=0, has_delays=has_delays)
     if engine == "symbolic":

@@ -153,6 +153,8 @@ class _Delay:
         match statement:
             case s.For(name, of, x.Apply(Op.ALL) as domain, body):
                 return for_each(x.Binder(name, of, domain, x.TRUE), self._limit_block(body))
+            case s.Assert(x.Lit()):  # it marks the step for coverage
+                return x.TRUE
             case s.If(test, body, ()):
                 return conj(self._steady.keep(test), restrict(test, self._limit_block(body)))
             case s.Assign(place) if _is_clock(statement):

@@ -25,7 +25,6 @@ from dsmc.ir.selections import PartialValue
 from dsmc.ir.stmt import assigned
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
-from dsmc.reduce.delays.step import TICKS_IN_REACH
 from dsmc.traces.runs.ticks import MOST_TICKS, Ticks
 from dsmc.traces.scenarios.matching import (
     Remainder,
@@ -119,9 +118,8 @@ def _enact_with_leaps(
 
     Otherwise each `...` is first taken for a wait, as in a saved scenario, and then left to the solver.
     """
-    assert machine.leaps is not None
-    if machine.leaps.longest <= TICKS_IN_REACH and not machine.is_sampled:
-        ticked = _Play(machine, lambda n: n <= 2 * TICKS_IN_REACH and within(n)).enact(scenario)
+    if not machine.is_sampled:
+        ticked = _Play(machine, lambda n: n <= MOST_TICKS and within(n)).enact(scenario)
         if ticked.complete or ticked.stuck is None:
             return ticked
     system = machine.system

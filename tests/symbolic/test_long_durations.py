@@ -1,0 +1,173 @@
+"""Durations in milliseconds: verdicts, traces and scenarios do not cost a state or a step for each tick."""
+
+import json
+
+import pytest
+
+from bench.planted.faults import Edit
+from bench.planted.planting import plant
+from dsmc import Limits, Options, check, load
+from dsmc.checker.plan.requests import Query
+from dsmc.checker.run.engines import choose_engine
+from dsmc.frontend.variants import derive
+from dsmc.traces.formats import FORMATS
+from dsmc.traces.scenarios.export import export_scenario, reproduces
+from tests.support.common import words
+
+HOUR = 3_600_000
+LEASE = """spec lease
+const LEASE = 3600000
+const MARGIN = 0
+message Grant
+network unordered delay at most 100
+role Master {
+  timer wait: 0..LEASE + MARGIN = 0
+  var granted: bool = false
+  var leading: bool = false
+  action grant when not granted { granted := true; wait := LEASE + MARGIN; send Grant to Holder }
+  timeout take when granted and wait == 0 and not leading { leading := true }
+}
+role Holder {
+  timer lease: 0..LEASE = 0
+  on Grant { lease := LEASE }
+}
+invariant exclusive { not (Master.1.leading and Holder.1.lease > 50) }
+"""
+LATE = """const L = 3600000
+role Leader {
+  timer lease: 0..L = L
+  var leading: bool = true
+  timeout resign when leading and lease <= 1000 { leading := false }
+}
+role Standby {
+  timer wait: 0..L + 5000 = L + 5000
+  var leading: bool = false
+  timeout take when not leading and wait == 0 { leading := true }
+}
+invariant one_leader { not (Leader.1.leading and Standby.1.leading) }
+"""
+NOTICE = """const DAY = 86400000
+message Go
+role A {
+  timer t: 0..DAY = DAY
+  var sent: bool = false
+  deadline go when t == 0 and not sent { sent := true; send Go to B }
+}
+role B { var got: bool = false; on Go { got := true } }
+eventually arrives { B.1.got }
+"""
+CLOCK = """const DAY = 86400000
+role Site {
+  clock now: 0..DAY
+  var issued: bool = false
+  var used: bool = false
+  action issue when now == 0 { issued := true }
+  action spend when issued and now <= 3630000 { used := true }
+}
+scenario waits { Site.issue; ...; expect Site.1.now == 3600007; tick Site; Site.spend }
+scenario works { ...; expect Site.1.used and Site.1.now == 7200000 }
+scenario late impossible { Site.issue; ...; expect Site.1.now == 3630001; Site.spend }
+"""
+
+
+@pytest.fixture
+def load_text(tmp_path):
+    def write(text):
+        path = tmp_path / "spec.dsm"
+        path.write_text(text, encoding="utf-8")
+        return load(path)[0]
+
+    return write
+
+
+def run(job, engine="symbolic", **options):
+    return check(job, Options(engine=engine, limits=Limits(states=500_000), **options))
+
+
+def count_ticks(trace):
+    return sum(step.leap or 1 for step in trace.steps if step.title.startswith("time passes"))
+
+
+@pytest.mark.parametrize(("margin", "verdict"), [(49, "violated"), (50, "holds")])
+def test_the_verdict_depends_on_a_single_tick(load_text, margin, verdict):
+    report = run(load_text(LEASE.replace("MARGIN = 0", f"MARGIN = {margin}")))
+    assert words(report) == {"exclusive": verdict}
+    assert report.statistics.states < 100
+
+
+@pytest.mark.slow
+def test_no_flag_is_needed(load_text):
+    report = run(load_text(LEASE.replace("MARGIN = 0", "MARGIN = 50")), "auto")
+    assert (words(report), report.statistics.engine.name) == ({"exclusive": "holds"}, "symbolic")
+
+
+def test_a_long_wait_is_one_step_of_every_format(load_text):
+    (result,) = run(load_text(LEASE)).results
+    trace = result.trace
+    assert (count_ticks(trace), result.shortest) == (HOUR, False)
+    assert all(len(trace.render(format)) < 50_000 for format in FORMATS)
+    assert f"t={HOUR}" in trace.render("svg")
+    leaps = [step["leap"] for step in json.loads(trace.render("json"))["steps"] if "leap" in step]
+    assert sum(leaps) + len(leaps) == HOUR
+
+
+def test_a_run_of_few_ticks_lists_each(load_text):
+    (result,) = run(load_text(LEASE.replace("3600000", "300"))).results
+    assert (result.steps, count_ticks(result.trace)) == (303, 300)
+    assert "leap" not in result.trace.render("json")
+
+
+def test_a_cause_counts_the_ticks_of_leaps(load_text):
+    (result,) = run(load_text(LATE)).results
+    assert "could run `resign`, which is ready during 6000 ticks" in result.trace.render()
+
+
+def test_a_saved_scenario_repeats_the_waits(load_text):
+    job = load_text(LEASE)
+    saved = export_scenario(job, run(job).results[0].trace, "spec.dsm")
+    assert "3,599,949 ticks pass" in saved
+    assert reproduces(job, saved)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["symbolic", "auto"])
+def test_liveness(load_text, engine):
+    assert words(run(load_text(NOTICE), engine))["arrives"] == "holds"
+    result = run(load_text(NOTICE + "faults { lose at most 1 }"), engine).results[0]
+    assert (result.word, count_ticks(result.trace)) == ("violated", 24 * HOUR)
+    assert result.trace.needs[0].verdict == "holds"
+
+
+@pytest.mark.slow
+def test_scenarios_pass_long_waits(load_text):
+    report = run(load_text(CLOCK))
+    assert words(report) == {"waits": "possible", "works": "possible", "late": "holds"}
+    assert [count_ticks(result.trace) for result in report.results[:2]] == [HOUR + 8, 2 * HOUR]
+
+
+@pytest.mark.parametrize("asked", [{"is_counted": True}, {"shortest": frozenset({0})}])
+def test_counts_and_lengths_are_those_of_ticks(load_text, asked):
+    system = derive(load_text(LEASE)).system
+    assert choose_engine(system, Query(frozenset(), 0)).query.has_delays
+    query = choose_engine(system, Query(frozenset(), 0, **asked)).query
+    assert (query.has_delays, query.width) == (False, 0)
+
+
+@pytest.mark.slow
+def test_ticks_take_over_if_a_timer_must_be_known(load_text):
+    text = """role A {
+      timer t: 0..300 = 300
+      var seen: map<0..300, bool>
+      var paid: 0..1000000000 = 0
+      action note(cents in 1..1000000000) when paid == 0 { paid := cents; seen[t] := true }
+    }
+    reachable noted { A.1.seen[298] }"""
+    assert words(run(load_text(text), hunt=False)) == {"noted": "reachable"}
+
+
+def test_the_audit_withdraws_a_proof_that_lacks_a_tick(load_text):
+    too_short = Edit("reduce.delays.step", "Op.LE, self._ticks, timer", "Op.LT, self._ticks, timer")
+    with plant([too_short]):
+        (result, *_) = run(load_text(LEASE)).results
+    assert result.word == "unknown"
+    assert "its delay step differs from the ticks" in result.note
