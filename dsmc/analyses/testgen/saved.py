@@ -30,6 +30,7 @@ from dsmc.ir.system import Purpose
 FORMAT = "dsmc-mismatch-1"
 #: The title of the entry for the initialisation, which precedes those of the steps.
 _START = "start"
+_MALFORMED = (ValueError, TypeError, LookupError, OverflowError)
 
 
 class SavedRun(NamedTuple):
@@ -123,8 +124,9 @@ def _describe_step(machine: PythonMachine, before: State, step: TracedStep) -> d
     acting = list_acting(system, action, [value for _, value, _ in step.labels])
     return {
         "step": action.origin.title,
-        "role": action.origin.role,
-        "nodes": list(acting),
+        "nodes": [
+            encode(r, n) for r in system.roles for n in range(r.size) if r.first + n in acting
+        ],
         "arguments": list_arguments(step, encode),
         **_describe_cue(
             machine, make_cue(step), machine.decode(before), machine.decode(step.target)
@@ -161,12 +163,12 @@ def _find_wide_value(entry: dict[str, Any], name: str, of: t.Type, turn: int) ->
     """See `WideValues`. A value that does not fit the type counts as missing, so the step will not agree."""
     try:
         return _unflatten(of, [data for own, data in entry["wide"] if own == name][turn])
-    except (ValueError, TypeError, IndexError):
+    except _MALFORMED:
         return None
 
 
 def _unflatten(of: t.Type, data: Any) -> t.Value:
-    """Raises `ValueError`, `TypeError` or `IndexError`."""
+    """Return the value that `_flatten` has written. Raises one of `_MALFORMED`."""
     if isinstance(of, t.VARIANTS):
         case = _unflatten(t.Int(0, len(t.cases(of)) - 1), data[0])
         fields = zip(t.field_types(of, case), data[1:], strict=True)
