@@ -133,8 +133,10 @@ def _run(block: s.Block, before: Mapping[x.Expr, x.Expr]) -> Values:
 
     def compute(e: x.Expr) -> x.Expr:
         e = simplify(x.substitute(_substitute(e, values), names))
+        if reads_state(e) or unbound(e) or any(isinstance(part, x.Call) for part in x.walk(e)):
+            return e
         try:
-            return e if reads_state(e) or unbound(e) else x.Lit(evaluate(e), e.type)
+            return x.Lit(evaluate(e), e.type)
         except RangeError:
             return _ABSENT
 
