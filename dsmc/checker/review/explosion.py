@@ -15,12 +15,10 @@ from dsmc.base.limits import LimitReached
 from dsmc.checker.configuration import format_flags, write_overrides
 from dsmc.checker.options import Explosion, Report
 from dsmc.checker.review.advice.durations import advise_on_durations
-from dsmc.engine.growing import some_of
-from dsmc.engine.judge import is_within
+from dsmc.checker.review.advice.timeouts import advise_on_timeouts, find_bounds
+from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.sampling import repeat_walks
-from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -32,7 +30,6 @@ from dsmc.reduce.symmetry.detect import explain_asymmetry
 LEAST_STATES = 10_000
 #: The sample ends at this many states or calls of an action.
 _SAMPLE_STATES, _SAMPLE_CALLS = 1_500, 30_000
-_WALK_LENGTH = 100
 #: How many parts of the state are reported.
 _LISTED = 5
 #: A smaller factor is not worth advice, and the gain of a symmetry of more names is not worth stating.
@@ -68,16 +65,9 @@ class _Sampler:
         self._machine = build_machine(system)
 
     def walk(self) -> set[State]:
-        machine, random = self._machine, SplitMix(0)
-        actions = machine.apart()
-
-        def choose_action(state: State) -> list[State]:
-            runs = actions if is_within(machine, state) else ()
-            steps = [to for run in runs if (to := some_of(lambda out: run(state, out, [])))]  # noqa: B023
-            return random.choice(steps) if steps else []
-
-        walks = repeat_walks(some_of(machine.initial), choose_action, random, _WALK_LENGTH)
-        return set(islice(walks, min(_SAMPLE_STATES, _SAMPLE_CALLS // (len(actions) or 1))))
+        count = len(self._machine.system.actions)
+        walks = walk_by_action(self._machine, range(count))
+        return set(islice(walks, min(_SAMPLE_STATES, _SAMPLE_CALLS // (count or 1))))
 
     def count_values(self, sample: set[State]) -> tuple[tuple[str, int], ...]:
         groups = defaultdict(list)
@@ -96,9 +86,15 @@ def _advise(report: Report) -> Iterator[str]:
     """Yield the remedies. Those whose gain was measured are ranked by it."""
     system = report.system
     unknown = [r.prop for r in report.results if r.verdict is Verdict.UNKNOWN]
-    with suppress(LimitReached):
+    timeouts, constants = list[str](), report.unmeasured
+    with suppress(LimitReached, MemoryError):
         yield from advise_on_durations(report.job)
-    yield from _advise_lowering(report)
+        timeouts += advise_on_timeouts(report.job, system)
+        if timeouts:  # the requests pile up with the number of calls, whatever their contents
+            bounds = find_bounds(report.job)
+            constants = tuple(name for name in constants if name in bounds)
+    yield from timeouts
+    yield from _advise_lowering(report, constants)
     decided = next((one for one in report.smaller if one.is_decided), None)
     if decided:
         yield f"start from a decided instance, and raise one value at a time: {decided.flags}"
@@ -137,12 +133,12 @@ def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | 
     return next(names, None) if limiting else None
 
 
-def _advise_lowering(report: Report) -> list[str]:
-    """Rank the values by their factors. Unmeasured constants tend to matter more than faults."""
+def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
+    """Rank the values by their factors. The unmeasured `constants` tend to matter more than faults."""
     wide = _list_wide_constants(report) if _is_symbolic(report) else []
     growth = [one for one in report.growth if one.factor >= _LEAST_GAIN and one.name not in wide]
     lines = [f"lower {g.label}: {g.step} it multiplies the states by {g.text}" for g in growth]
-    if unmeasured := [name for name in report.unmeasured if name not in wide]:
+    if unmeasured := [name for name in constants if name not in wide]:
         place = next((n for n, one in enumerate(growth) if one.fault), len(growth))
         lines.insert(place, f"lower {' or '.join(unmeasured)}: the gain was not measured")
     return lines
