@@ -145,6 +145,10 @@ SIDE_CONDITIONS = {
         "reduce/test_pruning.py::test_a_state_is_not_safe_if_a_loop_leads_back_to_the_violation",
         Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
     ),
+    "abandoned requests: the server only copies the number": Fault(
+        "reduce/test_abandoned.py::test_a_number_that_matters_is_kept",
+        Edit("reduce.protocol.echoes", "if echo.replies and flow.objections:", "if False:"),
+    ),
     "dead messages: the condition survives crashes": Fault(
         "reduce/test_protocol.py::test_stale_messages",
         Edit(

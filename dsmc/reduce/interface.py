@@ -18,6 +18,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.outcome import ReductionList
 from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.reduce.partial_order.sets import StubbornSets
 from dsmc.reduce.plan import SWITCHES, Reductions
@@ -87,7 +88,13 @@ class Expand(Frozen):
     rewriting: Rewriting
 
 
-Lifting: TypeAlias = Identity | Stepwise | Consume | ByEvents | Expand
+class Normalise(Frozen):
+    """Each step is one of the same action, after which this code replaces the state by an equivalent one."""
+
+    code: s.Block
+
+
+Lifting: TypeAlias = Identity | Stepwise | Consume | ByEvents | Expand | Normalise
 
 
 # ---------------------------------------------------------------- what to fall back to

@@ -44,7 +44,7 @@ class Generation(enum.IntEnum):
     RELEASE_246D402C = 1
     #: No safe states or partial order, slicing only for liveness, and no bound on merged choices.
     RELEASE_CF67BFBE = 2
-    #: The same reductions as now. Corrections since then may invalidate its results.
+    #: Abandoned requests are not merged. Corrections since then may invalidate its results.
     RELEASE_C78C0539 = 3
     CURRENT = 4
 
@@ -96,6 +96,7 @@ class Reductions(Frozen):
     saturating: int = SATURATING
     #: A resumed check sets it from its checkpoint.
     generation: Generation = Generation.CURRENT
+    abandoned_requests: bool = True
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 
@@ -219,6 +220,12 @@ SWITCHES = {
         "rejections",
         Check.BUSY_RUNS,
         "Store the rejections of stale requests like any other message.",
+        needs="dead_messages",
+    ),
+    "abandoned_requests": Switch(
+        "abandoned requests",
+        Check.BUSY_RUNS,
+        "Keep requests apart that differ only in a number to which no reply is awaited.",
         needs="dead_messages",
     ),
     "rounds": Switch(

@@ -38,6 +38,7 @@ SAVED = {
     "polling": ("saturation", ("cf67bfbe",)),
     "sessions": ("monitors dead_values", BOTH),
     "terms": ("rounds", BOTH),
+    "timeouts": ("abandoned_requests", ("unreleased",)),
     "voting": ("symmetry dead_messages quorums late", BOTH),
     "witnesses": ("early_byzantine", BOTH),
 }

@@ -87,6 +87,20 @@ invariant behind { exists c in Client: c.ballot >= Server.1.seen }
 invariant fresh { forall c in Client: not c.told }""",
         "rejections",
     ),
+    "timeouts": (
+        """message Ask(id: 0..3)
+message Answer(id: 0..3)
+role Server { var served: 0..3; on Ask(id) { served := min(3, served + 1); reply Answer(id) } }
+role Client {
+  var id: 0..3
+  var done: bool
+  timeout ask when id < 3 and not done { id += 1; send Ask(id) to Server.1 }
+  on Answer(n) when n == id { done := true }
+}
+invariant once { not Client.1.done or Server.1.served < 3 }
+invariant served { Client.1.done implies Server.1.served > 0 }""",
+        "abandoned_requests",
+    ),
     "polling": (
         """message Ask(n: 0..1)
 message Answer(n: 0..1)
@@ -254,7 +268,8 @@ def check_claims(name, switches):
 
 def test_every_switch_has_a_pass_and_a_spec():
     in_passes = {switch for one in PASSES for switch in one.switches}
-    assert in_passes | {"partial_order", "rejections", "rounds", "tallies"} == FOR_SAFETY.keys()
+    parts = {"abandoned_requests", "rejections", "rounds", "tallies"}
+    assert in_passes | parts | {"partial_order"} == FOR_SAFETY.keys()
     assert {switch for _, some in SPECS.values() for switch in some.split()} == FOR_SAFETY.keys()
 
 

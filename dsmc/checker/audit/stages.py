@@ -15,6 +15,7 @@ from dsmc.reduce.interface import (
     Applied,
     Expand,
     Identity,
+    Normalise,
     Reduced,
     Stepwise,
     list_names,
@@ -72,6 +73,8 @@ class Stage(Frozen):
         for record in self.records:
             if isinstance(record.lift, Stepwise):
                 yield from record.lift.forgotten
+            elif isinstance(record.lift, Normalise):
+                yield from assigned(record.lift.code)
         if self.check is Check.VERDICTS:
             yield from (v.name for v in source.variables)
         if "early_byzantine" in self.switches:

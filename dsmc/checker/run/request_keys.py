@@ -16,10 +16,15 @@ from dsmc.reduce.plan import SWITCHES, Reductions
 from dsmc.search.native.checkpoint.identity import hash_text
 from dsmc.search.native.checkpoint.systems import hash_system
 
+#: These need a switch that is older than they are, and its checkpoints do not list them as turned off.
+_LATER_PARTS = ("abandoned_requests",)
+
 
 def hash_reductions(allowed: Reductions) -> str:
     """Return a hash of what the options say about reductions. A new switch does not change it."""
-    off = sorted(name for name in SWITCHES if not allowed.allows(name)) if allowed.any else "all"
+    disabled = (name for name in SWITCHES if not allowed.allows(name))
+    listed = (name for name in disabled if name not in _LATER_PARTS or not getattr(allowed, name))
+    off = sorted(listed) if allowed.any else "all"
     return hash_text(json.dumps([off, bool(allowed.after), bool(allowed.patience)]))
 
 

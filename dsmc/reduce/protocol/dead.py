@@ -20,6 +20,7 @@ from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
+from dsmc.reduce.protocol.expiry import guess_expired
 from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
@@ -30,6 +31,7 @@ from dsmc.reduce.protocol.stale import guess_stale
 if TYPE_CHECKING:
     from dsmc.reduce.protocol.decisions import Decisions
     from dsmc.reduce.protocol.detours import Detours
+    from dsmc.reduce.protocol.echoes import Echo
     from dsmc.reduce.protocol.tallies import Tally
     from dsmc.reduce.rounds.order import Order
     from dsmc.smt.abstraction import Prover
@@ -47,6 +49,7 @@ def find_dead(
     *,
     decisions: Decisions | None = None,
     detours: Sequence[Detours] = (),
+    echoes: Sequence[Echo] = (),
     copies_last: bool = False,
 ) -> dict[Route, x.Expr]:
     """When a message is dead, for each route where it can be.
@@ -56,6 +59,7 @@ def find_dead(
     Messages that are `unstored` count as dead. A delivery that the `order` of rounds disables is inert.
     With `decisions`, a condition needs to be stable only under the messages that can be in flight.
     A message is also dead once its process would receive it only on `detours`.
+    A reply that repeats the number of one of the `echoes` may be dead once a counter has passed it.
     """
     conditions: dict[Route, x.Expr] = {}
     special = (
@@ -83,9 +87,19 @@ def find_dead(
             return x.FALSE
         goal = conj(*(ignored.get(step) or is_inert(step) for step in steps), passes)
         stale = guess_stale(own_detours.process, goal)
-        is_inert_now = stale != x.FALSE and prover.proves(implies(stale, goal))
-        is_dead = is_inert_now and prover.proves_stable(stale, blocks(network.writers(stale)))
-        return stale if is_dead and not network.reads(stale) & collections else x.FALSE
+        return stale if is_right(stale, goal) else x.FALSE
+
+    def find_expired(route: Route, goal: x.Expr) -> x.Expr:
+        replies = [(echo, one) for echo in echoes for one in echo.replies if one.route == route]
+        steps = network.deliveries(route) if replies else []
+        receipts = [step for step in steps if not prover.proves(is_inert(step))]
+        guesses = (one for pair in replies for one in guess_expired(network, *pair, receipts))
+        return next((guess for guess in guesses if is_right(guess, goal)), x.FALSE)
+
+    def is_right(guess: x.Expr, goal: x.Expr) -> bool:
+        is_inert_now = guess != x.FALSE and prover.proves(implies(guess, goal))
+        is_dead = is_inert_now and prover.proves_stable(guess, blocks(network.writers(guess)))
+        return is_dead and not network.reads(guess) & collections
 
     def solve(route: Route) -> None:
         if route in conditions:
@@ -100,8 +114,9 @@ def find_dead(
         if decisions:
             found = _extend_by_decisions(decisions, prover, route, goal, collections, found)
         stale = any_of(find_stale(one, route, passes) for one in detours)
-        if stale != x.FALSE and not prover.proves(implies(stale, found)):
-            found = stale if prover.proves(implies(found, stale)) else any_of((stale, found))
+        for guess in (stale, find_expired(route, goal)):
+            if guess != x.FALSE and not prover.proves(implies(guess, found)):
+                found = guess if prover.proves(implies(found, guess)) else any_of((guess, found))
         found = any_of((unstored.get(route, x.FALSE), found))
         prefix = f"dead{network.routes.index(route)}"
         conditions[route] = x.renamed(found, {n: own(f"{prefix}.{n}") for n in x.bound_in(found)})

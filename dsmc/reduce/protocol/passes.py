@@ -26,14 +26,17 @@ from dsmc.reduce.interface import (
     Fallback,
     Goal,
     KeepLengths,
+    Normalise,
     Reduced,
     Stepwise,
     list_names,
     list_switches,
 )
+from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 
 if TYPE_CHECKING:
+    from dsmc.reduce.protocol.abandoned import Abandoned
     from dsmc.reduce.rounds.order import Order
 
 _SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.GROWTH
@@ -67,6 +70,7 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
         rejections=allowed.rejections and not allowed.keep_lengths,
         tallies=allowed.allows("tallies"),
         rounds=allowed.allows("rounds") and not (allowed.keep_lengths or allowed.sorting),
+        abandoned_requests=allowed.abandoned_requests and allowed.generation is Generation.CURRENT,
         operations=find_operations(systems[0], systems[has_monitors]) if may_reorder else None,
         generation=allowed.generation,
     )
@@ -87,13 +91,34 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
     record = replace(record, stop_at=observed) if rewriting.reordered else record
     part = part.add(record, rewriter.system)
     if allowed.dead_values:
-        decided = rewriter.decisions.variables
         with blame("dead_values"):
             part = _forget(part, rewriter.reset_dead_values())
         if rewriter.order:
             with blame("rounds"):
-                part = _forget_rounds(part, rewriter.order, decided)
-    return replace(part, system=rewriter.discard_dead(part.system))
+                part = _forget_rounds(part, rewriter.order, rewriter.kept)
+    part = replace(part, system=rewriter.discard_dead(part.system))
+    with blame("abandoned_requests"):
+        return _merge_abandoned(part, rewriter.abandoned) if rewriter.abandoned else part
+
+
+def _merge_abandoned(part: Reduced, found: Sequence[Abandoned]) -> Reduced:
+    from dsmc.reduce.protocol.abandoned import merge_abandoned
+
+    source, every = part.system, part.names
+    system, code = merge_abandoned(source, found)
+    # A step that only replaces one abandoned number by another no longer changes the state.
+    exact = list_names(p for p in source.properties if not isinstance(p, y.AT_REST))
+    kinds = sorted({one.echo.request.kind for one in found})
+    record = Applied(
+        ("abandoned_requests",),
+        source,
+        Normalise(code),
+        proves=every,
+        exact=exact,
+        shortest=exact,
+        phrases=(f"abandoned requests merged ({', '.join(kinds)})",),
+    )
+    return part.add(record, system)
 
 
 def _list_observer_ends(system: y.System) -> frozenset[str]:

@@ -15,9 +15,11 @@ from dsmc.reduce.dead import Forgotten, followed_by, forgetful
 from dsmc.reduce.declined import decline
 from dsmc.reduce.former_dead import FormerPair
 from dsmc.reduce.plan import Generation
+from dsmc.reduce.protocol.abandoned import Abandoned, find_abandoned
 from dsmc.reduce.protocol.dead import discard_dead, find_dead
 from dsmc.reduce.protocol.decisions import Decisions
 from dsmc.reduce.protocol.detours import find_detours
+from dsmc.reduce.protocol.echoes import expose_requests, find_echoes
 from dsmc.reduce.protocol.fusion import Fusion
 from dsmc.reduce.protocol.local import Process, find_processes
 from dsmc.reduce.protocol.network import Network, Route
@@ -60,6 +62,7 @@ class Rewriter:
         rejections: bool,
         tallies: bool = False,
         rounds: bool = False,
+        abandoned_requests: bool = False,
         operations: Operations | None = None,
         generation: Generation = Generation.CURRENT,
     ) -> None:
@@ -70,10 +73,15 @@ class Rewriter:
         self.emptied: list[str] = []
         #: The locks and the position among the rounds. The second phase reads them.
         self.added: list[str] = []
+        #: The numbers of requests that can be merged after the second phase.
+        self.abandoned: list[Abandoned] = []
         #: None if no reduction applies.
         self.rewriting: Rewriting | None = None
         self._network, self._unread = Network(source), list[str]()
         is_preserved = all(isinstance(prop, _PRESERVED) for prop in source.properties)
+        follows_numbers = dead_messages and abandoned_requests
+        if follows_numbers:
+            self._network = expose_requests(self._network)
         if quorums and is_preserved:
             self._network, self._unread = drop_unread_collections(self._network)
         self._prover = Prover(self._network.system)
@@ -88,6 +96,7 @@ class Rewriter:
         self._detours = (
             list(find_detours(self._network)) if dead_messages and not self._is_narrow else []
         )
+        self._echoes = list(find_echoes(self._network)) if follows_numbers else []
         self._tallies: list[Tally] = []
         self._blanks: list[Blank] = []
         #: None unless steps are sorted by round.
@@ -103,11 +112,17 @@ class Rewriter:
                 operations = None if self._is_narrow else self._operations
                 processes = list(find_processes(self._network, taken, operations, generation))
             self._rewrite(whole, stepwise, processes)
+            self.abandoned = self._find_abandoned(processes)
+
+    @property
+    def kept(self) -> frozenset[str]:
+        """The variables that may not be reset, because a reduction relies on their values."""
+        return frozenset(self.decisions.variables).union(*(one.variables for one in self.abandoned))
 
     def reset_dead_values(self) -> Forgotten:
         """Find the dead values in the single steps, which shows more than transactions do, and reset them."""
         assert self.rewriting is not None
-        skipped = {*self.emptied, *self.added, *self.decisions.variables}
+        skipped = {*self.emptied, *self.added, *self.kept}
         if self._is_narrow:
             return forgetful(self.system, skipped, FormerPair)
         less = forgetful(self._unfused, skipped)
@@ -159,6 +174,7 @@ class Rewriter:
                     self._tallies,
                     decisions=self.decisions,
                     detours=self._detours,
+                    echoes=self._echoes,
                     copies_last=self._is_narrow,
                 )
             sound = [
@@ -169,6 +185,22 @@ class Rewriter:
             if sound == whole:
                 return whole, stepwise
             whole = sound
+
+    def _find_abandoned(self, processes: list[Process]) -> list[Abandoned]:
+        """Leave out the messages that other reductions receive as they are sent, or rewrite."""
+        receipts = (step for process in processes for step in process.receipts)
+        moved = {step.route for step in (*receipts, *self._notifications)}
+        moved.update(blank.route for blank in self._blanks)
+        network, prover, found = self._network, self._prover, self._echoes
+        if self.order and found:  # the order may read a number as a round
+            network, prover = self.order.network, self.order.prover
+            found = list(find_echoes(network))
+        echoes = (
+            echo
+            for echo in found
+            if moved.isdisjoint((echo.request, *(reply.route for reply in echo.replies)))
+        )
+        return list(find_abandoned(network, prover, echoes, self.dead))
 
     def _find_order(self, whole: list[Quorum], processes: list[Process]) -> Order | None:
         """Sort the steps by round, except those that another reduction moves."""

@@ -36,7 +36,7 @@ class ReleasedWork:
         self._oldest = min(generations)
         #: The generations of the saved searches whose reductions can be rebuilt.
         self.generations = {
-            find_generation(one)
+            min(find_generation(one), Generation.RELEASE_C78C0539)  # later ones came with format 4
             for one in manifests
             if one.identity.get("check")
             if not self.is_lost(one.identity.get("reductions", ""), find_generation(one))

@@ -23,6 +23,8 @@ from dsmc.reduce.interface import (
     Consume,
     Expand,
     Identity,
+    Lifting,
+    Normalise,
     Reduced,
     Stepwise,
     list_switches,
@@ -30,7 +32,7 @@ from dsmc.reduce.interface import (
 from dsmc.reduce.symmetry.permute import Permutation, list_permutations, permuted_state
 from dsmc.traces.lifting.duplicates import consume_messages
 from dsmc.traces.lifting.expand import Expansion
-from dsmc.traces.lifting.stepwise import EventLift, Lift
+from dsmc.traces.lifting.stepwise import EventLift, Lift, NormalisedLift
 from dsmc.traces.record.choices import share_choices
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import decides, validate
@@ -124,6 +126,8 @@ def _split(records: Sequence[Applied]) -> list[list[Applied]]:
         match stage[0].lift, record.lift:
             case _, Identity():
                 return True
+            case (_, Normalise()) | (Normalise(), _):
+                return False
             case (_, Expand() | ByEvents(needs_events=True)) | (ByEvents(needs_events=True), _):
                 return False
             case Expand(), later:
@@ -151,15 +155,22 @@ def _undo(
             raise ReplayError("no run of the original system has the same messages")
         run = expanded
     else:
-        follower = EventLift if any(isinstance(lift, ByEvents) for lift in lifts) else Lift
-        run = follower(full, less, forgotten).run(
-            run, lambda r: not name or _is_valid(full, name, r)
-        )
+        follower = _make_follower(lifts, full, less, forgotten)
+        run = follower.run(run, lambda r: not name or _is_valid(full, name, r))
     if name:
         validate(full, _get_number(full, name), run)
         if Consume() in lifts:
             run = consume_messages(full, _get_number(full, name), run)
     return run
+
+
+def _make_follower(
+    lifts: Sequence[Lifting], full: PythonMachine, less: PythonMachine, forgotten: tuple[str, ...]
+) -> Lift:
+    if isinstance(lifts[0], Normalise):
+        return NormalisedLift(full, less, lifts[0].code)
+    follower = EventLift if any(isinstance(lift, ByEvents) for lift in lifts) else Lift
+    return follower(full, less, forgotten)
 
 
 def _explain(stage: Sequence[Applied], name: str, reason: str, *, is_real: bool) -> Spurious:

@@ -10,9 +10,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
+from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.expr import TRUE
+from dsmc.ir.stmt import Block
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.runs.steps import ReplayError
@@ -116,6 +120,26 @@ class EventLift(Lift):
         taken = self._less.list_steps_between(less, target)[0]
         steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
         return self._select_target(steps, taken)
+
+
+class NormalisedLift(Lift):
+    """For a reduced system whose steps end with some `code`. Matches steps by action and normal form."""
+
+    def __init__(self, full: PythonMachine, less: PythonMachine, code: Block) -> None:
+        super().__init__(full, less, ())
+        origin = y.Origin(y.Kind.ACTION, "normalise")
+        action = y.Action(origin.text, (), (), TRUE, code, y.Fairness.NONE, origin)
+        self._normaliser = PythonMachine(replace(full.system, actions=(action,)))
+
+    def _step(self, full: State, less: State, target: State) -> State | None:
+        taken = self._less.list_steps_between(less, target)[0]
+        offer_arguments(self._full, taken)
+        actions = [action for action in self._actions if action.name == taken.action.name]
+        return self._select_target(self._full.steps_from(full, actions), taken)
+
+    def _alike(self, full: State, less: State) -> bool:
+        (step,) = self._normaliser.steps_from(self._normaliser.encode(self._full.decode(full)))
+        return self._normaliser.decode(step.target) == self._less.decode(less)
 
 
 def is_reset(of: Type, full: Value, less: Value) -> bool:

@@ -1,4 +1,4 @@
-"""Clients of a `RemoteCall` that reuses the numbers of calls, with or without time."""
+"""Clients of a `RemoteCall` that reuse the numbers of calls or abandon them, with or without time."""
 
 _TIMED = (
     "const TIMEOUT = 1; const DELAY = 1",
@@ -69,5 +69,88 @@ role Store {{
 var last: 0..2 = {rng.choice("02")}
 on rpc.serve(client, request) {{ {serve}; return request }}
 on Release {{ last := 0 }}
+}}
+"""
+
+
+def write_abandoned_calls(rng):
+    """Calls that time out, by `RemoteCall` or by hand. Rare variations let a late number matter."""
+    return (_write_library_calls if rng.random() < 0.4 else _write_own_calls)(rng)
+
+
+def _write_library_calls(rng):
+    clients, threads = rng.choice(((1, 1), (1, 1), (1, 1), (2, 1), (1, 2)))
+    is_alone = clients * threads == 1
+    options = ("", "const WORKERS = 1", "const WORKERS = 1", "const CALLS = 3", "const RETRIES = 1")
+    first, second = (f"got := rpc.call(Store.1, {request})" for request in "12")
+    codes = [
+        f"{first}; if got == none {{ {second}; stale := got == some(1) }}",
+        f"{first}; {first}",
+    ]
+    codes += [f"for i in 1..3 {{ {first} }}", f"{second}; {first}; {first}"] * is_alone
+    serve = rng.choice(("last := request", "last := min(2, last + 1)", "await last != 2", "skip"))
+    return f"""spec abandoned_calls
+import "std/rpc.dsm"
+use rpc: RemoteCall<Holder, Store, 1..2, 0..2> {{ {rng.choice(options if is_alone else options[:2])} }}
+role Holder[{clients}] {{
+var got: option<0..2> = none
+var stale: bool = false
+process{" ask[2]" * (threads - 1)} {{ {rng.choice(codes)} }}
+}}
+role Store {{
+var last: 0..2 = 0
+on rpc.serve(client, request) {{ {serve}; return {rng.choice(("request", "last"))} }}
+}}
+"""
+
+
+def _write_own_calls(rng):
+    def rarely(usual, *others):
+        return rng.choice(others) if rng.random() < 0.12 else usual
+
+    clients = rng.choice((1, 1, 2))
+    top = 4 - clients
+    work = rarely(
+        "value := min(2, value + 1)",
+        "value := min(2, id)",
+        "if id == 2 { value := 1 }",
+        "if id > value { value := min(2, value + 1) }",
+    )
+    target = rarely("c", "Client.1")
+    answer = f"send Answer({rarely('id', f'min(id + 1, {top})')}, value) to {target}"
+    serve = rng.choice(
+        (
+            f"on Ask(id) from c {{ {work}; {answer} }}",
+            f"on[1] Ask(id) from c {{ {work}; {answer} }}",
+            f"""var held: 0..{top} = 0
+var asker: Client = Client.1
+var busy: bool = false
+on Ask(id) from c when not busy {{ {work}; held := id; asker := {target}; busy := true }}
+timeout answer when busy {{ busy := false; send Answer(held, value) to asker; held := 0 }}
+{rarely("", "action peek when held == 2 { value := 0 }", "action swap { asker := Client.1 }")}""",
+        )
+    )
+    test = rarely("id == rid", "id <= rid", "id + 1 >= rid", "id == rid or n == 2")
+    ask = f"rid += 1; send Ask({rarely('rid', 'rid - 1')}) to Server.1"
+    client = rng.choice(
+        (
+            f"timeout ask when rid < {top} {{ {ask} }}\non Answer(id, n) when {test} {{ got := n }}",
+            f"timeout ask when rid < {top} {{ {ask} }}\non Answer(id, n) {{ if {test} {{ got := n }} }}",
+            f"""process {{ while rid < {top} {{ atomic {{ {ask} }}
+receive {{ Answer(id, n) when {test} {{ got := n }} timeout {{ skip }} }} }} }}""",
+        )
+    )
+    return f"""spec abandoned_requests
+message Ask(id: 0..{top})
+message Answer(id: 0..{top}, n: 0..2)
+role Server {{
+{rng.choice(("var", "stable"))} value: 0..2 = 0
+{serve}
+}}
+role Client[{clients}] {{
+{rarely("stable", "var")} rid: 0..{top} = 0
+stable got: 0..2 = 0
+{rarely("", "action forget when got == 0 { rid := 0; got := 1 }")}
+{client}
 }}
 """
