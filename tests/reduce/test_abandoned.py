@@ -208,6 +208,12 @@ def test_the_reductions_of_a_release_are_rebuilt_without_it(spec):
     assert reduce_whole(system, released) == without != reduce_whole(system, ALONE)
 
 
+def test_a_caller_may_use_a_function(spec):
+    text = write_calls(rest="fun target(): Server = Server.1").replace("(Server.1,", "(target(),")
+    part = reduce_whole(compile_job(*load(spec(text))), ALONE)
+    assert part.applied[-1].switches == ("abandoned_requests",)
+
+
 def test_the_switch_does_not_change_the_key_of_older_checkpoints():
     off = '[["dead_messages", "rejections", "rounds", "saturation"], true, true]'
     assert hash_reductions(Reductions(dead_messages=False)) == hash_text(off)
