@@ -161,6 +161,32 @@ role A {{ var now: Time; {action} }}"""
     assert sum(one > most * 0.99 for one in times) < len(times) / 4
 
 
+@pytest.mark.slow
+def test_a_lease_is_renewed_and_used_before_it_expires(test):
+    text = """type Time = 0..9000000000000000000
+event held(is_held: bool)
+role A {
+  var latest: Time
+  var since: Time
+  action renew(now in Time) when now >= latest {
+    latest := now
+    if now - since < 10000 { since := now }
+  }
+  action ask(now in Time) when now >= latest { latest := now; emit held(now - since < 10000) }
+}"""
+
+    def renew_at_most_twice(self, now):
+        since = max(self.data, default=0)
+        if 0 < now - since < 10000 and len(self.data) < 2:
+            self.data[now] = None
+
+    def ask(self, now):
+        self.node.emit("held", now - max(self.data, default=0) < 10000)
+
+    with pytest.raises(CodeMismatch, match="in step 4"):
+        test(text, renew=renew_at_most_twice, ask=ask)
+
+
 def test_the_least_number_of_runs_is_taken(test):
     text = "role A { var b: bool; action go when not b { b := true } }"
     assert test(text, runs=300, go=lambda _: None).runs == 51

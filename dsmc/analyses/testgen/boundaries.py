@@ -52,11 +52,13 @@ class _Goal(NamedTuple):
     """A comparison, with operands that are equal (`side` is 0) or as close as possible (-1 or 1).
 
     A goal with a `path` must be met in a step that takes this path, since others may ignore the result.
+    Its oldest unknown must then come from a step with the path `origin`, such as a lease's last renewal.
     """
 
     site: Site
     side: int
-    path: int | None
+    path: int | None = None
+    origin: int | None = None
 
 
 class _Lead(NamedTuple):
@@ -82,16 +84,25 @@ class BoundaryPlanner:
         self._plans: Counter[_Goal] = Counter()
         self._failures: Counter[tuple[_Goal, int]] = Counter()
         self._leads: dict[_Goal, list[_Lead]] = {}
+        #: The constants with which runs have compared a difference or a sum of unknowns, in order.
+        self.distances: dict[int, None] = {}
 
     def record(self, first: State, steps: Sequence[TracedStep], paths: Sequence[int]) -> bool:
         """Note the boundaries that a run has met or missed. Return whether it has met a new one."""
         met: set[_Goal] = set()
         leads: dict[tuple[_Goal, int], _Lead] = {}
-        for traced, path in self._trace(first, steps, paths):
-            for comparison in traced.comparisons:
-                for goal, lead, is_met in _list_goals(comparison, traced.after, path):
+        origins: list[int | None] = []  # for each unknown, the path of the step that chose it
+        for (comparisons, after), path in self._trace(first, steps, paths):
+            if after:
+                origins += [path] * (len(after.values) - len(origins))
+            for comparison in comparisons:
+                form, offset = comparison.difference
+                if len(form) > 1 and offset and comparison.outcome:
+                    self.distances[abs(offset)] = None
+                origin = origins[min(unpack_form(form))] if after and form else None
+                for goal, lead, is_met in _list_goals(comparison, after, path, origin):
                     if is_met:
-                        met.update((goal, goal._replace(path=None)))
+                        met.update((goal, _Goal(goal.site, goal.side)))
                     else:
                         leads.setdefault((goal, lead.size), lead)
         for (goal, _), lead in leads.items():
@@ -148,7 +159,7 @@ class BoundaryPlanner:
 
 
 def _list_goals(
-    comparison: Comparison, after: Prefix | None, path: int | None
+    comparison: Comparison, after: Prefix | None, path: int | None, origin: int | None
 ) -> Iterator[tuple[_Goal, _Lead, bool]]:
     """Yield the goals of a comparison, how the run might meet each, and whether it does already.
 
@@ -162,9 +173,9 @@ def _list_goals(
             continue
         if after and (outcome is None or _is_implied(outcome, target)):
             is_met = evaluate_linear(target.difference, after.values) == 0
-            yield _Goal(site, side, path), _Lead(after, target), is_met
+            yield _Goal(site, side, path, origin), _Lead(after, target), is_met
         else:
-            yield _Goal(site, side, None), _Lead(before, target), False
+            yield _Goal(site, side), _Lead(before, target), False
 
 
 def _list_targets(difference: Linear) -> Iterator[tuple[int, Constraint]]:

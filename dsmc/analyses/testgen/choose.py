@@ -8,6 +8,7 @@ The boundaries of comparisons between wide values are goals too, for which `boun
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import compress
@@ -41,7 +42,7 @@ from dsmc.ir.width import list_wide_choices
 
 if TYPE_CHECKING:
     from dsmc.analyses.testgen.boundaries import BoundaryPlanner
-    from dsmc.backends.symbolic.randomised import RandomisedMachine
+    from dsmc.backends.symbolic.randomised import AdvancingMachine
 
 #: Once every point is covered, the search ends after this many runs in a row without a new goal.
 _PATIENCE = 50
@@ -49,6 +50,8 @@ _PATIENCE = 50
 _FAULT_INTERVALS = (1, 4, 16)
 #: One of so many runs is random even if a run to a boundary could be planned, since plans start from those.
 _RANDOM_INTERVAL = 3
+#: One of so many runs takes wide values of any size. The others advance them gradually.
+_FREE_INTERVAL = 3
 #: How often a node is crashed on purpose after one write, for reads that may be impossible after that.
 _MOST_AIMED_CRASHES = 20
 #: The kinds of events that a test compares, even if their step changes no variable.
@@ -110,7 +113,7 @@ class Walker:
         self._plan, self.bounds, self.tried = plan, Bounds(plan), 0
         marks = marked(replace(program, alike=MOST_ALIKE))
         system = mark_choices(compile_program(marks.program, properties))
-        self._sampled: RandomisedMachine | None = None
+        self._sampled: AdvancingMachine | None = None
         if is_too_wide(system):
             from dsmc.backends.symbolic import randomised
 
@@ -170,6 +173,7 @@ class Walker:
                 if not (initial := self._list_starts()):
                     return
             first, cues = self._plan_run() or (random.choice(initial), [])
+            self._set_pace(random, is_planned=bool(cues))
             tracker = Tracker(self.machine, probes or {}, driven)
             taken = list(self._walk(first, cues, random, tracker))
             steps, paths = [step for step, _ in taken], [path for _, path in taken]
@@ -205,6 +209,19 @@ class Walker:
         is_start = first in self.machine.starts and self._may_start(first)
         return (first, cues[1:]) if is_start else None
 
+    def _set_pace(self, random: SplitMix, *, is_planned: bool) -> None:
+        """Most runs are gradual, with a stride near a distance that the spec compares, such as a timeout."""
+        if not self._boundaries:
+            return
+        is_gradual, stride = random.below(_FREE_INTERVAL) > 0, None
+        if is_gradual and self._boundaries.distances:
+            distance = random.choice(list(self._boundaries.distances))
+            stride = random.choice((2 * distance, distance, (distance + 1) // 2))
+        limit = (stride or math.inf) if is_gradual else None
+        self._pacer.begin_run(limit, drops_stuck=is_planned or not is_gradual)
+        if self._sampled:
+            self._sampled.stride = stride
+
     def _count_goals(self) -> int:
         return sum(map(len, self._covered.values()))
 
@@ -223,7 +240,6 @@ class Walker:
         schedule = SCHEDULERS[self._plan.scheduler](random, depth)
         cycle = self.tried // _RANDOM_INTERVAL if self._boundaries else self.tried
         interval = _FAULT_INTERVALS[cycle % len(_FAULT_INTERVALS)]
-        self._pacer.begin_run(is_gradual=not cues and self.tried % 2 == 1)
         self._latest.clear()
         self._writes.clear()
         values = self.machine.decode(state)

@@ -145,16 +145,19 @@ class RandomisedMachine(SampledMachine):
 class AdvancingMachine(RandomisedMachine):
     """A wide choice also takes values a little above the smallest of a path, as a clock does.
 
-    Their distances have any order of magnitude, whereas nearly all uniform values have the largest.
+    They are above it by at most `stride`. Without one, that distance has any order of magnitude, whereas
+    nearly all uniform values have the largest.
     """
+
+    stride: int | None = None
 
     def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
         values, random = super()._draw(state, count, of, ends), self._generator
-        if ends:
-            known = (*self._find_witnesses(state).values.get(of, ()), ends[0])
-            bases, bits = [n for n in known if isinstance(n, int)], (ends[1] - ends[0]).bit_length()
-            values += (
-                random.choice(bases) + random.getrandbits(random.randint(0, bits))
-                for _ in range(count)
-            )
+        if not ends:
+            return values
+        witnesses = self._find_witnesses(state).values.get(of, ())
+        bases = [ends[0], *(one for one in witnesses if isinstance(one, int))]
+        for _ in range(count):
+            most = self.stride or 1 << random.randint(0, (ends[1] - ends[0]).bit_length())
+            values.append(random.choice(bases) + random.randint(0, most))
         return values
