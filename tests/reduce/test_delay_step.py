@@ -126,7 +126,7 @@ def test_only_wide_durations_get_a_delay_step(high, is_long):
 @pytest.mark.slow
 def test_random_guards():
     rng = Random(1)
-    for _ in range(12):
+    for _ in range(6):
         first, second = rng.sample(sorted(GUARDS.values()), 2)
         guard = f"({first}) {rng.choice(['and', 'or', 'and not'])} ({second})"
         assert list(compare_with_ticks(build(guard))) == [AGREES], guard

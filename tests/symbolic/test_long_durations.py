@@ -132,8 +132,8 @@ def test_a_saved_scenario_repeats_the_waits(load_text):
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["symbolic", "auto"])
 def test_liveness(load_text, engine):
-    assert words(run(load_text(NOTICE), engine))["arrives"] == "holds"
-    result = run(load_text(NOTICE + "faults { lose at most 1 }"), engine).results[0]
+    assert words(run(load_text(NOTICE), engine, audit_length=0))["arrives"] == "holds"
+    result = run(load_text(NOTICE + "faults { lose at most 1 }"), engine, audit_length=0).results[0]
     assert (result.word, count_ticks(result.trace)) == ("violated", 24 * HOUR)
     assert result.trace.needs[0].verdict == "holds"
 

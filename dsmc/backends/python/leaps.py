@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeAlias
+from typing import Any, Protocol, TypeAlias
 
 from dsmc.backends.python.access import Sampler
 from dsmc.base.frozen import replace
@@ -17,10 +17,19 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Value
 from dsmc.reduce.delays.step import add_delays, add_long_delays, find_delay
 
-if TYPE_CHECKING:
-    from dsmc.backends.python.machine import PythonMachine, RawStep
 
-Builder: TypeAlias = Callable[[y.System, Sampler], "PythonMachine"]
+class Stepper(Protocol):
+    """What leaps need of a `PythonMachine`."""
+
+    @property
+    def raw_actions(self) -> Sequence[Callable[[Any, list[Any], list[Any]], None]]:
+        """For each action, the function that appends its steps from a state."""
+
+    def decode(self, state: State) -> dict[str, Value]:
+        """Return the plain values of the variables."""
+
+
+Builder: TypeAlias = Callable[[y.System, Sampler], Stepper]
 
 
 class Leaps:
@@ -42,7 +51,7 @@ class Leaps:
 
     def take(self, state: State, ticks: int) -> State | None:
         """Return the state after a leap of so many ticks, if there is such a leap."""
-        self._chosen, found = ticks, list["RawStep"]()
+        self._chosen, found = ticks, list[Any]()
         with suppress(RangeError):
             self._machine.raw_actions[0](state, found, [(), (), ""])
         return found[0][3] if found else None
