@@ -34,7 +34,8 @@ def restore_ticks(machine: PythonMachine, run: Run) -> Run:
     restored = run.with_path((run.states[0], *(state for part in parts for state in part)))
     if run.start is None:
         return restored
-    owed = tuple(one for one, part in zip(run.owed, parts, strict=False) for _ in part)
+    kept = zip(run.owed, parts, strict=False)
+    owed = tuple(one if len(part) == 1 else None for one, part in kept for _ in part)
     return replace(restored, start=[0, *accumulate(map(len, parts))][run.start], owed=owed)
 
 
