@@ -199,6 +199,8 @@ class Proc(Node):
     is_hook: bool = False
     #: The component instance that declares it; of joined instances, the first.
     instance: str = ""
+    #: The name by which the spec calls it, such as `db.read`.
+    written_name: str = ""
 
 
 class ComponentInstance(Node):

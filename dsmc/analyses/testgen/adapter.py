@@ -6,12 +6,18 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Container, Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, Protocol
+from collections.abc import Collection, Container, Hashable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from dsmc.base.aliases import forward
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+
+if TYPE_CHECKING:
+    from dsmc.analyses.testgen.operations import Script
+
+#: What code can ask to have compared, besides its messages, events, variables and results.
+OPERATIONS, GUARDS = "operations", "guards"
 
 __getattr__ = forward(
     __name__,
@@ -34,6 +40,10 @@ class CodeFailure(Mismatch):
     """The code reports an error. Its text may vary between runs, as an address or a time does."""
 
 
+class OperationMismatch(Mismatch):
+    """The code makes other operations than the spec. That is wrong also where the code may fail."""
+
+
 class SpecNode(NamedTuple):
     """A node of the spec, such as `Server.2` of the role `Server`."""
 
@@ -53,6 +63,8 @@ class Op(enum.Enum):
     QUORUM = "quorum"  # a quorum handler runs on the messages that it already has
     LABEL = "label"  # a labelled statement of a thread
     CALLBACK = "callback"  # of a component
+    PROCESS = "process"  # one that makes operations, or such an `on start` or `on restart`
+    RESUME = "resume"  # a handler goes on after the operation for which it has waited
 
     @property
     def is_lifecycle(self) -> bool:
@@ -67,6 +79,14 @@ class Effect(NamedTuple):
     to: str
     name: str
     fields: Mapping[str, Any]
+
+
+class Outcome(NamedTuple):
+    """How an operation such as `db.read` ends: with a `result`, or with the name of an `error`."""
+
+    name: str
+    result: Any = None
+    error: str = ""
 
 
 class Call(NamedTuple):
@@ -96,6 +116,13 @@ class Call(NamedTuple):
     returns: t.Type | None = None
     #: The code does not need a counterpart for this call.
     is_optional: bool = False
+    #: The spec refuses this message or action.
+    is_refused: bool = False
+    #: The outcomes of the operations in this call, and their `script` if they are compared.
+    outcomes: Sequence[Outcome] = ()
+    script: Script | None = None
+    #: The same for a call that waits and for those that resume it.
+    handler: Hashable = None
 
 
 class Reading(NamedTuple):
@@ -111,6 +138,9 @@ class Adapter(Protocol):
 
     #: How often the code has been called, other than to create, start, crash or restart a node.
     calls: int
+    #: Which of `OPERATIONS` and `GUARDS` it has asked for, and the steps whose guards it does not test.
+    compares: Collection[str]
+    unguarded: Collection[str]
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
         """Return a value of the spec in the form that the code takes and gives."""

@@ -10,14 +10,14 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from dsmc.analyses.testgen.activations import Tracker
+from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Driven, Tracker
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
 from dsmc.analyses.testgen.pacing import Pacer
-from dsmc.analyses.testgen.probes import Probe, Routine
+from dsmc.analyses.testgen.probes import Probe
 from dsmc.analyses.testgen.steps import list_acting, mark_choices
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, RawStep, TracedStep
@@ -156,10 +156,10 @@ class Walker:
     def generate_runs(
         self,
         probes: Mapping[str, Probe] | None = None,
-        driven: Collection[Routine] = (),
+        driven: Driven = NOTHING_DRIVEN,
         min_runs: int = 0,
     ) -> Iterator[tuple[PassingRun, bool]]:
-        """Yield each run, and whether it covers a new goal. The `driven` routines are not interrupted."""
+        """Yield each run, and whether it covers a new goal. No `busy` routine is interrupted."""
         initial, idle = self._list_starts(), 0
         while initial and (
             self.tried < min_runs
@@ -251,7 +251,7 @@ class Walker:
                 if self._boundaries:
                     allowed = self._pacer.allow([(one.choice, one.step) for one in options])
                     options = list(compress(options, allowed))
-                if tracker.running:
+                if tracker.busy:
                     options = self._continue_routines(state, options, tracker)
                 is_calm = interval > 1 and random.below(interval) > 0
                 option = self._select(state, options, schedule, number, is_calm=is_calm)
@@ -289,7 +289,7 @@ class Walker:
         """Return the step of a cue, if a run may take it."""
         step = self.cued.follow(state, cue)
         options = list(self._make_options([step] if step else []))
-        if tracker.running:
+        if tracker.busy:
             options = self._continue_routines(state, options, tracker)
         return next((one for one in options if self._passes(state, one.choice.target)), None)
 
@@ -303,7 +303,7 @@ class Walker:
         kinds = (self.machine.system.actions[option.step[0]].origin.kind for option in moves)
         if y.Kind.STEP in kinds:
             return own
-        busy = {activation.node for activation in tracker.running}
+        busy = {activation.node for activation in tracker.busy}
         return [*own, *(option for option in options if option.actor not in busy)]
 
     def _list_options(self, state: State) -> list[_Option]:

@@ -2,33 +2,53 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import chain
 from typing import Any
 
-from dsmc.analyses.testgen.activations import Activation, Part, Tracker, locate
+from dsmc.analyses.testgen.activations import (
+    NOTHING_DRIVEN,
+    Activation,
+    Driven,
+    Part,
+    Tracker,
+    is_crash,
+)
 from dsmc.analyses.testgen.adapter import (
+    OPERATIONS,
     Adapter,
     AdapterError,
     Call,
     Effect,
     Mismatch,
     Op,
-    Reading,
+    OperationMismatch,
     SpecNode,
 )
-from dsmc.analyses.testgen.probes import STARTS, THROW, Probe, Routine
-from dsmc.analyses.testgen.steps import describe_events, list_acting, list_arguments, list_choices
+from dsmc.analyses.testgen.comparison import compare_effects, compare_variable
+from dsmc.analyses.testgen.division import Division, find_op
+from dsmc.analyses.testgen.operations import Script, Transcript, read_operations
+from dsmc.analyses.testgen.probes import RETURN, THROW, Probe, Routine
+from dsmc.analyses.testgen.steps import (
+    describe_events,
+    list_acting,
+    list_arguments,
+    list_choices,
+    locate,
+    make_effect,
+    split_start,
+)
 from dsmc.analyses.testgen.vocabulary import Vocabulary, find_role, find_type, name_step
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.faults import STOPPING
-from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.stmt import EMIT
+
+_ADVICE = f'let the code ask for `"{OPERATIONS}"` to be compared (`dsmc manual services`)'
 
 
 class Cluster:
@@ -39,22 +59,28 @@ class Cluster:
         machine: PythonMachine,
         names: Vocabulary,
         adapter: Adapter,
-        driven: Collection[Routine] = (),
+        driven: Driven = NOTHING_DRIVEN,
     ) -> None:
         self._machine, self._names, self._adapter = machine, names, adapter
+        self._has_scripts, self._played = OPERATIONS in adapter.compares, driven.played
         self.tracker = Tracker(machine, names.probes, driven)
         #: The nodes that have code and are up.
         self._running: set[SpecNode] = set()
+        self._division = Division(names, adapter, self._running)
         #: Those that were up at some point of the current step. What a Byzantine node sends is not compared.
         self._active: set[SpecNode] = set()
-        #: Those that have been called in the current step.
+        #: Those that have been called in the current step, and those whose last call was for earlier steps.
         self._called: set[SpecNode] = set()
+        self._behind: set[SpecNode] = set()
+        #: The events of earlier steps that the code has performed in the current one.
+        self._earlier: list[Event] = []
         self._initial: dict[str, t.Value] = {}
         self._before: State | None = None
-        #: How many `messages`, `events`, `variables` and `results` have agreed with the spec.
+        #: How many `messages`, `events`, `variables`, `results`, `operations` and `refusals` have agreed.
         self.compared: Counter[str] = Counter()
-        #: The roles for which something has agreed, and the routines that have been called.
-        self.tested: set[str | Routine] = set()
+        #: The roles for which something has agreed, and the routines that have been called. Also the
+        #: roles with each instance whose operations have agreed, and with each step that they have refused.
+        self.tested: set[str | Routine | tuple[str, str]] = set()
         #: Why correct code could differ from the spec in this run, if it could.
         self.doubt = ""
 
@@ -64,79 +90,142 @@ class Cluster:
         self._create_nodes(state)
         starting = {effect.node for effect in self._list_effects(events)}
         later = {a.origin.role for a in system.actions if a.origin.construct is y.Construct.START}
-        own_events = self._split_by_node(events)
+        own_events = split_start(events, self._names.nodes)
         for node in self._names.nodes:
             is_named = node.role not in later and self._adapter.names_step(node, Op.START.value)
-            if node.name in starting or is_named:
-                choices = self._list_choices(own_events[node])
-                self._call(Call(Op.START, node, choices=choices, is_optional=True))
+            call = self._add_events(Call(Op.START, node, is_optional=True), own_events[node])
+            if node.name in starting or is_named or (call.script and call.outcomes):
+                self._call(call)
         self._compare(events, state)
 
-    def select_driven(self) -> set[Routine]:
-        """Return the routines that the code performs as a whole, rather than label by label."""
+    def select_driven(self) -> Driven:
+        """Create the nodes, and ask the code what it performs."""
         for state in self._machine.initial()[0][:1]:
             with suppress(Mismatch):  # the first run reports it
                 self._create_nodes(state)
-        nodes = {node.role: node for node in self._names.nodes if node in self._running}
-        routines = (probe.routine for probe in self._names.probes.values() if probe.routine)
-        return {
-            one for one in routines if one.role in nodes and self._is_driven(nodes[one.role], one)
-        }
+        return self._division.select_driven()
 
     def perform(self, before: State, step: TracedStep) -> None:
         """Perform a step, and compare its effects and the resulting state."""
-        self._before, self._active, self._called = before, set(self._running), set()
         parts = self.tracker.split(before, step)
         compared = [
             event
             for part in parts
-            for event in chain(part.events, *(one.events for one in part.ended))
+            for event in chain(part.events, *(one.events[one.performed :] for one in part.ended))
         ]
-        self._adapter.begin_step(self._list_choices(compared))
+        self._begin_step(before, compared)
+        self._keep_order(parts, step.target)
         self._call_origin(before, step, parts[0])
         for part in parts:
             self._call_part(part)
         self._compare(compared, step.target)
 
+    def catch_up(self, state: State, node: SpecNode | None = None) -> None:
+        """Between steps, compare all routines that wait, or those that precede a node's next call."""
+        self._begin_step(state)
+        for activation in self.tracker.running:
+            if node is None or self._precedes(activation, node):
+                self._call_until_paused(activation)
+        if self._called:
+            self._compare((), state)
+
+    def offer(self, state: State, call: Call) -> None:
+        """Make a call that the spec refuses in a state. The code may fail, but must have no effect."""
+        self._begin_step(state)
+        self._call_failing(self._add_events(call._replace(is_refused=True), ()))
+        self._compare((), state)
+        self._count("refusals", call.node, call.name)
+
+    def list_idle(self) -> set[SpecNode]:
+        """Return the nodes whose code can take a call."""
+        return self._running - {self._names.nodes[one.node] for one in self.tracker.busy}
+
     # ------------------------------------------------------------ calls
 
+    def _begin_step(self, before: State, events: Sequence[Event] = ()) -> None:
+        self._before, self._active = before, set(self._running)
+        self._called, self._behind, self._earlier = set(), set(), []
+        self._adapter.begin_step(self._list_choices(events))
+
     def _create_nodes(self, state: State) -> None:
-        self._before, self._initial = state, self._machine.decode(state)
+        self._initial = self._machine.decode(state)
         self._adapter.begin_run()
-        self._adapter.begin_step(self._list_choices(self._machine.starts[state]))
+        self._begin_step(state, self._machine.starts[state])
         for node in self._names.nodes:
             self._bring_up(Op.CREATE, node, self._initial)
 
     def _bring_up(
-        self,
-        op: Op,
-        node: SpecNode,
-        values: dict[str, t.Value],
-        choices: Sequence[Mapping[str, Any]] = (),
+        self, op: Op, node: SpecNode, values: dict[str, t.Value], events: Sequence[Event] = ()
     ) -> None:
         """Create or restart a node, if it has code."""
         if node.role in self._names.roles:
             own = self._names.list_variables(node.role)
             variables = {name: self._read(one, node, values) for name, one in own.items()}
-            call = Call(op, node, variables=variables, choices=choices, is_optional=True)
-            self._adapter.perform(self._add_observations(call))
-            for nodes in (self._running, self._active, self._called):
-                nodes.add(node)
+            self._send(
+                self._add_events(Call(op, node, variables=variables, is_optional=True), events)
+            )
+            self._running.add(node)
+            self._active.add(node)
 
     def _call(self, call: Call) -> Any:
         if call.node not in self._running:
             return None
-        self._called.add(call.node)
-        return self._adapter.perform(self._add_observations(call))
+        self._make_way(call.node)
+        return self._send(call)
 
-    def _add_observations(self, call: Call) -> Call:
+    def _send(self, call: Call) -> Any:
+        self._called.add(call.node)
+        self._behind.discard(call.node)
+        result = self._adapter.perform(self._add_observations(call, self._before))
+        self._finish_script(call)
+        return result
+
+    def _call_failing(self, call: Call) -> bool:
+        """Make a call in which the code may fail, and return whether it does."""
+        try:
+            self._send(call)
+        except (AdapterError, OperationMismatch):
+            raise
+        except Exception:  # noqa: BLE001 - whatever the code under test raises
+            self._finish_script(call)
+            return True
+        return False
+
+    def _finish_script(self, call: Call) -> None:
+        for instance in call.script.finish() if call.script else ():
+            self._count("operations", call.node, instance)
+
+    def _add_events(self, call: Call, events: Sequence[Event]) -> Call:
+        """Add the choices and the complete operations in the events of a step."""
+        ordinal, probes = self._names.nodes.index(call.node), self._names.probes
+        transcript = self._read_operations(
+            call.node, (one for one in events if one.text in probes and locate(one) == ordinal)
+        )
+        complete = [one for one in transcript.operations if one.outcome]
+        call = call._replace(choices=self._list_choices(events))
+        return self._add_script(call, transcript._replace(operations=complete))
+
+    def _add_script(
+        self, call: Call, transcript: Transcript, made: int = 0, acknowledgement: str = ""
+    ) -> Call:
+        subject = f"`{call.name or call.op.value}` at {call.node.name}"
+        show, rollbacks = self._adapter.show, self._names.rollbacks
+        script = Script(subject, transcript, show, rollbacks, made, acknowledgement)
+        call = call._replace(outcomes=script.list_outcomes())
+        return call._replace(script=script) if self._has_scripts else call
+
+    def _read_operations(self, node: SpecNode, events: Iterable[Event]) -> Transcript:
+        played = {instance for role, instance in self._played if role == node.role}
+        return read_operations(events, self._names.probes, self._adapter.encode, played)
+
+    def _add_observations(self, call: Call, state: State) -> Call:
         """Add the node's timers, clocks and suspicions."""
         node, names = call.node, self._names
         times = [one for one in names.times if find_role(one) == node.role]
         detectors = [one for one in names.detectors if find_role(one) == node.role]
         if not (times or detectors):
             return call
-        values = self._machine.decode(self._before)
+        values = self._machine.decode(state)
         opinions = (self._read(one, node, values).items() for one in detectors)
         suspects = [name for name, is_suspected in chain(*opinions) if is_suspected]
         time = {one.short_name: self._read(one, node, values) for one in times}
@@ -144,58 +233,44 @@ class Cluster:
 
     def _call_origin(self, before: State, step: TracedStep, own: Part) -> None:
         """Make the call that a step stands for, unless that is a delivery or a routine."""
-        choices, origin = self._list_choices(own.events), step.action.origin
-        values = [value for _, value, _ in step.labels]
+        origin, values = step.action.origin, [value for _, value, _ in step.labels]
         acting = [
             self._names.nodes[n] for n in list_acting(self._machine.system, step.action, values)
         ]
-        if origin.fault in STOPPING and not origin.is_forgery:
+        if is_crash(step.action):
             for node in acting:
-                self._call(Call(Op.CRASH, node, choices=choices, is_optional=True))
+                self._call(self._add_events(Call(Op.CRASH, node, is_optional=True), own.events))
                 self._running.discard(node)
         elif origin.construct is y.Construct.RESTART:
-            self._bring_up(Op.RESTART, acting[0], self._machine.decode(before), choices)
+            self._bring_up(Op.RESTART, acting[0], self._machine.decode(before), own.events)
         elif origin.construct is y.Construct.LATE_QUORUM:
             arguments = list_arguments(step, self._adapter.encode)
-            call = Call(Op.QUORUM, acting[0], origin.receives, arguments, choices=choices)
-            self._call(call._replace(is_optional=True))
+            call = Call(Op.QUORUM, acting[0], origin.receives, arguments, is_optional=True)
+            self._call(self._add_events(call, own.events))
         elif not (origin.fault or origin.receives or own.is_continued):
-            self._call_step(
-                (acting or self._names.nodes)[-1], step, self._find_labels(own), choices
-            )
+            self._call_step((acting or self._names.nodes)[-1], step, own)
 
-    def _call_step(
-        self,
-        node: SpecNode,
-        step: TracedStep,
-        labels: dict[Probe, Event],
-        choices: list[dict[str, Any]],
-    ) -> None:
+    def _call_step(self, node: SpecNode, step: TracedStep, own: Part) -> None:
         """Perform an action, `on start`, or a labelled statement that does not wait."""
-        name, origin = name_step(step.action), step.action.origin
+        name, origin, division = name_step(step.action), step.action.origin, self._division
         probes = (probe for probe in self._names.probes.values() if probe.label == name)
-        if not name or self._is_played(node, name) or any(probe.waits for probe in probes):
+        if not name or division.is_played(node, name) or any(probe.waits for probe in probes):
             return
         if origin.construct is y.Construct.START:
-            self._call(Call(Op.START, node, choices=choices, is_optional=True))
-        elif origin.labels or not origin.starts or self._claims(node, name):
+            self._call(self._add_events(Call(Op.START, node, is_optional=True), own.events))
+        elif origin.labels or not origin.starts or division.claims(node, name):
             op = Op.LABEL if origin.kind is y.Kind.STEP else Op.ACTION
-            arguments = list_arguments(step, self._adapter.encode)
+            arguments, labels = list_arguments(step, self._adapter.encode), self._find_labels(own)
             scope = next((self._name_values(e) for p, e in labels.items() if p.label == name), {})
-            self._call(Call(op, node, name, arguments, scope=scope, choices=choices))
-
-    def _claims(self, node: SpecNode, label: str) -> bool:
-        """Does the code perform this statement of a thread as a step of its own?"""
-        return node in self._running and self._adapter.implements(Op.LABEL, node, label)
+            self._call(self._add_events(Call(op, node, name, arguments, scope=scope), own.events))
 
     def _call_part(self, part: Part) -> None:
         """Perform the labelled statements and routines that end in a part, and carry its messages."""
-        choices = self._list_choices(part.events)
         for probe, event in self._find_labels(part).items():
             if probe.waits:
                 node, scope = self._names.nodes[locate(event)], self._name_values(event)
-                call = Call(Op.LABEL, node, probe.label, scope=scope, choices=choices)
-                self._call(call._replace(is_optional=True))
+                call = Call(Op.LABEL, node, probe.label, scope=scope, is_optional=True)
+                self._call(self._add_events(call, part.events))
         if part.interrupted:
             routine = part.interrupted.routine
             self.doubt = (
@@ -205,85 +280,113 @@ class Cluster:
         for one in self._describe(part.events):
             if one["kind"] == "receive":
                 node = self._names.node_by_name[one["to"]]
-                if not self._is_played(node, one["name"]):
-                    fields, sender = one["fields"], one["from"]
-                    self._call(Call(Op.DELIVER, node, one["name"], fields, sender, choices=choices))
+                if not self._division.is_played(node, one["name"]):
+                    call = Call(Op.DELIVER, node, one["name"], one["fields"], one["from"])
+                    self._call(self._add_events(call, part.events))
             elif one["kind"] == "duplicate":
-                self._adapter.duplicate(_make_effect(one))
+                self._adapter.duplicate(make_effect(one))
         for activation in part.ended:
             self._call_routine(activation)
+
+    # ------------------------------------------------------------ routines
 
     def _call_routine(self, activation: Activation) -> None:
         """Perform a routine that has ended in the spec, and compare how the two end."""
         routine, end = activation.routine, activation.end
         assert end is not None
-        node, choices = self._names.nodes[activation.node], self._list_choices(activation.events)
-        described = self._describe(activation.events)
-        receipts = [_make_effect(one) for one in described if one["kind"] == "receive"]
-        call = Call(_find_op(routine), node, routine.name, self._name_values(activation.begin))
-        if routine.is_handler:
-            first = receipts.pop(0)
-            call = call._replace(arguments=first.fields, sender=first.node)
-        received = [one for one in receipts if not self._is_played(node, one.name)]
-        call = call._replace(choices=choices, received=received, timeouts=activation.timeouts)
-        self.tested.add(routine)
+        call = self._build_call(activation, len(activation.events))
+        self._make_way(call.node)
+        if not self._has_scripts and any(map(activation.shares_data, self.tracker.running)):
+            self.doubt = (
+                f"`{routine.name}` overlaps with another handler that uses its data; {_ADVICE}"
+            )
         if self._names.probes[end.text].kind == THROW:
-            self._call_throwing(call)
+            has_failed = self._call_failing(call)
+            if routine.is_callback:  # only a callback must fail in the code too
+                if not has_failed:
+                    raise Mismatch(f"spec: `{call.name}` throws\ncode: it returns")
+                self._count("results", call.node)
         elif results := list(self._name_values(end).values()):
-            found, show = self._call(call._replace(returns=end.types[1])), self._adapter.show
+            found, show = self._send(call._replace(returns=end.types[1])), self._adapter.show
             if found != results[0]:
                 wanted = f"`{routine.name}` returns {show(results[0])}"
                 raise Mismatch(f"spec: {wanted}\ncode: it returns {show(found)}")
-            self._count("results", node)
+            self._count("results", call.node)
         else:
-            self._call(call)
+            self._send(call)
 
-    def _call_throwing(self, call: Call) -> None:
-        """Perform a routine that throws in the spec. Only a callback must fail in the code too."""
-        try:
-            self._call(call)
-        except AdapterError:
-            raise
-        except Exception:  # noqa: BLE001 - whatever the code under test raises
-            if call.op is Op.CALLBACK:
-                self._count("results", call.node)
-        else:
-            if call.op is Op.CALLBACK:
-                raise Mismatch(f"spec: `{call.name}` throws\ncode: it returns")
-
-    def _is_driven(self, node: SpecNode, routine: Routine) -> bool:
-        adapter, name = self._adapter, routine.name
-        if routine.is_callback and not (
-            adapter.names_step(node, name) or self._is_played(node, name)
-        ):
-            return False  # the code's own version of the component calls it
-        return adapter.implements(_find_op(routine), node, name) and not any(
-            self._claims(node, label) for label in routine.labels
+    def _build_call(self, activation: Activation, stop: int) -> Call:
+        """Return the call that takes the code through the first `stop` events of an activation."""
+        routine, node, first = (
+            activation.routine,
+            self._names.nodes[activation.node],
+            activation.performed,
         )
-
-    def _is_played(self, node: SpecNode, name: str) -> bool:
-        """Is it a member of a component none of whose messages and actions the code implements?"""
-        instance = self._names.find_instance(name)
-        if not instance or node not in self._running:
-            return False
-        return not any(
-            self._adapter.implements(op, node, step)
-            for op, steps in ((Op.DELIVER, self._names.messages), (Op.ACTION, self._names.actions))
-            for step in steps
-            if step.startswith(f"{instance}.")
+        events, end = activation.events[first:stop], activation.end
+        receipts = [make_effect(one) for one in self._describe(events) if one["kind"] == "receive"]
+        call = Call(find_op(routine), node, routine.name, self._name_values(activation.begin))
+        if first:
+            call = Call(Op.RESUME, node, routine.name)
+        elif routine.is_handler:
+            message = receipts.pop(0)
+            call = call._replace(arguments=message.fields, sender=message.node)
+        received = [one for one in receipts if not self._division.is_played(node, one.name)]
+        call = call._replace(
+            choices=self._list_choices(events), received=received, handler=activation
         )
+        timeouts = sum(first <= n and (n < stop or end is not None) for n in activation.timeouts)
+        made = len(self._read_operations(node, activation.events[:first]).operations)
+        returns = self._has_scripts and end and self._names.probes[end.text].kind == RETURN
+        acknowledgement = self._names.acknowledgements.get(routine.name, "") if returns else ""
+        self.tested.add(routine)
+        transcript = self._read_operations(node, activation.events[:stop])
+        return self._add_script(call._replace(timeouts=timeouts), transcript, made, acknowledgement)
+
+    def _call_until_paused(self, activation: Activation) -> None:
+        """Take the code to the operation in which the spec's activation last began to wait."""
+        if activation.is_ahead:
+            call = self._build_call(activation, activation.paused)
+            self._earlier += activation.events[activation.performed : activation.paused]
+            activation.performed = activation.paused
+            self._send(call)
+            self._behind.add(call.node)
+
+    def _make_way(self, node: SpecNode, later: Activation | None = None) -> None:
+        """Perform what must come before the next code of a node, which may be that of `later`."""
+        for one in self.tracker.running if self._has_scripts else ():
+            if one is not later and self._precedes(one, node):
+                self._interrupt(one)
+
+    def _precedes(self, activation: Activation, node: SpecNode) -> bool:
+        return self._names.nodes[activation.node] == node or activation.uses_globals
+
+    def _keep_order(self, parts: Sequence[Part], after: State) -> None:
+        """Keep the order of the routines when a step crashes one, takes one further, or changes the time."""
+        for one in parts[0].crashed:
+            if not self._has_scripts:
+                self.doubt = f"`{one.routine.role}` crashes in `{one.routine.name}`; {_ADVICE}"
+            self._interrupt(one)
+        moving = [part.unfinished for part in parts]
+        for one in self.tracker.running:
+            node = self._names.nodes[one.node]
+            if one not in moving:
+                observe = partial(self._add_observations, Call(Op.RESUME, node))
+                if observe(self._before) != observe(after):
+                    self._interrupt(one)
+            elif one.is_ahead:
+                self._make_way(node, one)
+
+    def _interrupt(self, activation: Activation) -> None:
+        """Prepare for something that happens in the middle of an activation."""
+        if activation.is_busy:
+            routine = activation.routine
+            self.doubt = self.doubt or (
+                f"`{routine.name}` of `{routine.role}` is interrupted after it has used a variable,"
+                " where its code cannot stop"
+            )
+        self._call_until_paused(activation)
 
     # ------------------------------------------------------------ the events of the spec
-
-    def _split_by_node(self, events: Sequence[Event]) -> dict[SpecNode, list[Event]]:
-        """Return the events of each node's `start` blocks."""
-        parts: dict[SpecNode, list[Event]] = defaultdict(list)
-        node = self._names.nodes[-1]
-        for event in events:
-            if event.kind == STARTS:
-                node = self._names.nodes[locate(event)]
-            parts[node].append(event)
-        return parts
 
     def _find_labels(self, part: Part) -> dict[Probe, Event]:
         """Return the labelled statements that end in a part."""
@@ -305,7 +408,7 @@ class Cluster:
     def _list_effects(self, events: Sequence[Event]) -> list[Effect]:
         """Return what the spec does at the nodes that have code."""
         effects = (
-            _make_effect(one)
+            make_effect(one)
             for one in self._describe(events)
             if one["kind"] in ("send", EMIT) and one["name"] not in self._names.ignore
         )
@@ -313,83 +416,45 @@ class Cluster:
             one
             for one in effects
             if (node := self._names.node_by_name[one.node]) in self._active
-            and not (one.to and self._is_played(node, one.name))
+            and not (one.to and self._division.is_played(node, one.name))
         ]
 
     # ------------------------------------------------------------ comparison
 
     def _compare(self, events: Sequence[Event], state: State) -> None:
-        self._compare_effects(self._adapter.take_effects(), self._list_effects(events))
-        busy = {self._names.nodes[activation.node] for activation in self.tracker.running}
+        self._compare_effects(self._list_effects([*self._earlier, *events]))
+        ahead = (one for one in self.tracker.running if one.is_ahead)
+        busy = self._behind | {self._names.nodes[one.node] for one in (*self.tracker.busy, *ahead)}
         values: dict[str, t.Value] = {}
         for reading in self._adapter.read_state(busy):
             values = values or self._machine.decode(state)
-            self._compare_variable(reading, values)
-
-    def _compare_effects(self, actual: list[Effect], expected: list[Effect]) -> None:
-        left = list(actual)
-        for effect in expected:
-            channel = self._find_channel(effect)
-            same = [one for one in left if self._find_channel(one) == channel]
-            if effect in same[: None if channel[-1] is NetworkKind.UNORDERED else 1]:
-                left.remove(effect)
-        if left or len(actual) != len(expected):
-            for effect in expected:
-                if self._names.node_by_name[effect.node] not in self._called:
-                    self.doubt = (
-                        f"`{effect.node}` produces `{effect.name}` in a step that does not call"
-                        " the code; label the statement"
-                    )
-            spec, code = map(self._show_effects, (expected, actual))
-            raise Mismatch(f"spec: {spec}\ncode: {code}")
-        for effect in actual:
-            self._count(
-                "messages" if effect.to else "events", self._names.node_by_name[effect.node]
+            read = partial(self._read, reading.variable, reading.node)
+            compare_variable(
+                reading, read(values), partial(read, self._initial), self._adapter.show
             )
+            self._count("variables", reading.node)
 
-    def _find_channel(self, effect: Effect) -> tuple[str, str, NetworkKind | None]:
-        """Return what the effects have in common whose order is compared, unless they are unordered."""
-        return effect.node, effect.to, self._names.networks.get(effect.name) if effect.to else None
+    def _compare_effects(self, expected: list[Effect]) -> None:
+        nodes = self._names.node_by_name
+        try:
+            actual = self._adapter.take_effects()
+            compare_effects(actual, expected, self._names.networks, self._adapter.show)
+        except Mismatch:
+            for effect in (one for one in expected if nodes[one.node] not in self._called):
+                self.doubt = (
+                    f"`{effect.node}` produces `{effect.name}` in a step that does not call"
+                    " the code; label the statement"
+                )
+            raise
+        for effect in actual:
+            self._count("messages" if effect.to else "events", nodes[effect.node])
 
-    def _show_effects(self, effects: list[Effect]) -> str:
-        """List the messages before the events, since their order among each other is not compared."""
-        ordered = sorted(effects, key=lambda one: not one.to)
-        return "; ".join(map(self._show_effect, ordered)) or "nothing"
-
-    def _show_effect(self, effect: Effect) -> str:
-        show = self._adapter.show
-        fields = ", ".join(f"{name}={show(value)}" for name, value in effect.fields.items())
-        if effect.to:
-            return f"{effect.node} sends {effect.name}({fields}) to {effect.to}"
-        return f"{effect.node} emits {effect.name}({fields})"
-
-    def _compare_variable(self, reading: Reading, values: dict[str, t.Value]) -> None:
-        node, variable, found = reading
-        wanted, of = self._read(variable, node, values), find_type(variable)
-        if isinstance(of, t.Map) and not t.is_partial(of) and isinstance(found, dict):
-            found = self._read(variable, node, self._initial) | found
-        if isinstance(of, t.Bag) and isinstance(found, tuple):
-            wanted, found = sorted(wanted, key=repr), sorted(found, key=repr)
-        if found != wanted:
-            name, show = f"{node.name}.{variable.short_name}", self._adapter.show
-            raise Mismatch(f"spec: {name} is {show(wanted)}\ncode: {name} is {show(found)}")
-        self._count("variables", node)
-
-    def _count(self, what: str, node: SpecNode) -> None:
+    def _count(self, what: str, node: SpecNode, name: str = "") -> None:
         self.compared[what] += 1
-        self.tested.add(node.role)
+        self.tested.update((node.role, (node.role, name)))
 
     def _read(self, variable: y.Variable, node: SpecNode, values: dict[str, t.Value]) -> Any:
         value = values[variable.name]
         if variable.owner:
             value = value[self._names.nodes.index(node) - variable.owner.first]
         return self._adapter.encode(find_type(variable), value)
-
-
-def _make_effect(description: dict[str, Any]) -> Effect:
-    node = description.get("node") or description["from"]
-    return Effect(node, description.get("to", ""), description["name"], description["fields"])
-
-
-def _find_op(routine: Routine) -> Op:
-    return Op.CALLBACK if routine.is_callback else Op.DELIVER if routine.is_handler else Op.ACTION

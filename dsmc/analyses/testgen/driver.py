@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
@@ -27,6 +27,8 @@ class CodeReport(Frozen):
     runs: int
     calls: int
     uncovered: tuple[str, ...]
+    #: The components and guards that were not compared.
+    not_compared: tuple[str, ...] = ()
 
 
 class CodeMismatch(AssertionError):
@@ -49,6 +51,8 @@ def check_code(
     state: Mapping[str, Member] | None = None,
     faults: Collection[str] = (),
     ignore: Collection[str] = (),
+    compare: Collection[str] = (),
+    unguarded: Collection[str] = (),
     seed: int = 0,
     runs: int = 300,
     depth: int = 60,
@@ -64,6 +68,8 @@ def check_code(
     `roles` builds the object of each node; the spec plays the other roles. `steps` gives the methods of
     actions, messages, callbacks and labels, and `state` the attributes that equal variables. Runs have
     only the spec's `faults` of the given names. The messages and events in `ignore` are not compared.
+    `compare` may have "operations", which the code makes through `Node.stub`, and "guards", except those
+    of the steps that are `unguarded`.
     The diagram of a failure goes to the folder `out`, or to the temporary folder.
     There are at least `min_runs` runs, and at most `minimise_runs` more to shorten a failing one. That one
     is written to the file `save`; `replay` takes only the run in such a file. With `require_coverage`,
@@ -86,8 +92,9 @@ def check_code(
     saved = read_runs(Path(replay), [job.name])[job.name] if replay else None
     tester = Tester(job, _select_faults(job, faults), Plan(runs, depth, seed), roles, ignore)
     with open_event_loop() as wait:
-        adapter = ObjectAdapter(tester.names, roles, steps or {}, state or {}, wait)
-        tester.run(adapter, Effort(min_runs, minimise_runs), saved)
+        members = roles, steps or {}, state or {}
+        with closing(ObjectAdapter(tester.names, *members, wait, compare, unguarded)) as adapter:
+            tester.run(adapter, Effort(min_runs, minimise_runs), saved)
     if tester.failure:
         error = tester.failure.error
         raise _report_failure(tester, job, out, save) from (
@@ -96,10 +103,12 @@ def check_code(
     if not tester.calls:
         raise AdapterError("nothing was tested: no run has a step that calls the code")
     uncovered = tuple(f"{point.span}: {point.name}" for point in tester.list_uncovered())
-    if require_coverage and (uncovered or tester.list_untested()):
-        untested = (f"nothing was compared for `{one}`" for one in tester.list_untested())
-        raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *untested]))
-    return CodeReport(tester.runs, tester.calls, uncovered)
+    omissions = tester.list_omissions()
+    untested = (*tester.list_untested(), *omissions.components)
+    if require_coverage and (uncovered or untested):
+        lines = (f"nothing was compared for `{one}`" for one in untested)
+        raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *lines]))
+    return CodeReport(tester.runs, tester.calls, uncovered, tuple(omissions.describe()))
 
 
 def _report_failure(

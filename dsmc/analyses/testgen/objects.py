@@ -7,22 +7,37 @@ import dataclasses
 import enum
 import inspect
 import re
-from collections.abc import Callable, Container, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import (
+    Callable,
+    Collection,
+    Container,
+    Coroutine,
+    Hashable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any, TypeAlias
 
 from dsmc.analyses.testgen.adapter import (
+    GUARDS,
+    OPERATIONS,
     AdapterError,
     Call,
     Effect,
     Mismatch,
     Op,
+    OperationMismatch,
+    Outcome,
     Reading,
     SpecNode,
 )
+from dsmc.analyses.testgen.operations import Script, render_arguments
 from dsmc.analyses.testgen.steps import EITHER
+from dsmc.analyses.testgen.stubs import Abandoned, Errors, Stub, Task, name_arguments
 from dsmc.analyses.testgen.vocabulary import Vocabulary, check_names, find_role
 from dsmc.ir import types as t
 from dsmc.traces.record.values import HashableDict, decode_value
@@ -62,9 +77,17 @@ class Node:
         """Return the value of the spec's `pick` of a name, or the index of its `either` branch."""
         return self._adapter.take_choice(name)
 
+    def stub(self, instance: str, *, is_async: bool = False, errors: Errors | None = None) -> Any:
+        """Return an object with a method for each operation of a standard component, such as `db`.
+
+        `errors` gives the class of the exception for an error such as `"duplicate_key"`.
+        """
+        self._adapter.check_stub(instance)
+        return Stub(instance, self._adapter.operate, is_async, errors or {})
+
 
 class ObjectAdapter:
-    """An `Adapter` for Python objects. `check_code` describes `roles`, `steps` and `state`."""
+    """An `Adapter` for Python objects. `check_code` describes its arguments."""
 
     def __init__(
         self,
@@ -73,12 +96,21 @@ class ObjectAdapter:
         steps: Mapping[str, Member],
         state: Mapping[str, Member],
         wait: Wait,
+        compares: Collection[str] = (),
+        unguarded: Collection[str] = (),
     ) -> None:
-        names.check_steps(steps)
+        names.check_steps([*steps, *unguarded])
+        for name in (one for one in compares if one not in (OPERATIONS, GUARDS)):
+            raise AdapterError(f'`compare` takes "{OPERATIONS}" and "{GUARDS}", not {name!r}')
+        self.compares, self.unguarded = compares, unguarded
         check_names("variable with code", state, names.variables)
         self.names, self._roles, self._steps, self._state = names, roles, steps, state
         self._wait, self.calls = wait, 0
         self._choices: list[dict[str, Any]] = []
+        #: The methods that have waited in this run, and the script and task of the current call.
+        self._tasks: dict[Hashable, Task] = {}
+        self._script: Script | None = None
+        self._task: Task | None = None
         self.begin_run()
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
@@ -99,19 +131,51 @@ class ObjectAdapter:
 
     def begin_run(self) -> None:
         """Drop the objects and their disks."""
+        self.close()
         self._nodes = {node: Node(node.name, node.role, self) for node in self.names.nodes}
         self._objects: dict[SpecNode, Any] = {}
         self._effects: list[Effect] = []
         self._mismatch: Mismatch | None = None
+
+    def close(self) -> None:
+        """End the methods that still wait. A crash must not, since it runs no `finally` block."""
+        self._script = None
+        for task in (one for one in self._tasks.values() if one.is_waiting):
+            with suppress(Abandoned, Exception):
+                task.resume(None)
+        self._tasks = {}
 
     def begin_step(self, choices: list[dict[str, Any]]) -> None:
         """Keep the choices. Any object may ask for them, also while it is built."""
         self._choices = choices
 
     def perform(self, call: Call) -> Any:
-        """Build the node's object if it comes up, and call the method of the step."""
+        """Run the code of a call. One that stops in an operation has the choices of earlier steps."""
+        choices, self._script, self._task = (
+            self._choices,
+            call.script,
+            self._tasks.get(call.handler),
+        )
+        if call.script and call.script.pauses:
+            self._choices = [dict(one) for one in call.choices]
+        try:
+            result = self._run(call)
+        except (Abandoned, Exception):
+            if not isinstance(self._mismatch, OperationMismatch):
+                raise
+        finally:
+            self._choices, self._script = choices, None
+        if isinstance(self._mismatch, OperationMismatch):
+            raise self._mismatch
+        return None if call.returns is None else _normalise(result)
+
+    def _run(self, call: Call) -> Any:
+        """Build the node's object if it comes up, and call or resume the method of the step."""
         op, node, result = call.op, call.node, None
         self._nodes[node].timeouts = call.timeouts
+        if self._task and call.script:
+            self.calls += 1
+            return self._task.resume(call.script.awaited)
         if op in (Op.CREATE, Op.RESTART):
             self._nodes[node].variables = dict(call.variables)
             self._objects[node] = self._roles[node.role](self._nodes[node])
@@ -120,12 +184,15 @@ class ObjectAdapter:
         name = call.name or op.value
         if method := self._find_method(op, node, name):
             self.calls += not op.is_lifecycle
-            result = self._invoke(method, call)
+            if call.script and call.script.pauses:
+                self._task = Task(partial(_invoke, method, call, asyncio.run))
+                self._tasks[call.handler] = self._task
+            result = self._task.start() if self._task else _invoke(method, call, self._wait)
         elif not call.is_optional:
             raise _report_missing(node, name, _list_method_names(op, name)[0])
         if op is Op.CRASH:
             del self._objects[node]
-        return None if call.returns is None else _normalise(result)
+        return result
 
     def duplicate(self, message: Effect) -> None:
         """Do nothing: a message of an object has only the fields that the spec keeps."""
@@ -162,6 +229,29 @@ class ObjectAdapter:
             to = next((one for one in known if one.lower() == to.lower()), to)
         self._effects.append(Effect(node.name, to, name, _normalise(fields)))
 
+    def check_stub(self, instance: str) -> None:
+        """Raise `AdapterError` unless the code can have a stub for an instance."""
+        if OPERATIONS not in self.compares:
+            raise AdapterError(f'a stub needs `compare=["{OPERATIONS}"]`')
+        if not self.names.find_instance(f"{instance}."):
+            check_names("instance of a component", [instance], self.names.instances)
+
+    def operate(self, name: str, values: Sequence[Any], named: Mapping[str, Any]) -> Outcome:
+        """Compare an operation of the code, and return its outcome once the spec has one."""
+        if self._script is None or isinstance(self._mismatch, OperationMismatch):
+            raise Abandoned
+        given = ", ".join(filter(None, (*map(repr, values), render_arguments(named, repr))))
+        try:
+            outcome = self._script.take(
+                name, lambda one: _normalise(name_arguments(one, values, named)), given
+            )
+        except OperationMismatch as error:
+            self._mismatch = error
+            raise Abandoned from None
+        if outcome := outcome or (self._task and self._task.wait()):
+            return outcome
+        raise Abandoned
+
     def take_choice(self, name: str) -> Any:
         """Return the next choice of a name in the current step."""
         for number, choice in enumerate(self._choices):
@@ -192,13 +282,14 @@ class ObjectAdapter:
             return self._find_method(Op.ACTION, node, name.rpartition(".")[2])
         return None
 
-    def _invoke(self, method: Callable[..., Any], call: Call) -> Any:
-        """Call a method. Parameters beyond the arguments get the sender or the locals of their names."""
-        arguments = call.arguments.values()
-        scope = {"sender": call.sender} if call.sender else call.scope
-        further = list(inspect.signature(method).parameters)[len(arguments) :] if scope else ()
-        result = method(*arguments, **{name: scope[name] for name in further if name in scope})
-        return self._wait(result) if inspect.iscoroutine(result) else result
+
+def _invoke(method: Callable[..., Any], call: Call, wait: Wait) -> Any:
+    """Call a method. Parameters beyond the arguments get the sender or the locals of their names."""
+    arguments = call.arguments.values()
+    scope = {"sender": call.sender} if call.sender else call.scope
+    further = list(inspect.signature(method).parameters)[len(arguments) :] if scope else ()
+    result = method(*arguments, **{name: scope[name] for name in further if name in scope})
+    return wait(result) if inspect.iscoroutine(result) else result
 
 
 @contextmanager

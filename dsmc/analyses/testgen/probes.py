@@ -1,16 +1,18 @@
 """Adds the marks by which the driver recognises the code of a spec in a run.
 
 A *routine* is a callback, or a handler or action that waits. It may take several steps, but stands
-for one method of the code under test. Marks show where it begins and ends, and which locals a
-labelled statement sees. Further marks show whose code runs in a step that has code of several nodes.
+for one method of the code under test. If operations are compared, so does a process that makes some.
+Marks show where a routine begins and ends, and which locals a labelled statement sees. Further marks
+show whose code runs in a step that has code of several nodes.
 """
 
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
+from dsmc.analyses.testgen.ports import Port, PortMarker, mark_exits
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -20,9 +22,11 @@ from dsmc.ir.fresh import list_blocks
 from dsmc.ir.names import RESULT, own, was_own, written
 from dsmc.ir.protocol import Proc, Process, Program, RoleCode
 
-BEGIN, RETURN, THROW, LABEL, BRANCH = "begin", "return", "throw", "label", "branch"
+BEGIN, RETURN, THROW, LABEL, BRANCH, PORT = "begin", "return", "throw", "label", "branch", "port"
 #: The kind of the mark at the beginning of a `start` block.
 STARTS = "starts"
+#: The name of the routine of a process without a name.
+UNNAMED_PROCESS = "process"
 
 
 class Routine(NamedTuple):
@@ -33,11 +37,16 @@ class Routine(NamedTuple):
     labels: frozenset[str]
     is_callback: bool = False
     is_handler: bool = False
+    is_process: bool = False
+    #: The instances whose operations it makes, apart from those in its callbacks.
+    instances: frozenset[str] = frozenset()
+    #: Unless operations are compared, it is performed statement by statement.
+    needs_operations: bool = False
 
 
 class Probe(NamedTuple):
     """A mark at the `BEGIN`, `RETURN` or `THROW` of a routine, after a statement with a `LABEL`, or in
-    a `BRANCH` of a thread's `either`. Its event has the node, then the values of the `names`.
+    a `BRANCH` of a thread's `either`, or at a `PORT`. Its event has the node, then the values of the `names`.
     """
 
     kind: str
@@ -47,14 +56,22 @@ class Probe(NamedTuple):
     #: The labelled statement uses an operation of a component, and takes effect in its last step.
     waits: bool = False
     branch: int = 0
+    #: The meaning of a `PORT`, and the role whose code has it.
+    port: Port | None = None
+    role: str = ""
 
 
 class Prober:
-    """Adds the probes to a program. They are `emit`s, which join the step before them."""
+    """Adds the probes to a program. They are `emit`s, which join the step before them.
 
-    def __init__(self, program: Program) -> None:
+    Operations are marked only in the `roles` that have code.
+    """
+
+    def __init__(self, program: Program, roles: Collection[str] = ()) -> None:
         #: By the text of their marks.
         self.probes: dict[str, Probe] = {}
+        marker = PortMarker(program, roles, self._mark_port)
+        program, self.cancelling = marker.program, marker.cancelling
         self._original = {proc.name: proc for proc in program.procs}
         self._procs = dict(self._original)
         codes = tuple(map(self._probe_role, program.codes))
@@ -99,6 +116,16 @@ class Prober:
             kept = tuple(x.Local(st.name, st.value.type) for st in head if isinstance(st, s.Let))
             routine = self._describe(process.name, body)
             body = (*head, *self._enclose(body[len(head) :], routine, kept))
+        elif self._list_instances(body):
+            is_process = action is None or process.is_due != x.FALSE
+            routine = self._describe(process.name or UNNAMED_PROCESS, body)
+            routine = routine._replace(is_process=is_process, needs_operations=True)
+            # A mark needs a step before it. The thread of a hook begins with one that is not the spec's.
+            skipped = int(process.is_due != x.FALSE)
+            head = body[:skipped] or (s.Await(x.TRUE).at(process.span),)
+            number = x.Local(process.thread, t.Int(0, process.count - 1))
+            kept = (number,) if action is None and process.count > 1 else ()
+            body = (*head, *self._enclose(body[skipped:], routine, kept))
         return replace(process, body=body)
 
     def _list_called(self, block: s.Block) -> Iterator[Proc]:
@@ -109,7 +136,23 @@ class Prober:
     def _describe(self, name: str, body: s.Block) -> Routine:
         blocks = (body, *(proc.body for proc in self._list_called(body)))
         labels = (st.label for b in blocks for st in s.walk(b) if isinstance(st, s.Labelled))
-        return Routine(self._role.name, name, frozenset(labels))
+        instances = self._list_instances(body)
+        return Routine(self._role.name, name, frozenset(labels), instances=instances)
+
+    def _list_instances(self, block: s.Block) -> frozenset[str]:
+        """Return the instances whose operations a block makes, apart from those in callbacks."""
+        found: set[str] = set()
+        for statement in s.walk(block):
+            if isinstance(statement, s.CallProc):
+                proc = self._original[statement.procedure]
+                found |= set() if proc.handles else self._list_instances(proc.body)
+            elif isinstance(statement, s.Mark) and (probe := self.probes.get(statement.text)):
+                found |= {probe.port.instance} if probe.port and probe.port.name else set()
+        return frozenset(found)
+
+    def _mark_port(self, role: t.Role, port: Port, values: tuple[x.Local, ...]) -> s.Mark:
+        self._role = role
+        return self._mark(Probe(PORT, (), port=port, role=role.name), values)
 
     def _mark(self, probe: Probe, values: tuple[x.Local, ...]) -> s.Mark:
         text = own(f"probe{len(self.probes)}")
@@ -127,7 +170,7 @@ class Prober:
         returns = self._mark(Probe(RETURN, (), routine), result)
         throws = (self._mark(Probe(THROW, (), routine), ()), s.Throw())
         begins = self._mark(Probe(BEGIN, (), routine), parameters)
-        return (begins, s.Try(_mark_exits(body, returns), throws), *(() if result else (returns,)))
+        return (begins, s.Try(mark_exits(body, returns), throws), *(() if result else (returns,)))
 
     def _probe_branches(self, block: s.Block) -> s.Block:
         """Mark the branches that become steps of their own. `mark_choices` marks those within a step."""
@@ -179,14 +222,6 @@ class Prober:
             case s.Pick(name, of) | s.SetLocal(name, of):
                 return (x.Local(name, of),)
         return ()
-
-
-def _mark_exits(block: s.Block, mark: s.Mark) -> s.Block:
-    """Put a mark before each `return` and `stop`."""
-    inner = (s.map_parts(st, lambda e: e, lambda part: _mark_exits(part, mark)) for st in block)
-    return tuple(
-        one for st in inner for one in ((mark, st) if isinstance(st, s.Return | s.Stop) else (st,))
-    )
 
 
 def _list_bound(arm: s.Arm | s.Collect) -> Iterator[x.Local]:

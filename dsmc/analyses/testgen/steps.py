@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+from dsmc.analyses.testgen.adapter import Effect, SpecNode
+from dsmc.analyses.testgen.probes import STARTS
 from dsmc.backends import acting
 from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.frozen import replace
@@ -93,3 +96,27 @@ def describe_events(
             node = show(event.types[0], event.values[0])
             fields = name_values(declared.fields, event.values[1:])
             yield {"kind": s.EMIT, "name": event.text, "node": node, "fields": fields}
+
+
+def make_effect(description: dict[str, Any]) -> Effect:
+    """Return the message or event that `describe_events` has yielded."""
+    node = description.get("node") or description["from"]
+    return Effect(node, description.get("to", ""), description["name"], description["fields"])
+
+
+def locate(event: Event) -> int:
+    """Return the ordinal of the node at which a probe's event happens."""
+    role = event.types[0]
+    assert isinstance(role, t.Role)
+    return int(role.first + event.values[0])
+
+
+def split_start(events: Sequence[Event], nodes: Sequence[SpecNode]) -> dict[SpecNode, list[Event]]:
+    """Return the events of each node's `start` blocks. The last node is the top level."""
+    parts: dict[SpecNode, list[Event]] = defaultdict(list)
+    node = nodes[-1]
+    for event in events:
+        if event.kind == STARTS:
+            node = nodes[locate(event)]
+        parts[node].append(event)
+    return parts

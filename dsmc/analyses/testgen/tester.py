@@ -6,10 +6,13 @@ from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.activations import Tracker
-from dsmc.analyses.testgen.adapter import Adapter, AdapterError, Mismatch
+from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Tracker
+from dsmc.analyses.testgen.adapter import GUARDS, Adapter, AdapterError, Mismatch
 from dsmc.analyses.testgen.choose import PassingRun, Walker
 from dsmc.analyses.testgen.cluster import Cluster
+from dsmc.analyses.testgen.guards import Guards
+from dsmc.analyses.testgen.offers import Offers
+from dsmc.analyses.testgen.omissions import Omissions, list_omissions
 from dsmc.analyses.testgen.probes import Prober, Routine
 from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_run
 from dsmc.analyses.testgen.steps import INTERNAL_CHOICE
@@ -78,17 +81,18 @@ class Tester:
         ignore: Collection[str],
     ) -> None:
         program = _keep_faults(job, faults)
-        prober = Prober(program)
+        prober = Prober(program, roles)
         self._walker = Walker(prober.program, plan)
         self._machine = self._walker.machine
-        self._driven: set[Routine] = set()
         self._is_replay = False
+        self._driven, self._cancelling = NOTHING_DRIVEN, prober.cancelling
+        self._guards: Guards | None = None
         self.system = self._machine.system
         self.names = Vocabulary(program, self.system, prober.probes, roles, ignore)
         #: The runs that have passed, and the calls and comparisons in them.
         self.runs = self.calls = 0
         self.compared: Counter[str] = Counter()
-        self._tested: set[str | Routine] = set()
+        self._tested: set[str | Routine | tuple[str, str]] = set()
         self._unfinished: set[Routine] = set()
         #: The number of the step that the code is in; 0 while the nodes are created.
         self.step = 0
@@ -111,8 +115,10 @@ class Tester:
         `watch` is called before each replay. Raises `AdapterError`, also if the only failures are those
         that correct code could have too, and `Mistakes` if the spec does not have the saved run.
         """
-        if any(probe.routine for probe in self.names.probes.values()):
+        if any(probe.routine or probe.port for probe in self.names.probes.values()):
             self._driven = Cluster(self._machine, self.names, adapter).select_driven()
+        if GUARDS in adapter.compares:
+            self._guards = Guards(self.names, adapter.unguarded)
         self._adapter, self._watch, self._is_replay = adapter, watch, saved is not None
         generated = self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
         runs = [self._restore(saved)] if saved else (run for run, _ in generated)
@@ -144,6 +150,10 @@ class Tester:
         """Return the roles of which nothing was compared, and the routines that began but never ended."""
         routines = (f"{one.role}.{one.name}" for one in self._unfinished - self._tested)
         return (*(role for role in self.names.roles if role not in self._tested), *sorted(routines))
+
+    def list_omissions(self) -> Omissions:
+        """Return the components and guards that were not compared."""
+        return list_omissions(self.names, self._driven, self._tested, self._cancelling)
 
     def list_uncovered(self) -> tuple[Point, ...]:
         """Return the code and the faults of the spec that no run has covered. A replay aims at none."""
@@ -180,18 +190,20 @@ class Tester:
         self._watch()
         cluster = Cluster(self._machine, self.names, self._adapter, self._driven)
         state, self.step = run.first, 0
+        offers = Offers(cluster, self._guards, self._machine, self.names, self._adapter)
         try:
-            cluster.start(state)
+            offers.start(state)
             for step in run.steps:
                 poll()
                 self.step += 1
-                cluster.perform(state, step)
+                offers.perform(state, step)
                 state = step.target
+            cluster.catch_up(state)
         except AdapterError:
             raise
         except Exception as error:  # noqa: BLE001 - whatever the code under test raises
             failed = PassingRun(run.first, run.steps[: self.step])
-            return cluster, Failure(failed, error, len(cluster.tracker.running), cluster.doubt)
+            return cluster, Failure(failed, error, len(cluster.tracker.busy), cluster.doubt)
         return cluster, None
 
     def _investigate(self, failure: Failure, passed: Sequence[PassingRun], budget: int) -> None:

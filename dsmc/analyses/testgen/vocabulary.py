@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from dsmc.analyses.testgen.adapter import AdapterError, Op, SpecNode
+from dsmc.analyses.testgen.ports import DATABASE, list_queues
 from dsmc.analyses.testgen.probes import Probe
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import replace
@@ -34,6 +35,7 @@ class Vocabulary:
         ignore: Collection[str],
     ) -> None:
         self.roles, self.ignore, self.probes = roles, ignore, probes
+        self.program = program
         #: By ordinal. The last is the top level.
         self.nodes = [SpecNode(show(r, n), r.name) for r in system.roles for n in range(r.size)]
         self.nodes.append(SpecNode(TOP_LEVEL, TOP_LEVEL))
@@ -63,7 +65,17 @@ class Vocabulary:
         ]
         #: The names of the actions, timeouts and labels.
         self.actions = list(dict.fromkeys(filter(None, map(name_step, system.actions))))
-        self._instances = {instance.name for instance in program.instances}
+        self.instances = {instance.name for instance in program.instances}
+        ports = [(one.role, one.port) for one in probes.values() if one.port and one.port.name]
+        #: The roles with code, each with the standard components whose operations it makes.
+        self.ports = sorted({(role, port.instance) for role, port in ports})
+        #: The database of each operation that rolls back, and the acknowledgement of each queue's callback.
+        self.rollbacks = {
+            f"{port.instance}.rollback": port.group
+            for _, port in ports
+            if port.component == DATABASE
+        }
+        self.acknowledgements = {f"{one}.deliver": f"{one}.ack" for one in list_queues(program)}
         self._all_roles = [*(role.name for role in system.roles), TOP_LEVEL]
         check_names("role", roles, self._all_roles)
         check_names("message or event", ignore, [*self.messages, *self.events])
@@ -86,7 +98,7 @@ class Vocabulary:
     def find_instance(self, name: str) -> str:
         """Return the instance of a component to which a name belongs, or nothing."""
         parts = name.split(".")  # the names of imports may come first
-        ends = (n for n, part in enumerate(parts[:-1], 1) if part in self._instances)
+        ends = (n for n, part in enumerate(parts[:-1], 1) if part in self.instances)
         return ".".join(parts[: next(ends, 0)])
 
 

@@ -126,7 +126,8 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
     handles = node.name.text if node.is_handler else ""
     traits = node.is_atomic, node.is_hidden, node.is_callback, handles, frame.sender is not None
     of = result.type if result else t.UNKNOWN
-    return Proc(name, tuple(parameters), body, of, *traits, node.is_hook, node.instance).at(
+    names_in_spec = node.instance, node.name.text
+    return Proc(name, tuple(parameters), body, of, *traits, node.is_hook, *names_in_spec).at(
         node.span
     )
 

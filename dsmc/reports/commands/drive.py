@@ -28,7 +28,14 @@ _STATUSES = {
     Verdict.UNKNOWN: Status.UNKNOWN,
 }
 #: The keys of `DriveReport.compared`, and the noun for each.
-_COMPARED = {"messages": "message", "events": "event", "variables": "value", "results": "result"}
+_COMPARED = {
+    "messages": "message",
+    "events": "event",
+    "variables": "value",
+    "results": "result",
+    "operations": "operation",
+    "refusals": "refusal",
+}
 
 
 def build_document(report: DriveReport) -> Document:
@@ -87,6 +94,7 @@ def build_data(report: DriveReport) -> dict[str, Any]:
             for one in report.uncovered
         ],
         "untested": list(report.untested),
+        "not_compared": {key: list(names) for key, names in report.omissions._asdict().items()},
         "seconds": report.seconds,
         "trace": report.trace and trace_data(report.trace),
     }
@@ -117,6 +125,8 @@ def _qualify_verdict(report: DriveReport) -> str:
         if report.is_confirmed is False:
             note = " (not confirmed by a second run)"
         return f" in step {report.trace.length}{note}"
-    if report.lacks_coverage:
-        return ", but the required coverage is not reached"
-    return report.stopped and f" ({report.stopped})"
+    if report.stopped:
+        return f" ({report.stopped})"
+    omitted = ", ".join(report.omissions.describe())
+    note = omitted and f" (not compared: {omitted})"
+    return f", but the required coverage is not reached{note}" if report.lacks_coverage else note

@@ -12,6 +12,7 @@ from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.protocol import ProgramAdapter, Timeouts
 from dsmc.analyses.testgen.external.support import check_faults, check_processes, check_start_blocks
+from dsmc.analyses.testgen.omissions import Omissions
 from dsmc.analyses.testgen.saved import SavedRun
 from dsmc.analyses.testgen.tester import Effort, Tester, list_faults
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL
@@ -78,11 +79,12 @@ class DriveReport(Frozen):
     #: The run of the trace for a later replay, and whether a second attempt had the same mismatch.
     saved: SavedRun | None
     is_confirmed: bool | None
+    omissions: Omissions
 
     @property
     def lacks_coverage(self) -> bool:
         """Whether the program conforms, but in runs that cover less than is required."""
-        has_gaps = bool(self.uncovered or self.untested)
+        has_gaps = bool(self.uncovered or self.untested or self.omissions.components)
         return self.demands.requires_coverage and has_gaps and self.verdict is Verdict.HOLDS
 
     @property
@@ -137,6 +139,7 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
         demands,
         saved,
         tester.is_confirmed,
+        tester.list_omissions(),
     )
 
 
@@ -196,7 +199,7 @@ def _test_program(
 def _require_comparisons(tester: Tester) -> None:
     """Raise `Mistakes` for a test that says nothing about the program's steps."""
     runs = many(tester.runs, "run")
-    if not (tester.calls or tester.compared["messages"] or tester.compared["events"]):
+    if not (tester.calls or any(map(tester.compared.get, ("messages", "events", "operations")))):
         message = f"nothing was tested: in {runs}, the program had no step to perform"
         help = "check `--role`, and that the spec passes `dsmc check`: a run violates no property"
     elif not tester.compared:

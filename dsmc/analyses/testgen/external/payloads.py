@@ -57,5 +57,12 @@ class Payloads:
         link.delivered.add(link.latest)
         return link.payloads[link.latest]
 
+    def peek(self, message: Effect) -> Any:
+        """Return a payload of a message in flight, and leave it there."""
+        link, key = self._locate(message)
+        positions = link.positions[key]
+        waiting = [one for one in positions if one not in link.delivered] or positions[-1:]
+        return link.payloads[waiting[0]] if waiting else None
+
     def _locate(self, message: Effect) -> tuple[_Link, str]:
         return self._links[message.node, message.to], json.dumps([message.name, message.fields])

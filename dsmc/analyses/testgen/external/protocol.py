@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, NamedTuple
 
 from dsmc.analyses.testgen.adapter import (
+    GUARDS,
+    OPERATIONS,
     AdapterError,
     Call,
     CodeFailure,
     Effect,
     Op,
+    Outcome,
     Reading,
     SpecNode,
 )
@@ -21,11 +25,14 @@ from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.payloads import Payloads
 from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.values import BadValue, expect, expect_keys, expect_name, quote
+from dsmc.analyses.testgen.operations import Operation, Script, render_arguments
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL, Vocabulary, find_type
+from dsmc.base.escaping import show_controls
 from dsmc.ir import types as t
 
 VERSION = 1
 _ANSWER_KEYS = ("id", "sent", "events", "state", "disk", "error")
+_HELLO_KEYS = ("id", "protocol", "implements", "compare", "unguarded", "error")
 #: Python takes quadratic time to read a number.
 _MOST_DIGITS = 4000
 _LOG_HELP = "standard output is for answers only; write logs to standard error"
@@ -49,6 +56,10 @@ class ProgramAdapter:
         self.request: dict[str, Any] = {}
         #: The labels, and the messages and actions of components, that the program has claimed.
         self._claimed: set[str] = set()
+        self.compares: set[str] = set()
+        self.unguarded: set[str] = set()
+        #: The `id` of the request with which each handler of this run began.
+        self._handlers: dict[Hashable, int] = {}
         self._disks: dict[SpecNode, Any] = {}
         self._payloads = Payloads()
         #: What the answers in the current step have reported.
@@ -72,13 +83,13 @@ class ProgramAdapter:
             if expect(answer.get("protocol"), int, "protocol") != VERSION:
                 given = quote(answer["protocol"])
                 raise BadValue(f"it has protocol {given}, and this dsmc speaks only {VERSION}")
-            expect_keys(answer, ("id", "protocol", "implements", "error"), "")
-            names = enumerate(expect(answer.get("implements"), list, "implements"))
-            self._claimed = {expect(name, str, f"implements[{n}]") for n, name in names}
-            try:
-                self._names.check_steps(map(values.shorten, sorted(self._claimed)))
-            except AdapterError as error:
-                raise BadValue(f"in `implements`, {error}") from None
+            expect_keys(answer, _HELLO_KEYS, "")
+            self._claimed = self._read_steps(answer, "implements")
+            self.unguarded = self._read_steps(answer, "unguarded")
+            asked = enumerate(expect(answer.get("compare"), list, "compare"))
+            self.compares = {
+                expect_name(name, (OPERATIONS, GUARDS), f"compare[{n}]") for n, name in asked
+            }
         self._process.note_descendants()
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
@@ -100,7 +111,7 @@ class ProgramAdapter:
 
     def begin_run(self) -> None:
         """Send `reset`."""
-        self._disks, self._payloads = {}, Payloads()
+        self._disks, self._handlers, self._payloads = {}, {}, Payloads()
         with self._ask({"op": "reset"}, self._timeouts.step) as answer:
             expect_keys(answer, ("id", "error"), "")
             if answer.get("error"):
@@ -111,22 +122,30 @@ class ProgramAdapter:
         self._effects, self._readings = [], {}
 
     def perform(self, call: Call) -> Any:
-        """Send the request for a call, and keep what the answer reports."""
-        node, keys = call.node, (*_ANSWER_KEYS, *["result"] * (call.op is Op.CALLBACK))
+        """Send the request for a call, and keep what the answer reports.
+
+        The program stops at an operation that has no outcome in the request. If the spec allows that
+        operation all the same, the program is resumed at once.
+        """
+        script = call.script
+        further = ("operations", "result") if script else ("result",) * (call.op is Op.CALLBACK)
         self.calls += not call.op.is_lifecycle
-        with self._ask(self._build_request(call), self._timeouts.step) as answer:
-            expect_keys(answer, keys, "")
-            self._record_effects(node, answer)
-            readings = self._list_readings(node, answer.get("state"))
-            self._readings[node] = [] if call.op is Op.CRASH else readings
-            if answer.get("disk") is not None:
-                self._disks[node] = answer["disk"]
-            if answer.get("error") not in (None, ""):
-                error = expect(answer["error"], str, "error")
-                raise CodeFailure(f"the code fails with{values.quote_error(error)}")
-            if call.returns is None:
-                return None
-            return values.normalise(call.returns, answer.get("result"), "result")
+        if call.op is not Op.RESUME:
+            self._handlers[call.handler] = self.request["id"] + 1
+        elif script and script.awaited:
+            call = call._replace(outcomes=[script.awaited, *call.outcomes])
+        while True:
+            with self._ask(self._build_request(call), self._timeouts.step) as answer:
+                expect_keys(answer, (*_ANSWER_KEYS, *further), "")
+                unused = call.outcomes[call.op is Op.RESUME :]
+                awaited = script and self._take_operations(script, unused, answer.get("operations"))
+                self._record_answer(call, answer)
+                if not (script and awaited):
+                    return self._read_result(call, answer)
+            outcomes = [awaited, *script.list_outcomes()]
+            call = call._replace(
+                op=Op.RESUME, outcomes=outcomes, received=(), timeouts=0, choices=()
+            )
 
     def duplicate(self, message: Effect) -> None:
         """Copy the message's payload."""
@@ -140,6 +159,55 @@ class ProgramAdapter:
         """Return the state in each node's last answer of this step."""
         return [one for node, own in self._readings.items() if node not in busy for one in own]
 
+    def _read_steps(self, answer: dict[str, Any], key: str) -> set[str]:
+        given = enumerate(expect(answer.get(key), list, key))
+        names = {expect(name, str, f"{key}[{n}]") for n, name in given}
+        try:
+            self._names.check_steps(map(values.shorten, sorted(names)))
+        except AdapterError as error:
+            raise BadValue(f"in `{key}`, {error}") from None
+        return names
+
+    def _take_operations(
+        self, script: Script, outcomes: Sequence[Outcome], operations: Any
+    ) -> Outcome | None:
+        """Compare the operations of an answer. Return the outcome of the last, if the request lacked it."""
+        unused, awaited, stopped_at = list(outcomes), None, ""
+        for n, data in enumerate(expect(operations, list, "operations")):
+            operation = expect_keys(data, ("name", "arguments"), path := f"operations[{n}]")
+            name = values.shorten(expect(operation.get("name"), str, f"{path}.name"))
+            if not (name.isprintable() and self._names.find_instance(name)):
+                form = 'an instance of a component and its operation, such as "db.read"'
+                raise BadValue(f"`{path}.name` must be {form}, not {quote(name)}")
+            if stopped_at:
+                raise script.report_hasty(stopped_at, name)
+            given = expect(operation.get("arguments"), dict, path := f"{path}.arguments")
+            shown = show_controls(values.shorten(render_arguments(given, self.show)))
+            outcome = script.take(name, partial(_read_arguments, given, path), shown)
+            if unused and unused[0].name == name:
+                unused.pop(0)
+            else:
+                awaited, stopped_at = outcome, name
+        return awaited
+
+    def _record_answer(self, call: Call, answer: dict[str, Any]) -> None:
+        node = call.node
+        self._record_effects(node, answer)
+        readings = self._list_readings(node, answer.get("state"))
+        self._readings[node] = [] if call.op is Op.CRASH else readings
+        if answer.get("disk") is not None:
+            self._disks[node] = answer["disk"]
+        if answer.get("error") not in (None, ""):
+            error = expect(answer["error"], str, "error")
+            raise CodeFailure(f"the code fails with{values.quote_error(error)}")
+
+    def _read_result(self, call: Call, answer: dict[str, Any]) -> Any:
+        if call.script:
+            call.script.finish()  # a missing operation explains a missing result
+        if call.returns is None:
+            return None
+        return values.normalise(call.returns, answer.get("result"), "result")
+
     def _build_request(self, call: Call) -> dict[str, Any]:
         op, node = call.op, call.node
         request: dict[str, Any] = {"op": op.value, "node": node.name, "role": node.role}
@@ -149,9 +217,16 @@ class ProgramAdapter:
             case Op.RESTART:
                 request |= {"disk": self._disks.get(node), "variables": call.variables}
             case Op.DELIVER:
-                request |= self._deliver(Effect(call.sender, node.name, call.name, call.arguments))
-            case Op.ACTION | Op.QUORUM | Op.LABEL | Op.CALLBACK:
+                message = Effect(call.sender, node.name, call.name, call.arguments)
+                request |= self._deliver(message, call.is_refused)
+            case Op.ACTION | Op.QUORUM | Op.LABEL | Op.CALLBACK | Op.PROCESS:
                 request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
+            case Op.RESUME:
+                request |= {"handler": self._handlers[call.handler]}
+        if call.is_refused:
+            request["refused"] = True
+        if call.outcomes or call.script:
+            request["outcomes"] = list(map(_encode_outcome, call.outcomes))
         if call.received:
             request["received"] = list(map(self._deliver, call.received))
         if call.timeouts:
@@ -162,10 +237,10 @@ class ProgramAdapter:
             request["suspects"] = call.suspects
         return request | {"choices": call.choices}
 
-    def _deliver(self, message: Effect) -> dict[str, Any]:
-        """Return a message as its receiver gets it, and take its payload out of the network."""
+    def _deliver(self, message: Effect, is_refused: bool = False) -> dict[str, Any]:
+        """Return a message as its receiver gets it. Unless it is refused, its payload leaves the network."""
         keys = {"from": message.node, "name": message.name, "fields": message.fields}
-        payload = self._payloads.take(message)
+        payload = self._payloads.peek(message) if is_refused else self._payloads.take(message)
         return keys if payload is None else keys | {"payload": payload}
 
     @contextmanager
@@ -207,6 +282,21 @@ class ProgramAdapter:
             Reading(node, own[name], values.normalise(find_type(own[name]), data, f"state.{name}"))
             for name, data in expect_keys(state, own, "state").items()
         ]
+
+
+def _encode_outcome(outcome: Outcome) -> dict[str, Any]:
+    end = {"error": outcome.error} if outcome.error else {"result": outcome.result}
+    return {"name": outcome.name, **end}
+
+
+def _read_arguments(given: dict[str, Any], path: str, operation: Operation) -> dict[str, Any]:
+    """Return the canonical form of the arguments of an operation. `null` omits an optional one."""
+    expect_keys(given, operation.types, path)
+    return {
+        name: values.normalise(operation.types[name], data, f"{path}.{name}")
+        for name, data in given.items()
+        if data is not None or name not in operation.optional
+    }
 
 
 def _parse_answer(line: bytes) -> dict[str, Any]:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from dsmc.analyses.testgen.probes import UNNAMED_PROCESS
 from dsmc.analyses.testgen.tester import PERFORMABLE
-from dsmc.analyses.testgen.vocabulary import Vocabulary
+from dsmc.analyses.testgen.vocabulary import Vocabulary, find_role
 from dsmc.base.diagnostics import Mistakes, Problems
 from dsmc.checker.fault_lines import FaultLine
 from dsmc.frontend.lower.network.wire import told_kind
@@ -45,7 +46,7 @@ def check_start_blocks(program: Program, system: y.System, names: Vocabulary) ->
 def check_processes(program: Program, system: y.System, names: Vocabulary) -> None:
     """Raise `Mistakes` for each step of a process that sends or emits, and has no name for a request.
 
-    An `on start` or `on restart` that waits is a process too.
+    An `on start` or `on restart` that waits is a process too. One that makes operations can have a request.
     """
     hooks = {
         (code.role, process.name)
@@ -53,11 +54,13 @@ def check_processes(program: Program, system: y.System, names: Vocabulary) -> No
         for process in code.processes
         if process.is_due != x.FALSE
     }
+    routines = {(p.routine.role, p.routine.name) for p in names.probes.values() if p.routine}
     processes = {
         name
         for name, one in y.Purpose.COUNTER.select(system.variables).items()
         if (not one.is_hidden or (one.owner, one.subject) in hooks)
         and not names.find_instance(name)
+        and (find_role(one), one.subject or UNNAMED_PROCESS) not in routines
     }
     problems = Problems()
     for action in system.actions:

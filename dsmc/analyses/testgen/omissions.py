@@ -1,0 +1,40 @@
+"""Names the components and guards that a test has not compared."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Container
+from typing import NamedTuple
+
+from dsmc.analyses.testgen.activations import Driven
+from dsmc.analyses.testgen.guards import list_guards
+from dsmc.analyses.testgen.vocabulary import Vocabulary
+
+
+class Omissions(NamedTuple):
+    """The instances whose operations or cancellations were not compared, and the guards, as `Role.NAME`."""
+
+    components: tuple[str, ...] = ()
+    cancellations: tuple[str, ...] = ()
+    guards: tuple[str, ...] = ()
+
+    def describe(self) -> list[str]:
+        """Return a phrase for each of them."""
+        cancellations = (f"the cancellations of {one}" for one in self.cancellations)
+        return [*self.components, *cancellations, *(f"the guard of {one}" for one in self.guards)]
+
+
+def list_omissions(
+    names: Vocabulary, driven: Driven, tested: Container[object], cancelling: Collection[str]
+) -> Omissions:
+    """Return what a test has left out, given each role and instance or step that it has `tested`."""
+    ports = [port for port in names.ports if port in driven.played]
+    routines = (probe.routine for probe in names.probes.values() if probe.routine)
+    skipped = {
+        (one.role, instance)
+        for one in routines
+        if one not in driven.routines and one not in driven.inlined
+        for instance in one.instances
+    }
+    components = {port[1] for port in ports if port not in tested or port in skipped}
+    guards = (f"{role}.{name}" for role, name in list_guards(names) if (role, name) not in tested)
+    return Omissions(tuple(sorted(components)), tuple(sorted(cancelling)), tuple(guards))

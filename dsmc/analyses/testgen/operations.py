@@ -1,0 +1,182 @@
+"""Reads the operations of standard components from a run, and compares those of the code with them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from dsmc.analyses.testgen.adapter import OperationMismatch, Outcome
+from dsmc.analyses.testgen.ports import DATABASE, Phase, Port
+from dsmc.analyses.testgen.probes import Probe
+from dsmc.analyses.testgen.steps import Encoder
+from dsmc.backends.python.machine import Event
+from dsmc.ir import types as t
+from dsmc.ir.names import split_qualified
+
+#: How often one call may roll back outside a transaction. Code that does so in a loop must end too.
+_MOST_IDLE_ROLLBACKS = 10
+
+
+class Operation(NamedTuple):
+    """An operation in a run of the spec. It has no `outcome` while it is in progress."""
+
+    name: str
+    arguments: Mapping[str, Any] = {}
+    types: Mapping[str, t.Type] = {}
+    #: The parameters that the code may leave out.
+    optional: frozenset[str] = frozenset()
+    outcome: Outcome | None = None
+    #: The databases in which its thread has a transaction when it begins.
+    transactions: frozenset[str] = frozenset()
+
+
+class Transcript(NamedTuple):
+    """The operations of one thread, and the databases in which it has a transaction after them."""
+
+    operations: Sequence[Operation]
+    transactions: frozenset[str]
+
+
+def read_operations(
+    events: Iterable[Event],
+    probes: Mapping[str, Probe],
+    encode: Encoder,
+    played: Container[str],
+) -> Transcript:
+    """Return the operations that begin in the events of a thread, if their instance is `played`."""
+    operations: list[Operation] = []
+    transactions: frozenset[str] = frozenset()
+    current: Port | None = None
+    for event in events:
+        probe = probes.get(event.text)
+        if not (probe and (port := probe.port)):
+            continue
+        values = list(map(encode, event.types[1:], event.values[1:]))
+        if port.phase is Phase.ROLLS_BACK:
+            transactions -= {port.group}
+        elif port.phase is Phase.BEGINS and port.instance in played:
+            arguments, types = (
+                dict(zip(probe.names, v, strict=True)) for v in (values, event.types[1:])
+            )
+            operations.append(
+                Operation(port.name, arguments, types, port.optional, None, transactions)
+            )
+            current = port
+        elif current and port.group == current.group:
+            last, error = operations[-1], port.error * (port.phase is not Phase.RETURNS)
+            operations[-1] = last._replace(outcome=Outcome(last.name, *values, error=error))
+            verb = split_qualified(last.name)[1]
+            if port.component == DATABASE and (error or verb == "commit"):
+                transactions -= {port.group}
+            elif port.component == DATABASE and verb == "begin":
+                transactions |= {port.group}
+            if port.phase is Phase.REPEATS:
+                operations.append(last)
+            else:
+                current = None
+    return Transcript(operations, transactions)
+
+
+class Script:
+    """The operations that the code of `subject` must make in one call, and their outcomes.
+
+    Earlier calls have made the first `made` of them, and the code still waits for the last of those.
+    `rollbacks` has the database of each operation that does nothing outside a transaction. The code may
+    end with the operation `acknowledgement`, which the spec's component performs by itself.
+    """
+
+    def __init__(
+        self,
+        subject: str,
+        transcript: Transcript,
+        show: Callable[[Any], str],
+        rollbacks: Mapping[str, str],
+        made: int = 0,
+        acknowledgement: str = "",
+    ) -> None:
+        self._subject, self._show, self._rollbacks = subject, show, rollbacks
+        self._operations, self._transactions = list(transcript.operations), transcript.transactions
+        self._required, self._idle_rollbacks = len(self._operations), 0
+        #: The outcome with which the code goes on, if it has waited since an earlier call.
+        self.awaited = self._operations[made - 1].outcome if made else None
+        #: Whether the spec's thread is still in its last operation.
+        self.pauses = any(one.outcome is None for one in self._operations)
+        if acknowledgement:
+            outcome = Outcome(acknowledgement)
+            last = Operation(acknowledgement, outcome=outcome, transactions=self._transactions)
+            self._operations.append(last)
+        #: The number of the spec's operations that the code has made.
+        self._first = self._made = made
+
+    def list_outcomes(self) -> list[Outcome]:
+        """Return the outcomes of the operations that the code has yet to make."""
+        return [one.outcome for one in self._operations[self._made :] if one.outcome]
+
+    def take(
+        self, name: str, read_arguments: Callable[[Operation], Mapping[str, Any]], given: str
+    ) -> Outcome | None:
+        """Compare an operation of the code, and return its outcome. Without one, the code must wait.
+
+        `read_arguments` returns the arguments in the types of the spec's operation, and `given` shows
+        them as they are. Raises `OperationMismatch`.
+        """
+        expected = self._operations[self._made] if self._made < len(self._operations) else None
+        if expected and expected.name == name:
+            self._compare_arguments(expected, read_arguments(expected))
+            self._made += 1
+            return expected.outcome
+        if self.pauses and not expected:
+            raise self.report_hasty(self._operations[-1].name, name)
+        transactions = expected.transactions if expected else self._transactions
+        if name in self._rollbacks and self._rollbacks[name] not in transactions:
+            self._idle_rollbacks += 1
+            if self._idle_rollbacks <= _MOST_IDLE_ROLLBACKS:
+                return Outcome(name)
+        raise self._report(f"it calls {name}({given})")
+
+    def finish(self) -> list[str]:
+        """Return the instance of each operation made. Raises `OperationMismatch` if one is missing."""
+        if self._made < self._required:
+            raise self._report(f"it makes no {'further ' * bool(self._made)}operation")
+        made = self._operations[self._first : self._required]
+        return [split_qualified(one.name)[0] for one in made]
+
+    def report_hasty(self, awaited: str, name: str) -> OperationMismatch:
+        """Return the error for an operation that begins before the last one has an outcome."""
+        spec = f"{self._subject} waits for the outcome of {awaited}"
+        return OperationMismatch(f"spec: {spec}\ncode: it calls {name} without waiting")
+
+    def _compare_arguments(self, expected: Operation, found: Mapping[str, Any]) -> None:
+        omitted = {name: expected.arguments[name] for name in expected.optional}
+        whole = {**omitted, **found}
+        names = {**expected.arguments, **whole}
+        wrong = [
+            f"`{name}`"
+            for name in names
+            if name not in whole
+            or name not in expected.arguments
+            or whole[name] != expected.arguments[name]
+        ]
+        if wrong:
+            call = self._render(expected.name, found)
+            raise self._report(f"it calls {call}, which differs in {' and '.join(wrong)}")
+
+    def _report(self, code: str) -> OperationMismatch:
+        if self._made < self._required:
+            expected = self._operations[self._made]
+            call = self._render(expected.name, expected.arguments)
+            spec = f"operation {self._made + 1} of {self._subject} is {call}"
+        else:
+            spec = f"{self._subject} makes no {'further ' * bool(self._made)}operation"
+        if self._made and (last := self._operations[self._made - 1].outcome):
+            result = "" if last.result is None else f" returned {self._show(last.result)}"
+            spec += f", after {last.name}{f' failed with {last.error}' if last.error else result}"
+        return OperationMismatch(f"spec: {spec}\ncode: {code}")
+
+    def _render(self, name: str, arguments: Mapping[str, Any]) -> str:
+        return f"{name}({render_arguments(arguments, self._show)})"
+
+
+def render_arguments(arguments: Mapping[str, Any], show: Callable[[Any], str]) -> str:
+    """Return named values as they stand in a call."""
+    return ", ".join(f"{name}={show(value)}" for name, value in arguments.items())

@@ -1,0 +1,214 @@
+"""Marks the operations of standard components, for which the code under test has stubs.
+
+An *operation* is a call of a standard component's procedure from the spec's own code. Each attempt of a
+remote call is one, since the code has its own retries. `operations.py` reads these marks from a run.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Callable, Collection
+from functools import partial
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.conditions import is_false
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.names import RESULT, numbered, split_qualified, written
+from dsmc.ir.protocol import Proc, Program, RoleCode
+
+DATABASE, QUEUE, REMOTE_CALL = (f"prelude/std/{name}.dsm" for name in ("database", "queue", "rpc"))
+#: The errors that have no name in a spec.
+TIMEOUT, CONNECTION_LOST = "timeout", "connection_lost"
+_GROUPS = ("handlers", "quorum_handlers", "actions", "on_crash", "on_restart", "processes")
+
+
+class Phase(enum.Enum):
+    """What happens to the operation of a thread."""
+
+    BEGINS = enum.auto()  # the event has the arguments
+    RETURNS = enum.auto()  # the event has the result, if there is one
+    FAILS = enum.auto()
+    REPEATS = enum.auto()  # it times out, and begins again
+    ROLLS_BACK = enum.auto()  # the transaction ends, perhaps without an operation
+
+
+class Port(NamedTuple):
+    """The meaning of a mark. Only one that `BEGINS` has the `name` of the operation, such as `db.read`."""
+
+    phase: Phase
+    #: The file of the component, and the first of the instances that share their transactions.
+    component: str
+    group: str
+    name: str = ""
+    #: The parameters that the code may leave out.
+    optional: frozenset[str] = frozenset()
+    error: str = ""
+
+    @property
+    def instance(self) -> str:
+        """The instance whose operation begins."""
+        return split_qualified(self.name)[0]
+
+    @property
+    def waits(self) -> bool:
+        """Does the code begin to wait here, so that other handlers of its node can run?"""
+        begins = self.phase in (Phase.BEGINS, Phase.REPEATS)
+        return begins and self.component in (DATABASE, REMOTE_CALL)
+
+
+#: The marks at the beginning of a component's inner procedures, with the parameter that each carries.
+_INNER = {
+    (REMOTE_CALL, "accept"): (Phase.RETURNS, "response"),
+    (REMOTE_CALL, "give_up"): (Phase.FAILS, ""),
+    (REMOTE_CALL, "resend"): (Phase.REPEATS, ""),
+    (DATABASE, "roll_back"): (Phase.ROLLS_BACK, ""),
+}
+
+
+class PortMarker:
+    """Marks the operations in the code of `roles`. `make_mark` builds a mark that carries some locals.
+
+    It also removes the cancellation of their handlers, which no stub can bring about.
+    """
+
+    def __init__(
+        self,
+        program: Program,
+        roles: Collection[str],
+        make_mark: Callable[[t.Role, Port, tuple[x.Local, ...]], s.Mark],
+    ) -> None:
+        self._make_mark = make_mark
+        self._original = {proc.name: proc for proc in program.procs}
+        self._functions = {function.name: function for function in program.functions}
+        #: The places of role members. Only the statements of a component's member have the same one.
+        self._members = {
+            one.span for code in program.codes for group in _GROUPS for one in getattr(code, group)
+        }
+        self._marked: dict[str, Proc] = {}
+        #: The instances that could cancel a handler.
+        self.cancelling: set[str] = set()
+        codes = tuple(self._mark_role(c) if c.role.name in roles else c for c in program.codes)
+        procs = tuple((self._original | self._marked).values())
+        self.program = replace(program, codes=codes, procs=procs)
+
+    def _mark_role(self, code: RoleCode) -> RoleCode:
+        mark = partial(self._mark_block, code.role)
+        marked = {
+            group: tuple(replace(one, body=mark(one.body)) for one in getattr(code, group))
+            for group in _GROUPS
+        }
+        return replace(code, start=tuple(map(mark, code.start)), **marked)
+
+    def _mark_block(self, role: t.Role, block: s.Block) -> s.Block:
+        return tuple(new for old in block for new in self._mark_statement(role, old))
+
+    def _mark_statement(self, role: t.Role, statement: s.Statement) -> s.Block:
+        span = statement.span
+        is_written = not (is_prelude(span.source) or (span.source.name and span in self._members))
+        if isinstance(statement, s.Interruptible) and (instance := self._find_server(statement)):
+            required = (one.condition for one in statement.interrupt if isinstance(one, s.Require))
+            if not any(is_false(condition, self._functions) for condition in required):
+                self.cancelling.add(instance)
+            return self._mark_block(role, statement.body)
+        if not isinstance(statement, s.CallProc):
+            return (s.map_parts(statement, lambda e: e, partial(self._mark_block, role)),)
+        proc = self._mark_procedure(role, self._original[statement.procedure])
+        if _is_standard(proc) and is_written:
+            name = numbered(proc.name, len(self._marked))
+            self._marked[name] = replace(self._enclose(role, proc, statement), name=name)
+            return (replace(statement, procedure=name),)
+        return (statement,)
+
+    def _find_server(self, statement: s.Interruptible) -> str:
+        """Return the instance of `RemoteCall` if this is how its server runs and answers a request."""
+        calls = (one for one in statement.body if isinstance(one, s.CallProc))
+        for proc in (self._original[one.procedure] for one in calls):
+            instance, name = split_qualified(proc.written_name)
+            if (proc.span.source.name, name) == (REMOTE_CALL, "respond"):
+                return instance
+        return ""
+
+    def _mark_procedure(self, role: t.Role, proc: Proc) -> Proc:
+        """Return the procedure with the marks that are the same for all of its calls."""
+        if proc.name not in self._marked:
+            body, port = self._mark_block(role, proc.body), _build_port(proc, Phase.FAILS)
+            if port.component == DATABASE:
+                body = self._mark_throws(role, port, body)
+            marked = replace(proc, body=body)
+            if inner := _INNER.get((port.component, split_qualified(proc.written_name)[1])):
+                phase, carried = inner
+                values = tuple(
+                    one for one in _list_parameters(proc) if written(one.name) == carried
+                )
+                mark = self._make_mark(role, port._replace(phase=phase, error=TIMEOUT), values)
+                marked = _rewrite(marked, lambda block: (mark, *block))
+            self._marked[proc.name] = marked
+        return self._marked[proc.name]
+
+    def _mark_throws(self, role: t.Role, port: Port, block: s.Block) -> s.Block:
+        marked: list[s.Statement] = []
+        for statement in block:
+            if isinstance(statement, s.Throw):
+                error = split_qualified(statement.error)[1] or CONNECTION_LOST
+                marked.append(self._make_mark(role, port._replace(error=error), ()))
+            inner = partial(self._mark_throws, role, port)
+            marked.append(s.map_parts(statement, lambda e: e, inner))
+        return tuple(marked)
+
+    def _enclose(self, role: t.Role, proc: Proc, call: s.CallProc) -> Proc:
+        """Return a copy of a procedure that marks the beginning and the return of one operation."""
+        port, parameters = _build_port(proc, Phase.BEGINS), _list_parameters(proc)
+        instance, name = split_qualified(proc.written_name)
+        optional = frozenset(
+            written(parameter.name)
+            for parameter, argument in zip(parameters, call.args, strict=False)
+            if is_prelude(argument.span.source)
+            or (isinstance(parameter.type, t.Role) and parameter.type.size == 1)
+        )
+        is_call = port.component == REMOTE_CALL
+        port = port._replace(name=f"{instance}.{'call' if is_call else name}", optional=optional)
+        begins = self._make_mark(role, port, parameters)
+        if is_call:  # its inner procedures mark how each attempt ends
+            return _rewrite(proc, lambda block: (begins, *block))
+        result = () if proc.result == t.UNKNOWN else (x.Local(RESULT, proc.result),)
+        returns = self._make_mark(role, _build_port(proc, Phase.RETURNS), result)
+        last = () if result else (returns,)
+        return _rewrite(proc, lambda block: (begins, *mark_exits(block, returns), *last))
+
+
+def mark_exits(block: s.Block, mark: s.Mark) -> s.Block:
+    """Put a mark before each `return` and `stop`."""
+    inner = (s.map_parts(st, lambda e: e, lambda part: mark_exits(part, mark)) for st in block)
+    return tuple(
+        one for st in inner for one in ((mark, st) if isinstance(st, s.Return | s.Stop) else (st,))
+    )
+
+
+def list_queues(program: Program) -> set[str]:
+    """Return the instances of `Queue`."""
+    procs = (proc for proc in program.procs if proc.span.source.name == QUEUE)
+    return {split_qualified(proc.written_name)[0] for proc in procs}
+
+
+def _is_standard(proc: Proc) -> bool:
+    return bool(proc.instance) and is_prelude(proc.span.source)
+
+
+def _build_port(proc: Proc, phase: Phase) -> Port:
+    return Port(phase, proc.span.source.name, proc.instance)
+
+
+def _list_parameters(proc: Proc) -> tuple[x.Local, ...]:
+    declared = proc.parameters[:-1] if proc.takes_sender else proc.parameters
+    return tuple(x.Local(*one) for one in declared)
+
+
+def _rewrite(proc: Proc, change: s.Rewrite) -> Proc:
+    """Change the code of a procedure. That of an atomic one stays a single statement."""
+    if not proc.is_atomic:
+        return replace(proc, body=change(proc.body))
+    return replace(proc, body=(s.map_parts(proc.body[0], lambda e: e, change),))
