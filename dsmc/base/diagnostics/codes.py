@@ -918,7 +918,9 @@ CODES: dict[str, Page] = {
         "`--role` or `--ignore` names something that the spec lacks, or the spec has something that no"
         " request of `dsmc drive` can express: a fault that acts inside a step, a statement that"
         " sends or emits and needs a label, or a synchronous message that is handled in a `start` block"
-        " or in the middle of a callback or waiting handler of its receiver.",
+        " or in the middle of a callback or waiting handler of its receiver. It is also the result"
+        " if the program differs only where handlers overlap and its code cannot wait; see"
+        " `dsmc manual services`.",
     ),
     "D791": Page(
         "program cannot be started",

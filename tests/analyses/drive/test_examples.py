@@ -2,18 +2,21 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
+import dsmc
 from dsmc.cli.shipped_examples import copy_examples
 from tests.analyses.drive.conftest import run
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks
 
 COMMIT, RAFT = ROOT / "specs/guide/atomic_commit.dsm", ROOT / "specs/etcd_raft.dsm"
+ORDERS = ROOT / "specs/order_service.dsm"
 DRIVERS = ROOT / "specs/drivers"
 GOPATH = Path("/usr/share/gocode")
 
@@ -97,6 +100,51 @@ def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
     assert "differs from the spec in step 3" in picture
     assert ".voted is null" in picture
     assert all(line in result.stdout for line in find_blocks("drive", "text")[-1].splitlines())
+
+
+@pytest.mark.slow
+@needs_node
+def test_the_order_service_conforms_and_needs_its_lock(tmp_path):
+    folder = shutil.copytree(DRIVERS / "order_service", tmp_path / "service")
+    words = [
+        ORDERS,
+        "--role",
+        "Api,Worker",
+        "--minimise-runs",
+        0,
+        "--runs",
+        10,
+        "--",
+        "node",
+        folder / "adapter.js",
+    ]
+    code, found = report(*words)
+    assert (code, found["not_compared"]["components"]) == (0, [])
+    build("order_service/service.js", folder, ("this.db.readForUpdate", "this.db.read"))
+    reasons = "\n".join(report(*words)[1]["trace"]["reasons"])
+    assert re.sub(r"[12]", "", reasons) == re.sub(
+        r"[12]", "", find_blocks("services", "text")[0].strip()
+    )
+
+
+@needs_node
+def test_the_order_service_gives_the_answer_of_the_manual():
+    request, answer = (line[2:] for line in find_blocks("services", "text")[1].splitlines())
+    hello = {"id": 1, "op": "hello", "constants": {"LIMIT": 1}}
+    text = "\n".join(
+        [*map(json.dumps, (hello, {"id": 2, "op": "create", "node": "Api"})), request, ""]
+    )
+    command = ["node", DRIVERS / "order_service/adapter.js"]
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=True)
+    assert json.loads(done.stdout.splitlines()[-1]) == json.loads(answer) | {"events": []}
+
+
+@pytest.mark.slow
+def test_the_python_service_of_the_manual_conforms(monkeypatch):
+    monkeypatch.chdir(ROOT)
+    names = {"dsmc": dsmc}
+    exec(find_blocks("services", "python")[0], names)
+    assert names["report"].calls > 10
 
 
 def read_exchange():

@@ -1,0 +1,1 @@
+"""Programs with planted bugs, and the benchmark of how many `dsmc drive` finds."""
