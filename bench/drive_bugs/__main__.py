@@ -30,10 +30,10 @@ _COLUMNS = (
     "Latest run",
     "Runs of the correct program",
 )
-_NOTES = f"""The programs are in `bench/drive_bugs/`, and `BUG=name` plants a bug. They are an order service with
-a database, a queue and a remote call; fees with real amounts; and a quorum write with guards. The bugs were
-written for this project, and aimed at weak spots of release 0.5.0. They are model-labelled, and were known
-while `drive` was improved, so expect a lower share on new code.
+_NOTES = f"""The programs are in `bench/drive_bugs/`, and `BUG=name` plants a bug. They are an order
+service with a database, a queue and a remote call; fees with real amounts; and a quorum write with guards.
+The bugs were written for this project, and aimed at weak spots of release 0.5.0. They are model-labelled,
+and were known while `drive` was improved, so expect a lower share on new code.
 
 Each adapter asks for `operations` and `guards`. Each bug and seed is one `dsmc drive` with default options,
 except that `--minimise-runs 0` saves the time after a mismatch. A bug is *found* if the verdict is a

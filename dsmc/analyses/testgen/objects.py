@@ -248,9 +248,11 @@ class ObjectAdapter:
         except OperationMismatch as error:
             self._mismatch = error
             raise Abandoned from None
-        if outcome := outcome or (self._task and self._task.wait()):
-            return outcome
-        raise Abandoned
+        if outcome is None and self._task:
+            outcome = self._task.wait()
+        if outcome is None:
+            raise Abandoned
+        return outcome
 
     def take_choice(self, name: str) -> Any:
         """Return the next choice of a name in the current step."""

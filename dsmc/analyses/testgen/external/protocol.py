@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any, NamedTuple
@@ -56,8 +56,8 @@ class ProgramAdapter:
         self.request: dict[str, Any] = {}
         #: The labels, and the messages and actions of components, that the program has claimed.
         self._claimed: set[str] = set()
-        self.compares: set[str] = set()
-        self.unguarded: set[str] = set()
+        self.compares: Collection[str] = set()
+        self.unguarded: Collection[str] = set()
         #: The `id` of the request with which each handler of this run began.
         self._handlers: dict[Hashable, int] = {}
         self._disks: dict[SpecNode, Any] = {}
