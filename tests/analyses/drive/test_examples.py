@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -122,9 +121,7 @@ def test_the_order_service_conforms_and_needs_its_lock(tmp_path):
     assert (code, found["not_compared"]["components"]) == (0, [])
     build("order_service/service.js", folder, ("this.db.readForUpdate", "this.db.read"))
     reasons = "\n".join(report(*words)[1]["trace"]["reasons"])
-    assert re.sub(r"[12]", "", reasons) == re.sub(
-        r"[12]", "", find_blocks("services", "text")[0].strip()
-    )
+    assert reasons == find_blocks("services", "text")[0].strip()
 
 
 @needs_node

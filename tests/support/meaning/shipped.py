@@ -37,8 +37,7 @@ SIZES = {
     "multi_paxos": "const BALLOTS = 1",
     "op_based_set": "const OPERATIONS = 1",
     "op_based_set_reliable": "const OPERATIONS = 1",
-    "order_service": "const ORDERS = 1; const WORKERS = 1; const FAILURES = 0; const api.RETRIES = 0; "
-    "const bank.RETRIES = 0; const jobs.TIMEOUTS = 0; faults {}",
+    "order_service": "const FAILURES = 0; const api.RETRIES = 0; const bank.RETRIES = 0; faults {}",
     "ordered_messaging": "const PEERS = 2; const MESSAGES = 1",
     "outbox_sequence_gap": "",
     "paxos_refinement": "const PROPOSERS = 1",
