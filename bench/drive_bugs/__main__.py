@@ -99,7 +99,7 @@ def main(output: Path) -> None:
     for seed in _SEEDS:
         for program in _ROLES:
             bugs = list_bugs(program)
-            found = find_bugs(program, bugs + [""] * (seed == _SEEDS[0]), seed)
+            found = find_bugs(program, [""] * (seed == _SEEDS[0]) + bugs, seed)
             if "" in found:
                 raise click.ClickException(f"the correct {program} differs")
             missed = ", ".join(f"`{bug}`" for bug in bugs if bug not in found)
