@@ -109,6 +109,11 @@ class Tracker:
         }
 
     @property
+    def can_wait(self) -> bool:
+        """Can the code have a routine that waits while its node does something else, or crashes?"""
+        return self._driven.can_wait and bool(self._driven.routines)
+
+    @property
     def busy(self) -> list[Activation]:
         """The activations in whose middle the code of their node cannot do anything else, or crash."""
         return [one for one in self.running if one.is_busy or not self._driven.can_wait]

@@ -253,6 +253,8 @@ class Walker:
                     options = list(compress(options, allowed))
                 if tracker.busy:
                     options = self._continue_routines(state, options, tracker)
+                if tracker.can_wait and self.tried % 2:  # save the budget for the end of a handler
+                    options = [one for one in options if not one.victims or self._is_new(one)]
                 is_calm = interval > 1 and random.below(interval) > 0
                 option = self._select(state, options, schedule, number, is_calm=is_calm)
             if option is None:

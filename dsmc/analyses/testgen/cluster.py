@@ -416,8 +416,13 @@ class Cluster:
             one
             for one in effects
             if (node := self._names.node_by_name[one.node]) in self._active
-            and not (one.to and self._division.is_played(node, one.name))
+            and not (one.to and self._is_simulated(node, one.name))
         ]
+
+    def _is_simulated(self, node: SpecNode, message: str) -> bool:
+        """Does the spec send a message for the code? A node that has just crashed cannot be asked."""
+        is_port = (node.role, self._names.find_instance(message)) in self._played
+        return is_port or self._division.is_played(node, message)
 
     # ------------------------------------------------------------ comparison
 

@@ -64,7 +64,9 @@ def read_operations(
             current = port
         elif current and port.group == current.group:
             last, error = operations[-1], port.error * (port.phase is not Phase.RETURNS)
-            operations[-1] = last._replace(outcome=Outcome(last.name, next(iter(values), None), error))
+            operations[-1] = last._replace(
+                outcome=Outcome(last.name, next(iter(values), None), error)
+            )
             verb = split_qualified(last.name)[1]
             if port.component == DATABASE and (error or verb == "commit"):
                 transactions -= {port.group}

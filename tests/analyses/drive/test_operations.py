@@ -9,9 +9,11 @@ from dsmc import CodeMismatch, check_code
 
 #: An adapter whose `handle(r)` is a generator that yields each operation as a name and its arguments.
 STUBS = """
-HELLO, handlers, seen = {"compare": ["operations"]}, {}, set()
+HELLO, handlers, seen, waits_in = {"compare": ["operations"]}, {}, set(), None
 def step(r):
-    seen.add(r["op"])
+    global waits_in
+    seen.update([r["op"], (r["op"], waits_in)])
+    waits_in = None
     outcomes, number, a = r.get("outcomes"), r.get("handler", r["id"]), {"operations": []}
     if r["op"] in ("create", "crash", "restart"):
         return {}
@@ -24,7 +26,7 @@ def step(r):
             name, arguments = handler.throw(OSError(error)) if error else handler.send(outcome.get("result"))
             a["operations"].append({"name": name, "arguments": arguments})
             if not outcomes or outcomes[0]["name"] != name:
-                handlers[number] = handler
+                handlers[number], waits_in = handler, name
                 return a
             outcome = outcomes.pop(0)
     except StopIteration as end:
@@ -64,8 +66,10 @@ def handle(r):
 
 
 @pytest.mark.slow
-def test_overlapping_handlers_of_one_node_conform(drive):
-    result = drive(SHOP, STUBS + SERVE, "--role", "Shop", "--json", end="assert 'resume' in seen")
+def test_handlers_that_overlap_or_crash_after_a_call_conform(drive):
+    text, options = SHOP + "faults { restart Shop at most 1 }", ["--role", "Shop", "--runs", 30]
+    end = "assert {'resume', ('crash', 'db.write')} <= seen"
+    result = drive(text, STUBS + SERVE, *options, "--json", end=end)
     (report,) = json.loads(result.stdout)
     assert (result.exit_code, report["compared"]["operations"] > 10) == (0, True)
     assert report["not_compared"] == {"components": [], "cancellations": [], "guards": []}
