@@ -27,6 +27,8 @@ from dsmc.ir.faults import STOPPING
 
 #: The program counters that a step changes: their variables and places.
 _Thread: TypeAlias = frozenset[tuple[str, tuple[int, ...]]]
+#: The name of the choice to repeat an attempt of a remote call.
+_RETRY = "retry"
 
 
 class Driven(NamedTuple):
@@ -192,6 +194,10 @@ class Tracker:
         is_played = (activation.routine.role, port.group) in self._driven.played
         if port.waits and is_played and self._driven.can_wait:
             activation.paused, activation.is_busy = len(activation.events), False
+        elif (
+            port.phase is Phase.REPEATS and not is_played
+        ):  # the code's own component decides to resend
+            activation.events.append(Event(CHOICE, (True,), (t.BOOL,), _RETRY))
         elif port.phase is not Phase.BEGINS:  # the step may go on after the operation
             self._note_variables(activation, action)
 

@@ -291,3 +291,20 @@ role Shop {{ var seen: bool; on api.serve(_, order) {{ seen := order; return see
     code = "def step(r):\n    return {'result': True} if r['op'] == 'callback' else {}"
     result = drive(text, code, "--role", "Shop", "--runs", 20)
     assert "conforms (not compared: the cancellations of api)" in result.stdout
+
+
+@pytest.mark.slow
+def test_a_program_with_its_own_remote_calls_is_told_when_to_retry(drive):
+    text = f"""{IMPORTS}
+use bank: RemoteCall<Shop, Bank, bool, bool> {{ const RETRIES = 1 }}
+role Shop {{ var paid: bool; action pay when not paid {{ bank.call(Bank, true); paid := true }} }}
+role Bank {{ on bank.serve(_, _) {{ return true }} }}"""
+    code = """
+HELLO, seen = {"implements": ["bank.Reply"]}, []
+def step(r):
+    seen.extend(r.get("choices", []))
+    call = {"to": "Bank", "name": "bank.Call", "fields": {"number": 1, "request": True}}
+    return r["op"] == "action" and {"sent": [call] * (1 + len(r["choices"]))}
+"""
+    end = "assert {'name': 'retry', 'value': True} in seen"
+    assert drive(text, code, "--role", "Shop", end=end).exit_code == 0
