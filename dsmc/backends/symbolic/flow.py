@@ -7,6 +7,7 @@ analysis only has to follow data: a condition on an unknown forks the path, and 
 from __future__ import annotations
 
 from dsmc.backends.symbolic.statements import make_block
+from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -90,11 +91,25 @@ class Flow:
         return any(self._may_have_terms(part, tainted) for part in x.children(e))
 
 
-def find_unused_after_init(system: System) -> set[str]:
+def find_flow(system: System, narrow: int, few: int) -> Flow:
+    """Return the flow of a system. A search and its audit need it for several machines."""
+    known = _get_flows(system)
+    if (narrow, few) not in known:
+        known[narrow, few] = Flow(system, narrow, few)
+    return known[narrow, few]
+
+
+@cache_on_node
+def _get_flows(_: System) -> dict[tuple[int, int], Flow]:
+    return {}
+
+
+@cache_on_node
+def find_unused_after_init(system: System) -> frozenset[str]:
     """Return the variables that only the initialisation reads or writes."""
     used = list_conditions(system)
     for action in system.actions:
         used += (*head_of(action), *s.all_exprs(action.body))
     read = looked_at(used, {function.name: function for function in system.functions})
     written = (s.assigned(action.body) for action in system.actions)
-    return {variable.name for variable in system.variables}.difference(read, *written)
+    return frozenset(variable.name for variable in system.variables).difference(read, *written)

@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from dsmc.backends.symbolic.choosing import Chooser
 from dsmc.backends.symbolic.expressions import Expressions
-from dsmc.backends.symbolic.flow import Flow
+from dsmc.backends.symbolic.flow import find_flow
 from dsmc.backends.symbolic.operations import are_equal, differ_plainly
 from dsmc.backends.symbolic.paths import Condition, Explorer, Path, Term, UnsupportedError
 from dsmc.backends.symbolic.statements import Code, Compiler
@@ -52,7 +52,7 @@ class SymbolicMachine:
     ) -> None:
         self.system, self.explorer, self.narrow = system, explorer, narrow
         self.few = few = max(1, narrow // _FEW_IN_NARROW)
-        self.flow = Flow(system, narrow, narrow if explorer.is_eager else few)
+        self.flow = find_flow(system, narrow, narrow if explorer.is_eager else few)
         self.reported = reported = Reported(system, self.flow.observers, narrow)
         #: The type of each item of a state.
         self.types = (*(variable.type for variable in system.variables), reported.type)

@@ -33,7 +33,7 @@ _LOOKUP_WORK = 0.003
 
 
 def audit_search(
-    machine: SymbolicMachine, store: Store, hidden: set[str], claims: frozenset[int]
+    machine: SymbolicMachine, store: Store, hidden: frozenset[str], claims: frozenset[int]
 ) -> str:
     """Audit the states of the engine in Python. See `audit_by_runs`."""
     lookup, steps = _Lookup(machine, store, hidden), store.count // _STATES_PER_STEP
@@ -77,7 +77,7 @@ def audit_by_runs(
 class _Lookup:
     """Finds concrete states among the stored ones, apart from the `hidden` variables."""
 
-    def __init__(self, machine: SymbolicMachine, store: Store, hidden: set[str]) -> None:
+    def __init__(self, machine: SymbolicMachine, store: Store, hidden: frozenset[str]) -> None:
         self._machine, self._store = machine, store
         variables = machine.system.variables
         self._visible = [n for n, variable in enumerate(variables) if variable.name not in hidden]

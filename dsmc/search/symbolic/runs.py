@@ -53,7 +53,7 @@ class RunBuilder:
     """Builds runs of the `concrete` machine. It computes the `hidden` variables, such as observers."""
 
     def __init__(
-        self, machine: SymbolicMachine, store: Store, concrete: PythonMachine, hidden: set[str]
+        self, machine: SymbolicMachine, store: Store, concrete: PythonMachine, hidden: frozenset[str]
     ) -> None:
         self._machine, self._store, self._concrete, self._hidden = machine, store, concrete, hidden
 
