@@ -92,6 +92,7 @@ class _Writer:
             *self._write_condition("has_same_shape", rewritten.has_same_shape),
             *self._write_condition("has_same_values", rewritten.has_same_values),
             *self._write_code("list_slots", rewritten.list_slots),
+            *self._write_code("fill_slots", rewritten.fill_slots),
             *self._write_code("rename_handles", rewritten.rename_handles),
             *self._write_code("erase_handles", rewritten.erase_handles),
             *self._write_code("erase_hidden", rewritten.erase_hidden),
@@ -106,6 +107,7 @@ class _Writer:
             state_code += ["#define IS_SYMMETRIC", *canonical.lines(read_header("canonical.h"))]
         actions = [line for n in range(len(system.actions)) for line in self._write_action(n)]
         calls = [f"\taction_{number}(c, s);" for number in range(len(system.actions))]
+        delays = [] if rewritten.delay is None else [calls[rewritten.delay]]
         model = self._write_model("load" if channels else "0")
         lines = [
             *map(read_header, ("model.h", "values.h")),
@@ -118,6 +120,7 @@ class _Writer:
             read_header("handles.h"),
             *actions,
             *_write_function("void take_actions(ctx *c, const u64 *s)", calls),
+            *_write_function("void take_delay(ctx *c, const u64 *s)", delays),
             *model,
         ]
         return "\n".join(lines) + "\n"
@@ -133,6 +136,8 @@ class _Writer:
             "MOST_VALUES": MOST_VALUES,
             "MOST_ROUNDS": t.MAX_DENSE,
             "USES_ZONES": uses_zones,
+            "HAS_DELAYS": self._rewritten.delay is not None,
+            "FLAG_WORDS": len(system.properties) // 64 + 1,
             "UNDEFINED": _UNDEFINED,
             "WORDS": self._layout.words,
             "STORE_AT": self._layout.box_at[STORE.name],

@@ -51,6 +51,7 @@ class Primitive(enum.Enum):
     FIND_MAXIMUM = enum.auto()
     LIMIT_RANGE = enum.auto()
     ADD_SLOT = enum.auto()
+    TAKE_SLOT = enum.auto()
     RENAME_HANDLE = enum.auto()
     REFUSE = enum.auto()
 

@@ -26,6 +26,7 @@ from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
 from dsmc.ir.width import has_wide_integer, is_wide_domain
+from dsmc.reduce.delays.step import find_delay
 
 
 class Rewritten(NamedTuple):
@@ -37,8 +38,12 @@ class Rewritten(NamedTuple):
     system: y.System
     operations: list[Operation]
     may_be_nonlinear: bool
+    #: The number of the delay step, if there is one.
+    delay: int | None
     #: Passes each handle to `add_slot`. States of one shape have theirs in the same order.
     list_slots: s.Block
+    #: Gives a shape its handles from `take_slot`, in that order.
+    fill_slots: s.Block
     rename_handles: s.Block
     #: Sets each handle to 0, and empties the store.
     erase_handles: s.Block
@@ -107,7 +112,11 @@ class _Rewriter:
             replace(system, variables=(*variables, store)),
             ints.operations,
             ints.may_be_nonlinear,
+            source.actions.index(delay) if (delay := find_delay(source)) else None,
             tuple(self._list_slots()),
+            self._assign_held(
+                lambda e, of: self._map_handles(e, of, lambda _: Primitive.TAKE_SLOT.call())
+            ),
             self._assign_held(lambda e, of: self._map_handles(e, of, Primitive.RENAME_HANDLE.call)),
             (*self._assign_held(self._erase), *_assign_defaults([store])),
             _assign_defaults(v for v in variables if v.name in hidden),

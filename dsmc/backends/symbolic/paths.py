@@ -28,6 +28,7 @@ from dsmc.smt.linear.constraints import (
     name_unknown,
     select_connected,
 )
+from dsmc.smt.linear.differences import decide_differences
 from dsmc.smt.linear.exclusions import Quotient
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
@@ -111,8 +112,8 @@ class Path(NamedTuple):
 class Explorer:
     """Enumerates the paths through code that calls its methods, directly or through terms.
 
-    With `trusts_intervals`, Z3 is not asked about constraints that all bound one unknown. If it is
-    `eager`, a product or a division forks on an operand wherever that has at most `MOST_VALUES` values.
+    With `trusts_intervals`, Z3 is not asked about bounds on one form, or on differences of unknowns. If it
+    is `eager`, a product or a division forks on an operand wherever that has at most `MOST_VALUES` values.
     """
 
     def __init__(
@@ -225,6 +226,8 @@ class Explorer:
 
     def _is_feasible(self, constraints: Sequence[Constraint]) -> bool:
         intervals = collect_intervals(constraints)
+        if self._trusts_intervals and (is_feasible := decide_differences(intervals)) is not None:
+            return is_feasible
         if len(intervals) == 1 and not has_product(constraints[0].form):
             (interval,) = intervals.values()
             if self._trusts_intervals or not interval.is_empty:

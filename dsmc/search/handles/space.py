@@ -32,7 +32,8 @@ from dsmc.ir.types import Type, Value
 from dsmc.ir.width import NARROW
 from dsmc.reduce.symmetry.permute import Symmetric, permuted_state
 from dsmc.search.goal import Goal
-from dsmc.search.handles.guided import GuidedSpace, SymbolicState
+from dsmc.search.handles.backward import SymbolicState
+from dsmc.search.handles.guided import GuidedSpace
 from dsmc.search.handles.memory import Memory
 from dsmc.search.handles.oracle import Oracle
 from dsmc.search.native import binding
@@ -49,8 +50,8 @@ _SLICE = 0.05
 #: A smaller level has one thread (`PARALLEL` in `runtime/search.h`), so it can pause at fixed counts.
 _SMALL_LEVEL = 4096
 #: The work of a character of generated C, of a transition, of a question apart from the solver, of
-#: comparing two regions, and of a pause.
-_CHARACTER, _TRANSITION, _QUESTION, _COMPARISON, _PAUSE = 1e-6, 1e-6, 4e-5, 3e-8, 2e-4
+#: comparing two regions, of an attempt to unite them, and of a pause.
+_CHARACTER, _TRANSITION, _QUESTION, _COMPARISON, _UNION, _PAUSE = 1e-6, 1e-6, 4e-5, 3e-8, 5e-7, 2e-4
 #: Unbounded growth is first looked for above this many messages. Each look follows a run in Python.
 _FIRST_LOAD = 6
 #: The audit takes one more step for so many stored states.
@@ -275,7 +276,8 @@ class HandleSpace(StateSpace):
 
     def measure_region_work(self) -> float:
         """Return the work on constraints, which grows without bound in a loop that does not close."""
-        comparing = _COMPARISON * self.search.measure_covering().comparisons
+        covering = self.search.measure_covering()
+        comparing = _COMPARISON * covering.comparisons + _UNION * covering.unions
         return self._resolver.work + comparing + _PAUSE * self._pauses
 
     def measure_effort(self) -> Effort:

@@ -159,7 +159,7 @@ class TurnSpace(StateSpace):
 
     def _may_loop(self) -> bool:
         assert self._compiled
-        return self._compiled.search.measure_covering().longest >= _MANY_REGIONS
+        return self._compiled.search.measure_covering().most >= _MANY_REGIONS
 
     def _find_python_share(self) -> float:
         """Return the work that Python may have done by now."""

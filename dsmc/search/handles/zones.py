@@ -16,13 +16,12 @@ from dsmc.smt.linear.constraints import (
     AT_MOST,
     DIFFERENT,
     Constraint,
-    Form,
     Linear,
     collect_intervals,
     list_unknowns,
     name_unknown,
 )
-from dsmc.smt.linear.products import UNKNOWNS
+from dsmc.smt.linear.differences import is_difference
 
 #: The most nodes of a zone, and the bound on their values, as in C.
 _MOST_NODES, _LARGEST = 32, 1 << 59
@@ -62,10 +61,10 @@ def read_zone(words: Sequence[int]) -> tuple[Condition, tuple[Linear, ...]]:
 
 def write_zone(terms: Sequence[Linear], constraints: Sequence[Constraint]) -> list[int] | None:
     """Return the zone that has exactly the values of some terms, or None if they plainly form none."""
-    is_simple = all(len(term.form) < 2 and _is_difference(term.form) for term in terms)
+    is_simple = all(len(term.form) < 2 and is_difference(term.form) for term in terms)
     if not is_simple or len(terms) >= _MOST_NODES:
         return None
-    if not all(_is_difference(one.form) and one.relation is not DIFFERENT for one in constraints):
+    if not all(is_difference(one.form) and one.relation is not DIFFERENT for one in constraints):
         return None
     nodes = {unknown: n for n, unknown in enumerate(sorted(list_unknowns(constraints)), 1)}
     span = range(len(nodes) + 1)
@@ -85,9 +84,3 @@ def write_zone(terms: Sequence[Linear], constraints: Sequence[Constraint]) -> li
     ]
     matrix = [bounds[i][j] + own - other for i, own in placed for j, other in placed]
     return [len(placed), *map(int, matrix)] if all(abs(one) < _LARGEST for one in matrix) else None
-
-
-def _is_difference(form: Form) -> bool:
-    return [weight for unknown, weight in form if unknown < UNKNOWNS] == [1, -1][
-        : len(form)
-    ] and len(form) < 3

@@ -53,7 +53,11 @@ class RunBuilder:
     """Builds runs of the `concrete` machine. It computes the `hidden` variables, such as observers."""
 
     def __init__(
-        self, machine: SymbolicMachine, store: Store, concrete: PythonMachine, hidden: frozenset[str]
+        self,
+        machine: SymbolicMachine,
+        store: Store,
+        concrete: PythonMachine,
+        hidden: frozenset[str],
     ) -> None:
         self._machine, self._store, self._concrete, self._hidden = machine, store, concrete, hidden
 
@@ -107,7 +111,7 @@ class RunBuilder:
         nodes = hit.list_nodes()
         undo: list[Permutation] = [{}]
         for node in nodes:
-            undo.append(_compose_inverse(undo[-1], node.permutation))
+            undo.append(compose_inverse(undo[-1], node.permutation))
         for path, back in zip((*(node.path for node in nodes), hit.path), undo, strict=True):
             self._concrete.offer(
                 [
@@ -163,7 +167,7 @@ def _shift(value: Linear, by: int) -> Linear:
     return Linear(shift_form(value.form, by), value.offset)
 
 
-def _compose_inverse(undo: Permutation, applied: Permutation) -> Permutation:
+def compose_inverse(undo: Permutation, applied: Permutation) -> Permutation:
     """Return the permutation that reverses `applied`, and then does `undo`."""
     composed: dict[Named, tuple[int, ...]] = dict(undo)
     for of, names in applied.items():

@@ -91,6 +91,11 @@ class Shapes:
         slots: list[Linear] = []
         return Piece(self._number(blank(value, slots)), tuple(slots))
 
+    def split_state(self, state: Values) -> tuple[Shape, Slots]:
+        """Split the values of all variables, without a permutation."""
+        pieces = [self.split(*item) for item in enumerate(state)]
+        return tuple([p.number for p in pieces]), tuple([slot for p in pieces for slot in p.slots])
+
     def cut(self, shape: Shape, slots: Slots) -> list[Piece]:
         """Divide the slots of a state among its variables."""
         pieces, start = [], 0

@@ -42,7 +42,7 @@ BATCH, _BATCH_WORK = 32, 0.25
 #: So many of the states with the most messages are made concrete, to look for unbounded growth.
 _SUSPECTS = 4
 #: The number in place of an action's for the initialisation.
-_INIT = -1
+INIT = -1
 _WIDENED = "the values of a loop were widened, so the states include some that may be unreachable"
 _STARTED_OVER = (
     "the symbolic engine met {}, so it started over and tried each value of the factors, divisors and"
@@ -59,6 +59,8 @@ class SymbolicSpace(StateSpace):
     """
 
     has_fixed_batches = True
+    #: A report counts the branches that Z3 has pruned, so a search asks Z3 about each.
+    _trusts_intervals = False
 
     def __init__(
         self,
@@ -89,7 +91,8 @@ class SymbolicSpace(StateSpace):
 
     def _prepare(self, narrow: int, *, eager: bool) -> None:
         """Set up a search without states."""
-        self.machine = SymbolicMachine(self._system, Explorer(LinearSolver(), eager=eager), narrow)
+        explorer = Explorer(LinearSolver(), trusts_intervals=self._trusts_intervals, eager=eager)
+        self.machine = SymbolicMachine(self._system, explorer, narrow)
         self.states = (WideningStore if self._widens else Store)(self.machine, self._symmetric)
         self._judge = Judge(self.machine, self._goal)
         self._is_within = self.machine.compile_test(self._system.within)
@@ -132,11 +135,11 @@ class SymbolicSpace(StateSpace):
     def _store_each_initial(self) -> Iterator[None]:
         """Yield after each path through the initialisation."""
         variables = self._system.variables
-        for path in self._sort_out(None, _INIT, self.machine.list_initial()):
+        for path in self._sort_out(None, INIT, self.machine.list_initial()):
             *values, reported = path.result[0]
             pairs = zip(variables, values, strict=True)
             kept = (t.default(v.type) if v.name in self._unused else value for v, value in pairs)
-            self._store(None, _INIT, path, (*kept, reported))
+            self._store(None, INIT, path, (*kept, reported))
             yield
 
     def advance(self, control: BatchControl) -> Event:
@@ -316,7 +319,7 @@ class SymbolicSpace(StateSpace):
     # ------------------------------------------------------------ what the engine cannot do
 
     def _locate(self, action: int) -> Span:
-        if action == _INIT:
+        if action == INIT:
             return next((statement.span for statement in self._system.init), NOWHERE)
         return self._system.actions[action].span
 

@@ -1,19 +1,25 @@
 /* Subsumption: at the end of a level, a new state is dropped if another one with its shape covers it.
  *
+ * The regions of a shape are united where that is exact, so that they stay few. The states remain as they are.
+ *
  * A shape is found by its exact key. A dropped state stays in the visited set, so it is never new again. The
  * new states of a shape are taken in the order of their ranks, so the result does not depend on the threads.
  */
 #include "search.h"
 #include "values.h"
 
-/* A state in the chain of its shape. Each entry is three words of `covering.entries`, and is numbered from 1. */
+/* A state in the chain of its shape. The entries are in `covering.entries`, and are numbered from 1. */
 typedef struct entry {
 	u64 key;
-	u64 next;   /* an earlier state of the shape; 0: none; DROPPED: this one is in no chain */
-	u64 region; /* its place in `covering.regions`, from 1; 0: it has not been needed yet */
+	u64 next;   /* an earlier state of the shape; 0: none; DROPPED: another state covers this one */
+	box *region; /* its own, or a union with others; NULL: it has not been needed yet, or is no longer */
+	u64 count;  /* the states of the shape so far */
 } entry;
 
+#define ENTRY_WORDS (sizeof(entry) / sizeof(u64))
 #define DROPPED (~0ull)
+/* A new region is tried for a union with so many of the latest ones. */
+#define MOST_TRIES 64
 /* The time limit is checked after so many states. */
 #define COVER_POLL 256
 
@@ -72,30 +78,58 @@ static void poll_limits(worker *w, u64 done)
 		w->c.abandon(&w->c);
 }
 
-/* Return the region of an entry, which must have been described. */
-static inline const box *get_region(const search *s, u64 number)
+/* Give an entry a copy of a region, or with NULL none. */
+static void set_region(worker *w, entry *one, const box *region)
 {
-	return (const box *)(s->covering.regions.at + get_entry(s, number)->region - 1);
+	box *copied = region ? allocate((1 + region->count) * sizeof(u64)) : NULL;
+	if (region && !copied)
+		no_more(w);
+	if (region)
+		copy((u64 *)copied, (const u64 *)region, 1 + region->count);
+	deallocate(one->region);
+	one->region = copied;
 }
 
-static void describe_entry(worker *w, u64 number)
+static const box *get_region(worker *w, u64 number)
 {
-	search *s = w->s;
-	entry *one = get_entry(s, number);
-	if (one->region)
-		return;
-	load_state(w, one->key);
-	const box *region = s->m->subsumption->find_region(&w->c, w->state);
-	u64 place = s->covering.regions.count + 1;
-	append_words(w, &s->covering.regions, (const u64 *)region, 1 + region->count);
-	one->region = place;
+	entry *one = get_entry(w->s, number);
+	if (!one->region) {
+		load_state(w, one->key);
+		set_region(w, one, w->s->m->subsumption->find_region(&w->c, w->state));
+	}
+	return one->region;
 }
 
 static int covers_entry(worker *w, u64 outer, u64 inner)
 {
+	w->s->covering.comparisons++;
+	return w->s->m->subsumption->covers(&w->c, get_region(w, outer), get_region(w, inner));
+}
+
+/* Take the entry that a link refers to out of its chain. */
+static entry *unlink_entry(worker *w, u64 *link)
+{
+	entry *one = get_entry(w->s, *link);
+	*link = one->next;
+	set_region(w, one, NULL);
+	return one;
+}
+
+/* Let the region of a new entry absorb those of a chain with which it has an exact union. */
+static void unite_with_chain(worker *w, u64 *chain, entry *added)
+{
 	search *s = w->s;
-	s->covering.comparisons++;
-	return s->m->subsumption->covers(&w->c, get_region(s, outer), get_region(s, inner));
+	u32 tries = 0;
+	for (u64 *link = chain; *link && tries < MOST_TRIES; s->covering.unions++) {
+		reset_room(w);
+		const box *united = s->m->subsumption->unite(&w->c, get_region(w, *link), added->region);
+		if (united) {
+			set_region(w, added, united);
+			unlink_entry(w, link);
+			link = chain, tries = 0;
+		} else
+			link = &get_entry(s, *link)->next, tries++;
+	}
 }
 
 /* Add a new entry to a chain, unless one in it covers it. It replaces those that it covers, if they are new
@@ -103,25 +137,24 @@ static int covers_entry(worker *w, u64 outer, u64 inner)
 static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 {
 	search *s = w->s;
-	u64 length = 1;
-	get_entry(s, number)->next = DROPPED;
-	for (u64 other = *chain; other; other = get_entry(s, other)->next, length++) {
-		describe_entry(w, other);
-		if (covers_entry(w, other, number))
+	entry *added = get_entry(s, number);
+	for (u64 other = *chain; other; other = get_entry(s, other)->next)
+		if (covers_entry(w, other, number)) {
+			set_region(w, added, NULL);
+			added->next = DROPPED;
 			return;
-	}
-	for (u64 *link = chain; *link >= first;) {
-		entry *other = get_entry(s, *link);
-		if (covers_entry(w, number, *link)) {
-			*link = other->next;
-			other->next = DROPPED;
-		} else
-			link = &other->next;
-	}
-	get_entry(s, number)->next = *chain;
+		}
+	added->count = *chain ? get_entry(s, *chain)->count + 1 : 1;
+	if (added->count > s->covering.most)
+		s->covering.most = added->count;
+	for (u64 *link = chain; *link >= first;)
+		if (covers_entry(w, number, *link))
+			unlink_entry(w, link)->next = DROPPED;
+		else
+			link = &get_entry(s, *link)->next;
+	unite_with_chain(w, chain, added);
+	added->next = *chain;
 	*chain = number;
-	if (length > s->covering.longest)
-		s->covering.longest = length;
 }
 
 /* Take the new entries from the front of a chain, and add them again in the order of their ranks. */
@@ -130,10 +163,9 @@ static void filter_chain(worker *w, u64 *chain, u64 first)
 	search *s = w->s;
 	list *sorted = &s->covering.sorted;
 	for (sorted->count = 0; *chain >= first; *chain = get_entry(s, *chain)->next) {
-		describe_entry(w, *chain);
 		append_words(w, sorted, chain, 1);
-		u64 rank = get_region(s, *chain)->item[0], at = sorted->count - 1;
-		for (; at && get_region(s, sorted->at[at - 1])->item[0] > rank; at--)
+		u64 rank = get_region(w, *chain)->item[0], at = sorted->count - 1;
+		for (; at && get_region(w, sorted->at[at - 1])->item[0] > rank; at--)
 			sorted->at[at] = sorted->at[at - 1];
 		sorted->at[at] = *chain;
 	}
@@ -148,15 +180,15 @@ OWN_FRAME static void filter_level(worker *w)
 	search *s = w->s;
 	covering *known = &s->covering;
 	u64 begin = s->level_at.at[s->level_at.count - 1], count = s->states.count - begin;
-	u64 first = known->entries.count / 3 + 1, *keys = s->states.at + begin;
+	u64 first = known->entries.count / ENTRY_WORDS + 1, *keys = s->states.at + begin;
 	known->shared.count = 0;
 	for (u64 i = 0; i < count; i++) {
 		poll_limits(w, i);
 		load_state(w, keys[i]);
 		s->m->subsumption->find_shape(&w->c, w->state, w->form);
 		u64 shape = key_of(w, w->form), *chain = add_key(w, &known->shapes, shape);
-		u64 words[3] = {keys[i], *chain, 0};
-		append_words(w, &known->entries, words, 3);
+		u64 words[ENTRY_WORDS] = {keys[i], *chain, 0, 1};
+		append_words(w, &known->entries, words, ENTRY_WORDS);
 		if (*chain && (*chain < first || !get_entry(s, *chain)->next))
 			append_words(w, &known->shared, &shape, 1);
 		*chain = first + i;
@@ -190,18 +222,20 @@ void close_covering(search *s)
 	covering *known = &s->covering;
 	deallocate(known->shapes.slot);
 	deallocate(known->outlines.slot);
+	for (u64 number = known->entries.count / ENTRY_WORDS; number; number--)
+		deallocate(get_entry(s, number)->region);
 	list_free(&known->entries);
-	list_free(&known->regions);
 	list_free(&known->shared);
 	list_free(&known->sorted);
 	list_free(&known->alike);
 }
 
-/* How often two regions have been compared, and the most regions of one shape. */
+/* How often two regions have been compared, and tried for a union; the most states of one shape. */
 void dsmc_covering(const search *s, u64 *numbers)
 {
 	numbers[0] = s->covering.comparisons;
-	numbers[1] = s->covering.longest;
+	numbers[1] = s->covering.unions;
+	numbers[2] = s->covering.most;
 }
 
 /* ---- the audit, which uses none of the above but the map */

@@ -123,21 +123,28 @@ static void close_state(ctx *c, u64 *state)
 		rename_handles(c, state, state);
 }
 
+static inline void keep_successor(ctx *c)
+{
+	c->out += WORDS;
+	if (c->out >= c->end)
+		c->full(c);
+}
+
 /* Add the state at `c->out` to the successors. As in the other engines, the part of it that is outside the
  * state constraint is only evaluated. */
 static void add_successor(ctx *c, const u64 *s)
 {
+	workspace *w = WORKSPACE(c);
 	u64 *next = c->out;
 	int is_inside = recover(c, is_within(c, s, next)) == 1;
 	arrange_names(c, next);
 	close_state(c, next);
-	if (!is_inside) {
+	if (is_inside && w->collected)
+		w->collected = box_push(c, w->collected, next, WORDS);
+	else if (is_inside)
+		keep_successor(c);
+	else if (!w->is_delaying)
 		c->beyond(c, next);
-		return;
-	}
-	c->out = next + WORDS;
-	if (c->out >= c->end)
-		c->full(c);
 }
 
 /* Return the constraints of the current path as a store. A zone is projected onto the state's unknowns. */
@@ -265,37 +272,6 @@ static void look(ctx *c, const u64 *s)
 	judge_state(c, s, INVARIANT | WITNESS);
 }
 
-static void take_actions(ctx *c, const u64 *s);
-
-static void expand(ctx *c, const u64 *s)
-{
-	workspace *w = WORKSPACE(c);
-	w->resting = 0;
-	for (const property *one = properties; one->kind; one++)
-		if (is_wanted(c, one->number))
-			w->resting |= one->kind & (AT_REST | DEADLOCKED);
-	w->moves = box_new(c, 0, 2);
-	take_actions(c, s);
-	judge_state(c, s, w->resting);
-}
-
-static void initial(ctx *c)
-{
-	u64 s[WORDS];
-	box *empty = allocate_zone(c, 1);
-	empty->item[1] = WORKSPACE(c)->resting = 0;
-	write_defaults(s);
-	s[STORE_AT] = WORD(empty);
-	restart(c);
-	do {
-		int result = initialise(c, s, begin_step(c, s));
-		if (result == UNDEFINED)
-			record_error(c);
-		if (result == 1)
-			add_successor(c, s);
-	} while (again(c));
-}
-
 /* ---- subsumption */
 
 static void find_shape(ctx *c, const u64 *s, u64 *shape)
@@ -314,17 +290,28 @@ static void find_outline(ctx *c, const u64 *s, u64 *outline)
 /* The words of a region. The slots are followed by the store. */
 enum { REGION_RANK, REGION_COUNT, REGION_SLOTS };
 
+static box *make_region(ctx *c, const i64 *slot, u32 slots, const box *store)
+{
+	box *made = box_new(c, REGION_SLOTS + slots + store->count, 1);
+	made->count = made->room;
+	made->item[REGION_COUNT] = slots;
+	copy(made->item + REGION_SLOTS, (const u64 *)slot, slots);
+	copy(made->item + REGION_SLOTS + slots, store->item, store->count);
+	return made;
+}
+
+static inline const u64 *get_store(const box *region)
+{
+	return region->item + REGION_SLOTS + region->item[REGION_COUNT];
+}
+
 static const box *find_region(ctx *c, const u64 *s)
 {
 	workspace *w = WORKSPACE(c);
 	const box *store = BOX(s[STORE_AT]);
 	w->slots = 0;
 	list_slots(c, s, (u64 *)s);
-	box *made = box_new(c, REGION_SLOTS + w->slots + store->count, 1);
-	made->count = made->room;
-	made->item[REGION_COUNT] = w->slots;
-	copy(made->item + REGION_SLOTS, (const u64 *)w->slot, w->slots);
-	copy(made->item + REGION_SLOTS + w->slots, store->item, store->count);
+	box *made = make_region(c, w->slot, w->slots, store);
 	/* The numbers that Python has given depend on the threads. */
 	u32 repeatable = is_zone(store->item) ? made->count : REGION_SLOTS + w->slots + STORE_RANK + 1;
 	u64 rank = 0;
@@ -336,14 +323,19 @@ static const box *find_region(ctx *c, const u64 *s)
 	return made;
 }
 
+/* Return the difference that a handle names in a stored zone. */
+static inline difference read_handle(i64 handle)
+{
+	return handle < SMALL ? make_difference(0, 0, handle) : make_difference((u32)(handle - SMALL) + 1, 0, 0);
+}
+
 /* Return whether a zone contains the values of some handles of another. */
 static int zone_covers(const zone *outer, const zone *inner, const i64 *handles)
 {
 	difference terms[MOST_NODES];
-	terms[0] = make_difference(0, 0, 0);
+	terms[0] = read_handle(0);
 	for (u32 i = 1; i < outer->nodes; i++) {
-		i64 handle = handles[i - 1];
-		terms[i] = handle < SMALL ? make_difference(0, 0, handle) : make_difference((u32)(handle - SMALL) + 1, 0, 0);
+		terms[i] = read_handle(handles[i - 1]);
 		for (u32 j = 0; j < i; j++)
 			if (bound_gap(inner, terms[i], terms[j]) > BOUND(outer, i, j)
 			    || bound_gap(inner, terms[j], terms[i]) > BOUND(outer, j, i))
@@ -355,8 +347,8 @@ static int zone_covers(const zone *outer, const zone *inner, const i64 *handles)
 /* Return true only if each value of the `inner` region is in the `outer` one. Both have the same shape. */
 static int covers(ctx *c, const box *outer, const box *inner)
 {
-	u32 slots = (u32)outer->item[REGION_COUNT], head = REGION_SLOTS + slots;
-	const u64 *outer_store = outer->item + head, *inner_store = inner->item + head;
+	u32 head = REGION_SLOTS + (u32)outer->item[REGION_COUNT];
+	const u64 *outer_store = get_store(outer), *inner_store = get_store(inner);
 	u32 terms = is_zone(outer_store) ? (u32)outer_store[0] - 1 : outer->count - head - STORE_TERMS;
 	u64 words[2 + MOST_TERMS];
 	i64 *matched = (i64 *)words + 2; /* for each outer term, the inner handle in its slots */
@@ -378,4 +370,123 @@ static int covers(ctx *c, const box *outer, const box *inner)
 	return (int)ask_about(c, ASK_COVERS, words, 2 + terms);
 }
 
-static const subsumption regions = {sizeof(workspace), find_shape, find_region, covers, find_outline};
+/* Return the region that has exactly the values of two others, or NULL unless they are zones with such a union. */
+static const box *unite(ctx *c, const box *first, const box *second)
+{
+	if (!is_zone(get_store(first)) || !is_zone(get_store(second)))
+		return 0;
+	u32 slots = (u32)first->item[REGION_COUNT], nodes = 1;
+	i64 left[MOST_NODES], right[MOST_NODES], *united = WORKSPACE(c)->slot;
+	for (u32 i = 0; i < slots; i++) { /* each distinct pair of handles gets a node */
+		i64 a = (i64)first->item[REGION_SLOTS + i], b = (i64)second->item[REGION_SLOTS + i];
+		united[i] = a;
+		if (a == b && a < SMALL)
+			continue;
+		u32 node = 1;
+		while (node < nodes && (left[node] != a || right[node] != b))
+			node++;
+		if (node == MOST_NODES)
+			return 0;
+		nodes += node == nodes;
+		left[node] = a, right[node] = b, united[i] = SMALL + node - 1;
+	}
+	box *stores[2];
+	zone zones[2];
+	for (u32 side = 0; side < 2; side++) {
+		difference terms[MOST_NODES];
+		zone own = view_zone(get_store(side ? second : first));
+		for (u32 node = 0; node < nodes; node++)
+			terms[node] = read_handle(!node ? 0 : side ? right[node] : left[node]);
+		zones[side] = view_zone((stores[side] = project_zone(c, &own, terms, nodes))->item);
+	}
+	if (has_gap(&zones[0], &zones[1]))
+		return 0;
+	for (u32 i = 0; i < nodes; i++)
+		for (u32 j = 0; j < nodes; j++)
+			BOUND(&zones[0], i, j) = bound_hull(&zones[0], &zones[1], i, j);
+	return make_region(c, united, slots, stores[0]);
+}
+
+/* Give a shape the values of a region that is a zone. */
+static void set_region(ctx *c, u64 *shape, const box *region)
+{
+	workspace *w = WORKSPACE(c);
+	zone values = view_zone(get_store(region));
+	copy((u64 *)w->slot, region->item + REGION_SLOTS, (u32)region->item[REGION_COUNT]);
+	w->slots = 0;
+	fill_slots(c, shape, shape);
+	shape[STORE_AT] = WORD(pack_zone(c, &values, values.nodes));
+}
+
+/* ---- what the search calls */
+
+static void take_actions(ctx *c, const u64 *s);
+static void take_delay(ctx *c, const u64 *s);
+
+/* Write a state to `c->out`, enlarged by the results of its delay step as far as their union is a zone.
+ *
+ * Otherwise each step would be taken both at once and after a delay, and every combination would have its own
+ * zone. What the delay step decides is ignored here, because it is taken again when the state is expanded.
+ */
+static void include_delays(ctx *c, const u64 *s)
+{
+	workspace *w = WORKSPACE(c);
+	u64 *flags = c->flags, ignored[FLAG_WORDS], count = c->count, shape[WORDS], other[WORDS];
+	c->flags = ignored;
+	w->collected = box_new(c, 0, WORDS), w->is_delaying = 1, w->resting = 0;
+	take_delay(c, s);
+	c->flags = flags, c->count = count;
+	const box *united = 0;
+	for (u32 i = 0; i < w->collected->count; i++) {
+		const u64 *later = w->collected->item + i * WORDS;
+		find_shape(c, s, shape);
+		find_shape(c, later, other);
+		if (has_same_shape(c, shape, other)) {
+			const box *own = united ? united : find_region(c, s), *larger = unite(c, own, find_region(c, later));
+			united = larger ? larger : united;
+		}
+	}
+	copy(c->out, united ? shape : s, WORDS);
+	if (united)
+		set_region(c, c->out, united);
+}
+
+static void expand(ctx *c, const u64 *s)
+{
+	workspace *w = WORKSPACE(c);
+	w->resting = 0;
+	for (const property *one = properties; one->kind; one++)
+		if (is_wanted(c, one->number))
+			w->resting |= one->kind & (AT_REST | DEADLOCKED);
+	w->moves = box_new(c, 0, 2);
+	w->collected = HAS_DELAYS ? box_new(c, 0, WORDS) : 0;
+	w->is_delaying = 0;
+	take_actions(c, s);
+	judge_state(c, s, w->resting);
+	const box *collected = w->collected;
+	for (u32 i = 0; collected && i < collected->count; i++) {
+		include_delays(c, collected->item + i * WORDS);
+		keep_successor(c);
+	}
+}
+
+static void initial(ctx *c)
+{
+	u64 s[WORDS];
+	box *empty = allocate_zone(c, 1);
+	workspace *w = WORKSPACE(c);
+	empty->item[1] = w->resting = w->is_delaying = 0;
+	w->collected = 0;
+	write_defaults(s);
+	s[STORE_AT] = WORD(empty);
+	restart(c);
+	do {
+		int result = initialise(c, s, begin_step(c, s));
+		if (result == UNDEFINED)
+			record_error(c);
+		if (result == 1)
+			add_successor(c, s);
+	} while (again(c));
+}
+
+static const subsumption regions = {sizeof(workspace), find_shape, find_region, covers, unite, find_outline};

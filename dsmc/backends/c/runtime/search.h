@@ -121,9 +121,9 @@ typedef struct key_map {
 /* What `cover.c` knows of the stored states. */
 typedef struct covering {
 	key_map shapes;          /* the latest entry of each shape */
-	list entries, regions;
+	list entries;
 	list shared, sorted;     /* of the last level: the shapes with several entries; the new entries of one */
-	u64 comparisons, longest;
+	u64 comparisons, unions, most;
 	key_map outlines;        /* for `dsmc_match` */
 	list alike;
 } covering;

@@ -41,6 +41,8 @@ typedef struct workspace {
 	i64 renamed[MOST_TERMS]; /* for each term of the path, its handle in the next state */
 	u32 resting;             /* the kinds of rest in which the expanded state may still be */
 	box *moves;              /* pairs: the store of a step that needs certain values, and the kinds it prevents */
+	box *collected;          /* the successors that wait for `include_delays`; NULL: they go to `out` at once */
+	u32 is_delaying;         /* is that taking the delay step? */
 } workspace;
 
 #define WORKSPACE(c) ((workspace *)(c)->workspace)
@@ -344,14 +346,24 @@ static u64 is_equal(ctx *c, i64 a, i64 b)
 	return (u64)apply_operation(c, DO_EQUAL, a, b);
 }
 
+/* Return whether one handle is the least of two. A tie needs no fork, because either will do. */
+static u64 is_least(ctx *c, i64 a, i64 b)
+{
+	path *p = get_path(c);
+	difference gap;
+	if (find_gap(p, a, b, &gap) && find_lowest(&p->zone, gap) >= 0)
+		return 0;
+	return is_at_most(c, a, b);
+}
+
 static i64 take_least(ctx *c, i64 a, i64 b)
 {
-	return is_at_most(c, a, b) ? a : b;
+	return is_least(c, a, b) ? a : b;
 }
 
 static i64 take_greatest(ctx *c, i64 a, i64 b)
 {
-	return is_at_most(c, b, a) ? a : b;
+	return is_least(c, b, a) ? a : b;
 }
 
 /* Return a handle, or fail with a range error if it is below another. */
@@ -450,6 +462,12 @@ static i64 add_slot(ctx *c, i64 handle)
 	if (w->slots == MOST_SLOTS)
 		refuse(c);
 	return w->slot[w->slots++] = handle;
+}
+
+static i64 take_slot(ctx *c)
+{
+	workspace *w = WORKSPACE(c);
+	return w->slot[w->slots++];
 }
 
 static i64 rename_handle(ctx *c, i64 handle)

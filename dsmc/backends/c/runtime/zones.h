@@ -171,6 +171,25 @@ static box *project_zone(ctx *c, const zone *z, const difference *terms, u32 cou
 	return made;
 }
 
+static inline i64 bound_hull(const zone *a, const zone *b, u32 i, u32 j)
+{
+	return BOUND(a, i, j) > BOUND(b, i, j) ? BOUND(a, i, j) : BOUND(b, i, j);
+}
+
+/* Return whether the smallest zone around two others has a point that exceeds a bound of each (Bagnara, Hill
+ * and Zaffanella, "Exact Join Detection for Convex Polyhedra and Other Numerical Abstractions", 2010). */
+static int has_gap(const zone *a, const zone *b)
+{
+	for (u32 i = 0; i < a->nodes; i++)
+		for (u32 j = 0; j < a->nodes; j++)
+			for (u32 k = 0; k < a->nodes && BOUND(a, i, j) < BOUND(b, i, j); k++)
+				for (u32 l = 0; l < a->nodes; l++)
+					if (BOUND(b, k, l) < BOUND(a, k, l)
+					    && BOUND(a, i, j) + BOUND(b, k, l) + 2 <= bound_hull(a, b, i, l) + bound_hull(a, b, k, j))
+						return 1;
+	return 0;
+}
+
 /* Return whether a zone has a point outside some others, which are in boxes and have the same nodes. */
 static int has_point_outside(ctx *c, const zone *z, const u64 *others, u32 count)
 {

@@ -90,8 +90,10 @@ class Covering(NamedTuple):
     """The effort of subsumption in a search whose states stand for many (`runtime/cover.c`)."""
 
     comparisons: int
-    #: The most regions of one shape.
-    longest: int
+    #: The attempts to unite two regions.
+    unions: int
+    #: The most states of one shape.
+    most: int
 
 
 class Extent(NamedTuple):
