@@ -135,6 +135,7 @@ fuzz: $(DEV)
 	$(BIN)/python -m tests.support.fuzz $(FLAGS); status=$$?; \
 	  $(BIN)/python -m tests.support.meaning $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.symbolic $(FLAGS) || status=1; \
+	  $(BIN)/python -m tests.support.symbolic --in-c $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.laws $(FLAGS) && exit $$status
 
 test-many: $(DEV)

@@ -41,6 +41,16 @@ def measure_work() -> float:
 
 
 @contextmanager
+def meter_apart() -> Iterator[None]:
+    """Measure the work of a block from zero, and leave it out of the thread's total."""
+    outer, _meter.total = _meter.total, 0.0
+    try:
+        yield
+    finally:
+        _meter.total = outer
+
+
+@contextmanager
 def limit_work(work: float) -> Iterator[Allowance]:
     """Give a block an allowance. The code in it asks `is_out_of_work` before any optional work."""
     outer, _meter.allowance = _meter.allowance, Allowance(_meter.total + work)

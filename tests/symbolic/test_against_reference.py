@@ -13,7 +13,7 @@ from tests.support.generator.shapes.amounts import HISTORIES, write_valued_histo
 from tests.support.laws.corpus import list_files, list_small_specs
 from tests.support.laws.subject import MAX_STATES, open_subject
 from tests.support.symbolic import __main__ as command
-from tests.support.symbolic.compare import compare_engines, has_integer_choice
+from tests.support.symbolic.compare import compare_engines, compare_handles, has_integer_choice
 from tests.support.symbolic.trial import MAX_SKIPPED, run_trial
 
 #: The shipped files with an integer choice. `make test-many` checks that no other has one.
@@ -169,6 +169,7 @@ def test_shipped_models(name):
             system = compile_job(subject.job)
         if has_integer_choice(system):
             compare_engines(system, max_states=MAX_STATES)
+            compare_handles(system, max_states=MAX_STATES)
             compared += 1
     assert bool(compared) == (name in CHOOSING)
 

@@ -266,8 +266,8 @@ class Expressions:
 
     def rewrite_domain(self, e: x.Expr, *, is_ordered: bool) -> x.Expr:
         """Return what a loop, a fold or a narrow choice goes through, in type order if `is_ordered`."""
-        is_long = count_elements(e) > t.MAX_DENSE and isinstance(e, x.Apply)
-        if is_long and e.op is Op.ALL:
+        is_long = count_elements(e) > t.MAX_DENSE
+        if is_long and isinstance(e, x.Apply) and e.op is Op.ALL:
             raise UnsupportedError(f"a loop over {count_elements(e):,} values", e.span)
         domain = self.rewrite(e)
         if is_long and isinstance(domain, x.Apply) and domain.op is Op.RANGE:

@@ -41,8 +41,9 @@ class Tokeniser:
         return tuple(made for statement in block for made in self._rewrite_statement(statement))
 
     def _has_tokens(self, e: x.Expr) -> bool:
-        is_event = isinstance(e, x.Observe) and len(e.args) > _BEFORE_VALUES
-        return is_event and any(name == e.observer for name, _ in self._reported.tables)
+        if not isinstance(e, x.Observe) or len(e.args) <= _BEFORE_VALUES:
+            return False
+        return any(name == e.observer for name, _ in self._reported.tables)
 
     def _rewrite_statement(self, statement: s.Statement) -> Iterator[s.Statement]:
         match statement:

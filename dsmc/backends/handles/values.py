@@ -158,7 +158,10 @@ class Builder:
         for case in reversed(range(len(t.cases(source)))):
             types = (t.field_types(of, case) for of in (source, target, made))
             parts = zip(list_fields(value, case), *types, strict=True)
-            own = x.Make(made, tuple(self.map_integers(*part, leaf) for part in parts), case)
+            fields = (
+                self.map_integers(field, old, new, own, leaf) for field, old, new, own in parts
+            )
+            own = x.Make(made, tuple(fields), case)
             result = own if result is None else x.Cond(x.IsCase(value, case), own, result, made)
         assert result is not None
         return result

@@ -15,6 +15,7 @@ from typing import TypeAlias
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
+from dsmc.base.work import meter_apart
 from dsmc.checker.findings import Findings, Outcome, skip_search
 from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger, Relation, is_witness, record_runs
@@ -67,6 +68,7 @@ class Announcer:
         self._seen.update(ledger.runs)
         self._pending |= {n: run for n, run in ledger.runs.items() if run is not NOT_TOLD}
 
+    @meter_apart()  # it is no work of the search
     def watch(self, now: Progress) -> None:
         """Announce what a running search has found so far."""
         if now.find_run is not None:
@@ -91,6 +93,7 @@ class Announcer:
                 ):
                     self._pass_on(result, evidence.conclude([number]), evidence)
 
+    @meter_apart()
     def announce_runs(self) -> None:
         """Announce the runs that were recorded since the last call: all verdicts, then the traces."""
         machine = self._target.machine

@@ -28,7 +28,8 @@ from dsmc.search.space import LostTraceError
 from dsmc.search.symbolic.runs import compose_inverse
 from dsmc.search.symbolic.space import INIT
 from dsmc.search.symbolic.store import Node, Store
-from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain
+from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, collect_intervals, constrain
+from dsmc.smt.linear.differences import decide_differences, find_least_solution
 from dsmc.smt.linear.exclusions import Exclusion
 
 #: Makes some terms equal to numbers.
@@ -69,6 +70,14 @@ class Backtracker:
 
     def pick_values(self, values: Value, facts: Sequence[Constraint | Exclusion]) -> Value | None:
         """Replace the terms in some values by a solution of the facts. Return None if they have none."""
+        constraints = [one for one in facts if isinstance(one, Constraint)]
+        if len(constraints) == len(facts):
+            intervals = collect_intervals(constraints)
+            if least := find_least_solution(intervals):
+                known = {unknown: Linear((), value) for unknown, value in least.items()}
+                return map_terms(values, lambda term: term.linear.substitute(known).offset)
+            if decide_differences(intervals) is False:
+                return None
         terms = [term.linear for term in list_terms(values)]
         if (solution := self._machine.explorer.solver.minimise(facts, terms, 0)) is None:
             return None

@@ -14,6 +14,8 @@ from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.runs import Hit
 from dsmc.search.symbolic.space import INIT, SymbolicSpace
 from dsmc.search.symbolic.store import Node
+from dsmc.smt.linear.constraints import Constraint
+from dsmc.smt.linear.exclusions import Exclusion
 from dsmc.smt.linear.solver import OpenQueryError
 
 #: Z3 takes too long to find the smallest choices for a longer run with delay steps.
@@ -84,10 +86,15 @@ class GuidedSpace(SymbolicSpace):
             raise LostTraceError
         # A hit outside the state constraint is in a successor of the last state.
         hit, (start, *outside) = hits[0], hits[0].list_nodes()
-        facts = [*(outside[0].path if outside else hit.path).condition.constraints, *hit.exclusions]
+        facts: list[Constraint | Exclusion] = [
+            *(outside[0].path if outside else hit.path).condition.constraints,
+            *hit.exclusions,
+        ]
         backtracker = Backtracker(self.machine, self.states, self._unused)
         try:
             last = backtracker.pick_values(self.states.load(start.shape, start.region), facts)
+            if last is None:
+                raise LostTraceError
             nodes = backtracker.trace_back(path, last).list_ancestors()
         except OpenQueryError as error:
             raise LostTraceError from error

@@ -22,7 +22,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.operations import list_part_types
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Number, Term, UnsupportedError
 from dsmc.base.resources import cores
-from dsmc.base.work import add_work, measure_work
+from dsmc.base.work import add_work, measure_work, meter_apart
 from dsmc.engine.outcome import Engine, Limits, Pump, Run, SearchConfig, Statistics
 from dsmc.engine.progress import Effort
 from dsmc.engine.pumps import Pumps
@@ -318,18 +318,17 @@ class _Resolver:
 
     def resolve(self, query: Query) -> int | None:
         """Return the answer, or None to end the search. No answer could stand in for the right one."""
-        before = measure_work()
-        try:
-            is_observed = query[0] != self._number
-            return self._observe(query) if is_observed else self._oracle.answer(query[1], query[2:])
-        except OpenQueryError:
-            self.error = UnsupportedError(OPEN_QUERY)
-        except Exception as error:  # noqa: BLE001 - raised by `raise_error`
-            self.error = error
-        finally:
-            spent = measure_work() - before
-            add_work(-spent)
-            self.work += _QUESTION + spent
+        with meter_apart():
+            try:
+                if query[0] != self._number:
+                    return self._observe(query)
+                return self._oracle.answer(query[1], query[2:])
+            except OpenQueryError:
+                self.error = UnsupportedError(OPEN_QUERY)
+            except Exception as error:  # noqa: BLE001 - raised by `raise_error`
+                self.error = error
+            finally:
+                self.work += _QUESTION + measure_work()
         return None
 
     def raise_error(self) -> None:

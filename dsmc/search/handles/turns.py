@@ -31,6 +31,8 @@ HEAD_START = 0.5
 _MANY_REGIONS = 64
 #: Python's share of the work that C does on regions, without that sign and with it.
 _SHARE, _SHARE_IN_LOOP = 0.125, 1.0
+#: Once a loop has filled the store of C, Python gets this much work for each of its states.
+_WORK_PER_STATE = 1e-4
 #: Once Python has given up, C may do this much work on regions, or as much as on all else.
 _LAST_WORK = 10.0
 
@@ -64,7 +66,7 @@ class TurnSpace(StateSpace):
         #: The engine whose turn it is, and the one whose counts are reported.
         self._active: StateSpace = self._python
         self._leading: StateSpace = self._python
-        self._must_begin = True
+        self._must_begin, self._is_full = True, False
         #: The counts of a search that must visit every state may be expected, and are Python's.
         self._may_compile = not goal.exhaustive
         #: How Python has given up, if it has.
@@ -131,6 +133,9 @@ class TurnSpace(StateSpace):
 
     def _advance_compiled(self, compiled: HandleSpace, *, must_begin: bool = False) -> Event:
         regions = compiled.measure_region_work()
+        if self._is_full:
+            self._leading = compiled
+            return Event.FULL
         if self._gave_up is None and self._measure_python() < self._find_python_share():
             self._active = self._python
             return Event.PAUSED
@@ -140,8 +145,11 @@ class TurnSpace(StateSpace):
             event = compiled.begin(self) if must_begin else compiled.advance(self)
         except UnsupportedError:
             return self._leave_to_python()
-        if event is Event.FULL and self._may_loop():  # widening may need fewer states
-            return self._leave_to_python()
+        if event is Event.FULL and self._may_loop() and self._gave_up is None:
+            # Widening may need fewer states, so Python gets a last turn.
+            self._is_full = True
+            self._active = self._leading = self._python
+            return Event.PAUSED
         if event in (Event.FULL, Event.EXHAUSTED):
             self._leading = compiled
         return event
@@ -166,7 +174,8 @@ class TurnSpace(StateSpace):
         if self._compiled is None:
             return HEAD_START
         share = _SHARE_IN_LOOP if self._may_loop() else _SHARE
-        return HEAD_START + share * self._compiled.measure_region_work()
+        last = _WORK_PER_STATE * self._compiled.counts().states if self._is_full else 0
+        return HEAD_START + share * self._compiled.measure_region_work() + last
 
     def _sum_python_effort(self) -> Effort:
         spent, now = self._spent, Effort(0) if self._must_begin else self._python.measure_effort()

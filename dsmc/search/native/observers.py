@@ -22,6 +22,8 @@ IMPOSSIBLE = (1 << 32) - 1
 Query: TypeAlias = tuple[int, ...]
 #: Returns the number of the observer's next state.
 Resolver: TypeAlias = Callable[[Query], int]
+#: The same, or None to end the search.
+PartialResolver: TypeAlias = Callable[[Query], int | None]
 
 
 def make_resolver(observers: Sequence[Observer]) -> Resolver:

@@ -36,7 +36,7 @@ from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
 from tests.support.skips import NotCompared
-from tests.support.symbolic.compare import Mismatch, compare_engines
+from tests.support.symbolic.compare import Mismatch, compare_engines, compare_handles
 
 _SECONDS = 60
 _PROOF_SECONDS = 2
@@ -52,7 +52,7 @@ _REFERENCE = Options(
 )
 
 
-_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic")
+_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic", "handles")
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
     "solver": "use partial-order reduction however little it saves, and slice with the solver",
@@ -67,7 +67,7 @@ _OPTIONS = {
 
 @dataclass(frozen=True)
 class Way:
-    """`reduced` with some options, `c`, `prove`, `oracle`, `encoding` or `symbolic`."""
+    """`reduced` with some options, `c`, `prove`, `oracle`, `encoding`, `symbolic` or `handles`."""
 
     name: str
     options: tuple[str, ...] = ()
@@ -113,8 +113,8 @@ class Comparison:
         if way.name == "encoding":
             _run(_compare_encoding, reference.system)
             return None
-        if way.name == "symbolic":
-            _run(compare_engines, reference.system)
+        if way.name in ("symbolic", "handles"):
+            _run(compare_engines if way.name == "symbolic" else compare_handles, reference.system)
             return None
         if way.name == "prove":
             proof = _run(prove, self.job, (), 2, _PROOF_SECONDS)

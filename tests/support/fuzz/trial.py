@@ -154,4 +154,4 @@ def _draw_ways(rng, shape, reference):
     if rng.random() < 0.2:
         yield Way("reduced", ("side",))
     if has_integer_choice(system) or rng.random() < 0.1:
-        yield Way("symbolic")
+        yield from (Way("symbolic"), Way("handles"))

@@ -16,6 +16,7 @@ from dsmc.engine.stop import Cause
 from dsmc.ir.history import BROKEN
 from dsmc.ir.system import APART
 from dsmc.ir.width import is_wide_domain, list_choices
+from dsmc.reduce.delays.step import find_delay
 from dsmc.reduce.symmetry.detect import symmetry
 from dsmc.reduce.symmetry.permute import list_permutations, permuted
 from dsmc.search.api import search
@@ -83,7 +84,10 @@ def compare_handles(
             found = reference.explore(space)
             has_more = reference.has_error
             _compare_states(space.guide, reference, _list_decoded(space), has_more=has_more)
-            _compare_hits(reference.machine, space, reference.expected, found)
+            is_shortest = not find_delay(system)  # a state in C may include a further delay
+            _compare_hits(
+                reference.machine, space, reference.expected, found, is_shortest=is_shortest
+            )
     except UnsupportedError as error:
         raise NotCompared(f"declined: {error.operation.partition(' of the type')[0]}") from error
     return found
@@ -202,7 +206,7 @@ def _compare_states(space, reference, denoted, *, has_more):
             raise Mismatch(kind, dict(zip(names, min(states, key=repr), strict=False)))
 
 
-def _compare_hits(machine, space, expected, found):
+def _compare_hits(machine, space, expected, found, *, is_shortest=True):
     """Behind a range error, the symbolic engine may find more, or find it sooner."""
     has_error = machine.error in expected.hit
     for number, prop in enumerate(machine.system.properties):
@@ -218,5 +222,5 @@ def _compare_hits(machine, space, expected, found):
         except ReplayError as error:
             raise Mismatch(f"invalid run of {sort}", f"{prop.name}: {error}") from error
         lengths = expected.runs[number].length, found.runs[number].length
-        if lengths[0] != lengths[1]:
+        if is_shortest and lengths[0] != lengths[1]:
             raise Mismatch(f"length of {sort}", f"{prop.name}: {lengths[0]}, not {lengths[1]}")

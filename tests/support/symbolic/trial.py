@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
+from dsmc.reduce.delays.step import add_delays
 from tests.support.generator import generate, load_text
 from tests.support.generator.shapes.amounts import write_differences, write_spec
 from tests.support.skips import NotCompared
@@ -19,8 +20,9 @@ from tests.support.symbolic.compare import Mismatch, compare_engines, compare_ha
 MAX_SKIPPED = 0.1
 #: One spec in so many gets the constructs, faults and sharp properties of the whole generator.
 _ELABORATE = 12
-#: For the search in C, one in so many is about differences.
-_ZONES = 3
+#: For the search in C, one in so many is about differences, and one in so many has a delay step.
+_ZONES, _TIMED = 3, 20
+_TIMED_SHAPES = ["leases", "heartbeats", "sleepers", "timed calls"]
 _SHAPES = ["amounts", "amounts", "transfers", "valued history", "choosers"]
 _MAX_STATES = 600
 
@@ -40,6 +42,13 @@ def write_text(seed):
     if seed % _ELABORATE == _ELABORATE - 1:
         return generate(seed, _SHAPES).text
     return write_spec(Random(seed))
+
+
+def write_text_for_c(seed):
+    """Return the spec of a seed for the search in C, which has its own code for zones and delays."""
+    if seed % _TIMED == _TIMED - 1:
+        return generate(seed, _TIMED_SHAPES).text
+    return write_differences(Random(seed)) if seed % _ZONES == 0 else write_text(seed)
 
 
 def draw_settings(seed):
@@ -62,13 +71,14 @@ def draw_settings_in_c(seed):
 def run_trial(seed, text=None, *, in_c=False):
     """Compare the engines with the settings of a seed, on its own spec or on another."""
     began = time.process_time()
-    has_zones = in_c and seed % _ZONES == 0
-    trial = Trial(text or (write_differences(Random(seed)) if has_zones else write_text(seed)))
-    compare, draw = (
-        (compare_handles, draw_settings_in_c) if in_c else (compare_engines, draw_settings)
-    )
+    trial = Trial(text or (write_text_for_c if in_c else write_text)(seed))
     try:
-        compare(compile_job(load_text(trial.text)), max_states=_MAX_STATES, **draw(seed))
+        system = compile_job(load_text(trial.text))
+        if in_c:
+            system = (seed % _TIMED == _TIMED - 1 and add_delays(system)) or system
+            compare_handles(system, max_states=_MAX_STATES, **draw_settings_in_c(seed))
+        else:
+            compare_engines(system, max_states=_MAX_STATES, **draw_settings(seed))
     except Mistakes as mistakes:
         trial = trial._replace(skipped=f"invalid ({mistakes.diagnostics[0].code})")
     except NotCompared as error:

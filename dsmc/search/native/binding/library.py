@@ -13,7 +13,7 @@ from dsmc.base.limits import Interrupts
 from dsmc.ir.history import UNDECIDED
 from dsmc.ir.system import Observer
 from dsmc.search.native.binding.signatures import OBSERVER_CALLBACK, SIGNATURES, U64
-from dsmc.search.native.observers import IMPOSSIBLE, Resolver, make_resolver
+from dsmc.search.native.observers import IMPOSSIBLE, PartialResolver, make_resolver
 
 #: The largest 64-bit word, which C uses for "none" and "no limit".
 MAX_WORD = (1 << 64) - 1
@@ -78,7 +78,10 @@ class ObserverCallback:
     """
 
     def __init__(
-        self, observers: Sequence[Observer], interrupts: Interrupts, resolver: Resolver | None
+        self,
+        observers: Sequence[Observer],
+        interrupts: Interrupts,
+        resolver: PartialResolver | None,
     ) -> None:
         errors: list[Exception] = []
         self.function, self._errors = OBSERVER_CALLBACK(), errors

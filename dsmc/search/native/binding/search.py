@@ -26,7 +26,7 @@ from dsmc.search.native.binding.library import (
 )
 from dsmc.search.native.binding.signatures import POINTER, STOP_CALLBACK, U32, U64
 from dsmc.search.native.code import NativeCode
-from dsmc.search.native.observers import Resolver
+from dsmc.search.native.observers import PartialResolver
 from dsmc.search.space import LostTraceError
 
 
@@ -132,7 +132,7 @@ class Search(Resource):
         threads: int = 1,
         max_states: int | None = None,
         fingerprints: bool = False,
-        resolve: Resolver | None = None,
+        resolve: PartialResolver | None = None,
         renumber: Callable[[State], State] | None = None,
     ) -> None:
         self.layout, self.threads = layout, threads

@@ -1,0 +1,280 @@
+"""The symbolic search in C has the states, verdicts and lengths of the reference engine."""
+
+import time
+from contextlib import closing
+
+import pytest
+
+from dsmc.backends.c.codegen.generate import read_header
+from dsmc.backends.c.toolchain import build
+from dsmc.backends.handles import expressions
+from dsmc.backends.python.wide import build_machine
+from dsmc.checker.api import compile_job
+from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.stop import Cause
+from dsmc.ir.ops import Op
+from dsmc.reduce.delays.step import add_delays
+from dsmc.reduce.symmetry.detect import symmetry
+from dsmc.search.goal import Goal
+from dsmc.search.handles import guided
+from dsmc.search.handles.space import HandleSpace
+from dsmc.search.loop import explore
+from tests.support.common import is_evening
+from tests.support.generator import load_text
+from tests.support.skips import NotCompared
+from tests.support.symbolic.compare import Mismatch, compare_handles
+from tests.support.symbolic.trial import run_trial
+from tests.symbolic.test_against_reference import CASES, HEAD, assert_no_difference
+
+#: Each needs one part of the search in C to be exact.
+OWN_CASES = {
+    "swapped terms": """
+        action put(v in -4..0, w in 1..4) when n == 0 { n := 1; x := v; y := w }
+        action swap when n == 1 { n := 2; let old = x; x := y; y := old }""",
+    "a clock": """
+        action pass(v in 1..2) when n < 2 and x + v <= 4 { n += 1; y := x; x += v }""",
+    "a related choice": """
+        action put(v in 0..2) when n == 0 { n := 1; x := v; y := v }
+        action pass(v in 0..2) when n == 1 and v <= y { n := 2; x += v }""",
+    "one of two counts down": """
+        action put(v in 0..4) when n == 0 { n := 1; x := v; y := v }
+        action pass(v in 1..2) when n == 1 and v <= x { n := 2; x -= v }""",
+    "a gap between zones": """
+        action low(v in -4..-1) when n == 0 { n := 1; x := v }
+        action high(v in 1..4) when n == 0 { n := 1; x := v }
+        action zero when n == 1 and x == 4 { x := 0 }""",
+    "a longer range": """
+        action short(v in 0..2) when n == 0 { n := 1; x := v }
+        action long(v in 0..3) when n == 1 { x := v }""",
+    "equal and unrelated terms": """
+        action same(v in Amount) when n == 0 { n := 1; x := v; y := v }
+        action any(v in Amount, w in Amount) when n == 1 { x := v; y := w }""",
+    "one test under two conditions": """
+        action low(v in -2..-1) when n == 0 { n := 1; x := 2 * v }
+        action high(v in 1..2) when n == 0 { n := 1; x := 2 * v }
+        action test when n == 1 { n := 2; if x <= 0 { y := 1 } }""",
+    "a failure on one path": """
+        action put(v in Amount) when n == 0 { n := 1; x := v }
+        action raise when n == 1 { n := 2; if x > 0 { x += 1 } else { y := 1 } }
+        reachable other_path { y == 1 }""",
+    "a sorted bag": """
+        var box: bag<(bool, Amount), 2> = []
+        action put(v in -1..1, b in bool) when box.len < 2 { box += (b, v) }
+        action scan when n == 0 and box.len == 2 { n := 1; for e in box { y := x; x := e.1 } }""",
+    "chosen structures": """
+        var box: option<(bool, -1..1)> = none
+        var row: seq<-1..1, 2> = []
+        action put(v in option<(bool, -1..1)>) when n == 0 { n := 1; box := v }
+        action fill(v in seq<-1..1, 2>) when n == 1 { n := 2; row := v }""",
+    "64 bits": """
+        var id: 0..18446744073709551615 = 18446744073709551615
+        action mix(v in 0..2) when n < 2 { n += 1; id := (id + v) mod 18446744073709551616 }
+        invariant not_one { id != 1 }""",
+    "a function with and without terms": """
+        fun total(a: Amount, k: 0..2): -12..12 = if k == 0 then a else min(8, max(-8, total(a, k - 1))) + a
+        action put(v in Amount) when n == 0 and total(v, 2) == total(1, 2) { n := 1; x := v }""",
+}
+TIMED = """spec timed
+message Ping delay at most 2
+role Node[2] {
+  timer lease: 0..3 = 3
+  var pinged: bool = false
+  process { sleep 1; broadcast Ping to others; sleep 2 }
+  on Ping { pinged := true; lease := 2 }
+}
+invariant in_time { forall n in Node: n.pinged or n.lease > 0 }
+reachable both_expired { forall n in Node: n.pinged and n.lease == 0 }
+quiescent renewed { exists n in Node: n.lease > 0 }
+"""
+#: For each fault, its case, a file of the runtime, and the text that is replaced there.
+FAULTS = {
+    "renumbering: the handles keep their names": (
+        "swapped terms",
+        "handles.h",
+        "	if (is_renamed)\n",
+        "	if (0)\n",
+    ),
+    "renumbering: a narrowed path keeps its store": (
+        "partial rest",
+        "handles.h",
+        "is_in_order && !w->path.forks && ",
+        "is_in_order && ",
+    ),
+    "zones: a related choice is shifted": (
+        "a related choice",
+        "terms.h",
+        "other != node && !are_independent(z, node, other)",
+        "0",
+    ),
+    "zones: a shift forgets its range": (
+        "a clock",
+        "terms.h",
+        "place_node(z, node, origin, low, high)",
+        "place_node(z, node, origin, low, low)",
+    ),
+    "zones: timers are independent of all else": (
+        "one of two counts down",
+        "zones.h",
+        "if (!b->minus && !(are",
+        "if (0 && !(are",
+    ),
+    "subsumption: upper bounds are ignored": (
+        "a longer range",
+        "handles.h",
+        "bound_gap(inner, terms[i], terms[j]) > BOUND(outer, i, j)",
+        "0",
+    ),
+    "subsumption: equal terms are ignored": (
+        "equal and unrelated terms",
+        "handles.h",
+        "given != (wanted < SMALL ? wanted : matched[wanted - SMALL])",
+        "wanted < SMALL && given != wanted",
+    ),
+    "subsumption: a union closes a gap": ("a gap between zones", "zones.h", " + 2 <= ", " + 3 <= "),
+    "rest: one step is enabled everywhere": (
+        "partial rest",
+        "handles.h",
+        "	if (!w->path.forks)\n",
+        "	if (1)\n",
+    ),
+    "memo: the condition is not part of a question": (
+        "one test under two conditions",
+        "observe.c",
+        "u64 found = m->room ? m->slot[slot_of(m, head, words, count)] : 0;",
+        "u64 found = 0; for (u64 at = 0; count == 4 && at < m->used; at += length_of(m->kept[at]) + 2)"
+        " if (m->kept[at] == head && m->kept[at + 1] == words[0] && m->kept[at + 3] == words[2]"
+        " && m->kept[at + 4] == words[3] && event == 6) found = at + 1;",
+    ),
+}
+
+
+def compile_case(name):
+    return compile_job(load_text(HEAD + (CASES | OWN_CASES)[name] + "\n"))
+
+
+@pytest.fixture
+def unaudited(monkeypatch):
+    """The audit would find most faults before the comparison."""
+    monkeypatch.setattr("dsmc.search.handles.space.audit_by_runs", lambda *_: "")
+
+
+def plant(monkeypatch, file, old, new):
+    text = read_header(file)
+    assert text.count(old) == 1
+    if file.endswith(".c"):
+        runtime = build.search_text().replace(old, new)
+        monkeypatch.setattr(build, "search_text", lambda: runtime)
+    else:
+        edited = {file: text.replace(old, new)}
+        reader = "dsmc.backends.handles.generate.read_header"
+        monkeypatch.setattr(reader, lambda name: edited.get(name) or read_header(name))
+
+
+@pytest.mark.usefixtures("unaudited")
+@pytest.mark.parametrize("name", CASES | OWN_CASES, ids=lambda name: name.replace(" ", "_"))
+def test_case(name):
+    system = compile_case(name)
+    for uses_zones in (True, False):
+        assert compare_handles(system, uses_zones=uses_zones).statistics.complete
+
+
+@pytest.mark.usefixtures("unaudited")
+@pytest.mark.parametrize("name", FAULTS, ids=lambda name: name.replace(" ", "_"))
+def test_a_planted_fault_is_caught(name, monkeypatch):
+    case, *edit = FAULTS[name]
+    plant(monkeypatch, *edit)
+    with pytest.raises(Mismatch):
+        compare_handles(compile_case(case))
+
+
+def test_the_audit_finds_a_lost_state(monkeypatch):
+    case, *edit = FAULTS["subsumption: upper bounds are ignored"]
+    plant(monkeypatch, *edit)
+    with pytest.raises(Mismatch, match="a random run reaches a state that the search has missed"):
+        compare_handles(compile_case(case))
+
+
+@pytest.mark.parametrize("most_minimised", [0, 100], ids=["long", "short"])
+def test_states_include_their_delays(most_minimised, monkeypatch):
+    monkeypatch.setattr(guided, "_MOST_MINIMISED", most_minimised)
+    found = compare_handles(add_delays(compile_job(load_text(TIMED))))
+    assert len(found.runs) == 3
+
+
+@pytest.mark.usefixtures("unaudited")
+def test_a_fault_in_including_delays_is_caught(monkeypatch):
+    plant(monkeypatch, "handles.h", "if (has_gap(&zones[0], &zones[1]))", "if (0)")
+    with pytest.raises(Mismatch, match="state"):
+        compare_handles(add_delays(compile_job(load_text(TIMED))))
+
+
+def test_an_operator_without_a_rule_is_declined(monkeypatch):
+    monkeypatch.delitem(expressions._RULES, Op.ADD)
+    with pytest.raises(NotCompared, match="declined: the operator ADD"):
+        compare_handles(compile_case("a clock"))
+
+
+@pytest.mark.parametrize(
+    "seeds",
+    [range(6), pytest.param(range(6, 5_000 if is_evening() else 80), marks=pytest.mark.slow)],
+    ids=["few", "more"],
+)
+def test_generated_specs(seeds):
+    assert_no_difference({seed: run_trial(seed, in_c=True) for seed in seeds})
+
+
+# ---------------------------------------------------------------- threads and limits
+
+#: Its levels are large enough for threads. Sums leave the zones, so the threads also ask Python.
+LARGE = """spec large
+const MAX = 1000000000
+message Pay(cents: 1..MAX)
+var flags: set<0..11> = {}
+action raise(k in 0..11) { flags += k }
+role Bank[2] {
+  var paid: bool = false
+  var balance: 0..3 * MAX in 0..MAX
+  action pay(cents in 1..MAX) when not paid and cents <= balance {
+    paid := true; balance -= cents; broadcast Pay(cents) to others
+  }
+  on Pay(cents) { balance += cents }
+}
+invariant bounded { sum(b.balance for b in Bank) <= 2 * MAX }
+reachable late { flags.len == 9 and (forall b in Bank: b.paid and b.balance > 5) }
+"""
+
+
+def search(threads, limits=Limits(), prepare=lambda _: None):  # noqa: B008
+    system = compile_job(load_text(LARGE))
+    goal, config = Goal(frozenset(range(len(system.properties)))), SearchConfig(threads=threads)
+    arguments = build_machine(system), goal, config, limits, symmetry(system).group
+    with closing(HandleSpace(*arguments, time.perf_counter())) as space:
+        prepare(space)
+        return explore(space, goal, limits)
+
+
+@pytest.mark.slow
+def test_threads_change_neither_counts_nor_runs():
+    one, many = search(1), search(4)
+    assert one.statistics.complete
+    assert one.statistics.states > 20_000
+    assert len(one.runs) == 1
+    for field in ("states", "transitions", "depth", "pruned", "queries"):
+        assert getattr(one.statistics, field) == getattr(many.statistics, field)
+    assert one.runs == many.runs
+
+
+def test_a_limit_on_states_proves_nothing():
+    statistics = search(1, Limits(states=500)).statistics
+    assert (statistics.cause, statistics.complete) == (Cause.STATE_LIMIT, False)
+
+
+def test_ctrl_c_in_a_question_ends_the_search():
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    def prepare(space):
+        space._oracle.answer = interrupt
+
+    statistics = search(1, prepare=prepare).statistics
+    assert (statistics.cause, statistics.complete) == (Cause.INTERRUPTED, False)

@@ -1,0 +1,83 @@
+"""How the symbolic searches in Python and in C share one check."""
+
+import pytest
+
+from dsmc import Limits, Options, check, load
+from dsmc.backends.c.toolchain.tinycc import CompileError
+from dsmc.search.handles import turns
+from tests.support.common import words
+
+HEAD = "spec wide\nconst TOP = 1000000000\nvar x: 0..TOP = 0\nvar y: 0..TOP = 0\n"
+STEPS = """var n: 0..40 = 0
+action put(v in 0..TOP) when n < 40 and v > x { n += 1; y := x; x := v }
+invariant ordered { y <= x }
+invariant few { n < 30 }
+"""
+CLOCK = """action pass(ms in 1..1000) when x + ms <= TOP { y := x; x += ms }
+invariant ordered { y <= x }
+"""
+
+
+@pytest.fixture
+def run(spec, monkeypatch):
+    monkeypatch.setattr(turns, "HEAD_START", 0.001)
+
+    def run(text, **options):
+        (job,) = load(spec(HEAD + text))
+        return check(job, Options(threads=1, handler_coverage=False, compiler="tcc", **options))
+
+    return run
+
+
+def is_compiled(report):
+    assert report.statistics.engine.name == "symbolic"
+    return bool(report.statistics.engine.compiler)
+
+
+def test_c_takes_over_and_gives_the_counterexample_of_python(run, monkeypatch):
+    compiled = run(STEPS)
+    monkeypatch.setattr(turns, "HEAD_START", 100)
+    plain = run(STEPS)
+    assert (is_compiled(compiled), is_compiled(plain)) == (True, False)
+    assert words(compiled) == words(plain) == {"ordered": "holds", "few": "violated"}
+    assert compiled.results[1].trace.states == plain.results[1].trace.states
+
+
+def test_counts_that_may_be_expected_are_those_of_python(run):
+    report = run(STEPS, to_the_end=True)
+    assert not is_compiled(report)
+    assert report.statistics.states == 41
+
+
+def test_python_goes_on_without_a_compiler(run, monkeypatch):
+    def fail(*_):
+        raise CompileError("none works")
+
+    monkeypatch.setattr("dsmc.search.handles.space.NativeCode", fail)
+    report = run(STEPS)
+    assert not is_compiled(report)
+    assert words(report) == {"ordered": "holds", "few": "violated"}
+
+
+def test_python_says_what_neither_can_do(run):
+    table = "const SQUARES = [k: k * k for k in 0..299]\n"
+    report = run(table + STEPS + "invariant late { n < 35 or SQUARES[x mod 300] >= 0 }")
+    assert words(report) == {"ordered": "holds", "few": "violated", "late": "unknown"}
+    assert "an unknown with over 256 values as a key" in report.results[2].note
+
+
+@pytest.mark.parametrize("states", [None, 2_000])
+def test_python_still_widens_a_loop(run, states):
+    report = run(CLOCK, limits=Limits(states=states))
+    assert words(report) == {"ordered": "holds"}
+    assert not is_compiled(report)
+
+
+def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
+    monkeypatch.setattr("dsmc.search.symbolic.loops.MOST_EFFORT", 30)
+    text = """action put(v in 0..100) when y == 0 { y := 1; x := v }
+    action stride when y == 1 and x < 300000 { x += 1000 }
+    invariant skipped { x != 250500 }"""
+    report = run(text, engine="symbolic", hunt=False)
+    assert words(report) == {"skipped": "holds"}
+    assert is_compiled(report)
