@@ -16,11 +16,11 @@ from bench.peers.dsmc_check import CHECK, prepare, reported
 from bench.peers.machine import Others, heading
 from bench.peers.page import put, render_section, table
 from bench.peers.workloads import ROOT
-from bench.wide import engines
+from bench.wide import engines, handles
 
 _SHIPPED = ("approval_threshold", "commit_wait_ms", "refund_rounding")
 #: The file with the models of each design.
-FILES = {path.stem: path for path in Path(__file__).parent.glob("*.dsm")}
+FILES = {path.stem: path for path in (*Path(__file__).parent.glob("*.dsm"), *handles.SERVICES)}
 FILES |= {name: ROOT / "models" / f"{name}.dsm" for name in _SHIPPED}
 #: The models of real width. Each file also has scaled-down ones, which are not measured.
 MODELS = ("bug", "fixed")
@@ -92,9 +92,11 @@ def main() -> None:
     cases = [(design, model) for design in sorted(FILES) for model in MODELS]
     selected = [case for case in cases if args.only.search(" ".join(case))]
     raced = [case for case in engines.CASES if args.only.search(f"engines {case.name}")]
-    if not (selected or raced):
+    services = [spec for spec in handles.SERVICES if args.only.search(f"toy {spec.stem}")]
+    mechanisms = [one for one in handles.MECHANISMS if args.only.search(f"without {one.name}")]
+    if not (selected or raced or services or mechanisms):
         sys.exit("no row matches the selection")
-    others, rows, comparisons = Others(), [], []
+    others, rows, comparisons, toys, ablations = Others(), [], [], [], []
     with TemporaryDirectory(prefix="bench-") as folder:
         prepare(Path(folder), 600)
         for design, model in selected:
@@ -103,11 +105,21 @@ def main() -> None:
         for case in raced:
             comparisons.append(engines.compare(case, Path(folder), args.limit))
             print(*comparisons[-1].list_cells(), sep="  ", flush=True)
+        for spec in services:
+            toys.append(handles.compare_with_toy(spec, Path(folder), args.limit))
+            print(*toys[-1], sep="  ", flush=True)
+    for mechanism in mechanisms:
+        ablations.append(handles.ablate(mechanism, args.limit))
+        print(*ablations[-1], sep="  ", flush=True)
     method = [*heading(None), f"limit per model: {args.limit:g} s", str(others)]
     if rows:
         put(args.output, render(rows, method))
     if comparisons:
         put(args.output, engines.render(comparisons, method))
+    if toys:
+        put(args.output, handles.render_toys(toys, method))
+    if ablations:
+        put(args.output, handles.render_mechanisms(ablations, method))
     failed = [row for row in rows if row.outcome in (Outcome.WRONG, Outcome.FAILED)]
     sys.exit("\n".join(f"{row.design} {row.model}: {row.outcome}" for row in failed) or 0)
 

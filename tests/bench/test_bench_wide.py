@@ -45,3 +45,9 @@ def test_the_default_is_compared_with_the_better_engine():
     case = wide.engines.CASES[0]
     assert wide.engines.Comparison(case, 3.0, 8.0, 2.0).list_cells()[-2:] == ["1.5", "5.0"]
     assert wide.engines.Comparison(case, 3.0, None, None).list_cells()[-3:] == ["-", "-", "-"]
+
+
+@pytest.mark.parametrize("mechanism", wide.handles.MECHANISMS, ids=lambda one: one.name)
+def test_each_mechanism_can_still_be_disabled(mechanism):
+    with mechanism.disable() as replacement:
+        assert replacement is not None

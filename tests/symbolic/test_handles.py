@@ -30,7 +30,10 @@ from tests.symbolic.test_against_reference import CASES, HEAD, assert_no_differe
 OWN_CASES = {
     "swapped terms": """
         action put(v in -4..0, w in 1..4) when n == 0 { n := 1; x := v; y := w }
-        action swap when n == 1 { n := 2; let old = x; x := y; y := old }""",
+        action swap when n == 1 { n := 2; let z = x; x := y; y := z }""",
+    "a test without an update": """
+        action put(v in Amount) when n == 0 { n := 1; x := v }
+        action test when n == 1 and x > 0 { n := 2 }""",
     "a clock": """
         action pass(v in 1..2) when n < 2 and x + v <= 4 { n += 1; y := x; x += v }""",
     "a related choice": """
@@ -76,15 +79,15 @@ OWN_CASES = {
 }
 TIMED = """spec timed
 message Ping delay at most 2
-role Node[2] {
+role Peer[2] {
   timer lease: 0..3 = 3
   var pinged: bool = false
   process { sleep 1; broadcast Ping to others; sleep 2 }
   on Ping { pinged := true; lease := 2 }
 }
-invariant in_time { forall n in Node: n.pinged or n.lease > 0 }
-reachable both_expired { forall n in Node: n.pinged and n.lease == 0 }
-quiescent renewed { exists n in Node: n.lease > 0 }
+invariant in_time { forall n in Peer: n.pinged or n.lease > 0 }
+reachable both_expired { forall n in Peer: n.pinged and n.lease == 0 }
+quiescent renewed { exists n in Peer: n.lease > 0 }
 """
 #: For each fault, its case, a file of the runtime, and the text that is replaced there.
 FAULTS = {
@@ -95,7 +98,7 @@ FAULTS = {
         "	if (0)\n",
     ),
     "renumbering: a narrowed path keeps its store": (
-        "partial rest",
+        "a test without an update",
         "handles.h",
         "is_in_order && !w->path.forks && ",
         "is_in_order && ",

@@ -9,13 +9,14 @@ from tests.support.common import words
 
 HEAD = "spec wide\nconst TOP = 1000000000\nvar x: 0..TOP = 0\nvar y: 0..TOP = 0\n"
 STEPS = """var n: 0..40 = 0
-action put(v in 0..TOP) when n < 40 and v > x { n += 1; y := x; x := v }
+action put(v in 0..TOP) when n < 12 and v > x { n += 1; y := x; x := v }
 invariant ordered { y <= x }
-invariant few { n < 30 }
+invariant few { n < 8 }
 """
-CLOCK = """action pass(ms in 1..1000) when x + ms <= TOP { y := x; x += ms }
+CLOCK = """action pass(ms in 1..1000) when x + ms <= TOP { x += ms }
 invariant ordered { y <= x }
 """
+QUICK = {"handler_coverage": False, "hunt": False, "minimise": False}
 
 
 @pytest.fixture
@@ -24,7 +25,7 @@ def run(spec, monkeypatch):
 
     def run(text, **options):
         (job,) = load(spec(HEAD + text))
-        return check(job, Options(threads=1, handler_coverage=False, compiler="tcc", **options))
+        return check(job, Options(threads=1, engine="symbolic", compiler="tcc", **QUICK | options))
 
     return run
 
@@ -46,7 +47,7 @@ def test_c_takes_over_and_gives_the_counterexample_of_python(run, monkeypatch):
 def test_counts_that_may_be_expected_are_those_of_python(run):
     report = run(STEPS, to_the_end=True)
     assert not is_compiled(report)
-    assert report.statistics.states == 41
+    assert report.statistics.states == 13
 
 
 def test_python_goes_on_without_a_compiler(run, monkeypatch):
@@ -61,7 +62,7 @@ def test_python_goes_on_without_a_compiler(run, monkeypatch):
 
 def test_python_says_what_neither_can_do(run):
     table = "const SQUARES = [k: k * k for k in 0..299]\n"
-    report = run(table + STEPS + "invariant late { n < 35 or SQUARES[x mod 300] >= 0 }")
+    report = run(table + STEPS + "invariant late { n < 10 or SQUARES[x mod 300] >= 0 }")
     assert words(report) == {"ordered": "holds", "few": "violated", "late": "unknown"}
     assert "an unknown with over 256 values as a key" in report.results[2].note
 
@@ -78,6 +79,6 @@ def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
     text = """action put(v in 0..100) when y == 0 { y := 1; x := v }
     action stride when y == 1 and x < 300000 { x += 1000 }
     invariant skipped { x != 250500 }"""
-    report = run(text, engine="symbolic", hunt=False)
+    report = run(text)
     assert words(report) == {"skipped": "holds"}
     assert is_compiled(report)

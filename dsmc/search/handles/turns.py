@@ -34,7 +34,7 @@ _SHARE, _SHARE_IN_LOOP = 0.125, 1.0
 #: Once a loop has filled the store of C, Python gets this much work for each of its states.
 _WORK_PER_STATE = 1e-4
 #: Once Python has given up, C may do this much work on regions, or as much as on all else.
-_LAST_WORK = 10.0
+_LAST_WORK = 4.0
 
 
 class _TurnEndedError(Exception):

@@ -152,7 +152,8 @@ static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 			unlink_entry(w, link)->next = DROPPED;
 		else
 			link = &get_entry(s, *link)->next;
-	unite_with_chain(w, chain, added);
+	if (s->m->subsumption->unite)
+		unite_with_chain(w, chain, added);
 	added->next = *chain;
 	*chain = number;
 }

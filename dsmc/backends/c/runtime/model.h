@@ -93,7 +93,7 @@ typedef struct subsumption {
 	/* The values that those may have. The first word orders regions in the same way in every run. */
 	const box *(*find_region)(ctx *, const u64 *state);
 	int (*covers)(ctx *, const box *outer, const box *inner);
-	/* The region with exactly the values of two others; NULL if none is found. */
+	/* The region with exactly the values of two others; NULL if none is found. It is optional. */
 	const box *(*unite)(ctx *, const box *first, const box *second);
 	/* A shape without the variables that differ from those of a concrete run. */
 	void (*find_outline)(ctx *, const u64 *state, u64 *outline);
