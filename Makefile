@@ -101,6 +101,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.logs
 	$(BIN)/python -m bench.drive
+	$(BIN)/python -m bench.drive_bugs
 	$(BIN)/python -m bench.refinement
 	$(BIN)/python -m bench.tolerate
 	$(BIN)/python -m bench.ladder
