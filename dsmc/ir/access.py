@@ -39,6 +39,17 @@ def looked_at(
     return tuple(found)
 
 
+def find_called(expressions: Iterable[x.Expr], functions: Mapping[str, y.Function]) -> set[str]:
+    """Return the functions that some expressions call, directly or through others."""
+    called: set[str] = set()
+    waiting = list(expressions)
+    while waiting:
+        names = {part.function for part in x.walk(waiting.pop()) if isinstance(part, x.Call)}
+        waiting += (functions[name].body for name in names - called)
+        called |= names
+    return called
+
+
 def reads_state(e: x.Expr) -> bool:
     """Does the expression read a state variable?"""
     return bool(x.collect_names(e).variables)

@@ -107,11 +107,12 @@ def test_a_step_reaches_the_next_expiry_or_threshold(guard, ticks):
     [
         ("a mod 3 == 2", ""),
         ("a * b == 4", ""),
+        ("half(a) == 2", "fun half(k: 0..7): 0..7 = if k < 2 then 0 else half(k - 2) + 1"),
         ("a == 0", "faults { drift at most 1 }"),
         ("a == 0", "transition slowly { A.1.a >= old(A.1.a) - 1 }"),
         ("a == 0", "ltl soon { next A.1.done }"),
     ],
-    ids=["remainder", "product", "drift", "transition", "next"],
+    ids=["remainder", "product", "recursion", "drift", "transition", "next"],
 )
 def test_ticks_are_kept(guard, rest):
     assert step.add_delays(build(guard, rest)) is None

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from dsmc.base.frozen import Frozen
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import looked_at
+from dsmc.ir.access import find_called, looked_at
 from dsmc.ir.build import apply, conj, get, implies
 from dsmc.ir.names import DUE
 from dsmc.ir.ops import Op
@@ -93,14 +93,18 @@ class Steadiness:
         return conj(*map(self.keep, x.children(e)))
 
     def _inline(self, e: x.Expr) -> x.Expr:
+        """A call of a recursive function stays, and is steady only if its arguments are."""
         match e:
             case x.Let(name, value, body):
                 return self._inline(x.substitute(body, {name: value}))
-            case x.Call(name, args):
+            case x.Call(name, args) if not self._is_recursive(name):
                 function = self._functions[name]
                 values = dict(zip((name for name, _ in function.parameters), args, strict=True))
                 return self._inline(x.substitute(function.body, values))
         return e
+
+    def _is_recursive(self, name: str) -> bool:
+        return name in find_called((self._functions[name].body,), self._functions)
 
     def _branch(self, test: x.Expr, yes: x.Expr, no: x.Expr) -> x.Expr:
         return conj(self.keep(test), restrict(test, yes), restrict(x.negation(test), no))
