@@ -238,7 +238,9 @@ class HandleSpace(StateSpace):
                 self._paths[prop] = keys
 
     def find_run(self, prop: int) -> Run:
-        """Return a concrete run to a hit, with the smallest choices."""
+        """Return a concrete run to a hit, with the smallest choices. Raises `LostTraceError`."""
+        if prop in self._goal.untraced:
+            raise LostTraceError
         if prop not in self._runs:
             self._trace_hits()  # a limit may have interrupted that
             self._runs[prop] = self.guide.find_hit(list(map(self.decode, self._paths[prop])), prop)

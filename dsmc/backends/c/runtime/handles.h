@@ -238,6 +238,8 @@ static int may_rest(ctx *c, u32 kind)
 	for (u32 i = 0; i < w->moves->count; i++)
 		if (w->moves->item[2 * i + 1] & kind)
 			stores->item[stores->count++] = w->moves->item[2 * i];
+	if (stores->count > MOST_MOVES)
+		refuse(c);
 	u32 zones = 0;
 	for (u32 i = 0; i < stores->count; i++)
 		zones += is_zone(BOX(stores->item[i])->item);

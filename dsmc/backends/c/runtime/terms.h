@@ -14,6 +14,8 @@
 /* The words of a store that is not a zone. The first is 0, and the numbers of its terms come last. */
 enum { STORE_RANK = 1, STORE_CONDITION, STORE_TERMS };
 enum { MOST_SLOTS = 4096 };
+/* Each move is a level of recursion or a word of a question, and both are limited. */
+enum { MOST_MOVES = 4096 };
 
 typedef struct path {
 	const box *store;        /* of the state from which it starts */
