@@ -16,6 +16,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.checker.run import overflows
+from dsmc.checker.run.failed_calls import may_miscount_calls
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
@@ -463,6 +464,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "bound-overflow",
         "the C engine could skip values of a choice that was compared with large integers",
         overflows.may_narrow_wrongly,
+        is_in_system=False,
+    ),
+    Correction(
+        "failed-calls",
+        "after many range errors in the functions of a condition, the C engine let every call fail",
+        may_miscount_calls,
         is_in_system=False,
     ),
 )
