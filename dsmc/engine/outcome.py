@@ -91,6 +91,11 @@ class PausedSearches:
     def __init__(self) -> None:
         self.spaces: dict[object, Any] = {}
 
+    def clear(self) -> None:
+        """Free the spaces."""
+        while self.spaces:
+            self.spaces.popitem()[1].close()
+
 
 class SearchConfig(Frozen):
     """Which engine searches (`auto`, `python`, `c`, `symbolic`), and the settings of the C engine."""

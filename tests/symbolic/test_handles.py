@@ -8,7 +8,10 @@ import pytest
 from dsmc.backends.c.codegen.generate import read_header
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.handles import expressions
+from dsmc.backends.handles.interface import Question
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.wide import build_machine
+from dsmc.backends.symbolic.paths import UnsupportedError
 from dsmc.checker.api import compile_job
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause
@@ -19,6 +22,7 @@ from dsmc.search.goal import Goal
 from dsmc.search.handles import guided
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.loop import explore
+from dsmc.search.space import LostTraceError
 from tests.support.common import is_evening
 from tests.support.generator import load_text
 from tests.support.skips import NotCompared
@@ -281,3 +285,26 @@ def test_ctrl_c_in_a_question_ends_the_search():
 
     statistics = search(1, prepare=prepare).statistics
     assert (statistics.cause, statistics.complete) == (Cause.INTERRUPTED, False)
+
+
+def test_a_level_keeps_its_hits_if_subsumption_is_stopped():
+    text = """action double(v in -2..2) when n == 0 { n := 1; x := 2 * v }
+    action triple(v in -1..1) when n == 0 { n := 1; x := 3 * v }
+    invariant idle { n == 0 }"""
+    machine, goal = PythonMachine(compile_job(load_text(HEAD + text))), Goal(frozenset({0}))
+    config = SearchConfig(threads=1, compiler="tcc")
+    with closing(HandleSpace(machine, goal, config, Limits(), (), time.perf_counter(), 1)) as space:
+        space._oracle._answers[Question.COVERS] = space._oracle._refuse
+        with pytest.raises(UnsupportedError):
+            explore(space, goal, Limits())
+        assert (space.counts().levels, space.list_hits()) == (2, [0])
+        assert space.find_run(0).length == 1
+
+
+def test_an_untraced_hit_has_no_run():
+    machine = PythonMachine(compile_job(load_text(HEAD + "reachable start { n == 0 }")))
+    goal, config = Goal(frozenset({0}), untraced=frozenset({0})), SearchConfig(compiler="tcc")
+    with closing(HandleSpace(machine, goal, config, Limits(), (), time.perf_counter(), 1)) as space:
+        assert explore(space, goal, Limits()).hit == {0}
+        with pytest.raises(LostTraceError):
+            space.find_run(0)

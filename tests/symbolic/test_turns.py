@@ -1,9 +1,17 @@
 """How the symbolic searches in Python and in C share one check."""
 
+import gc
+import weakref
+
 import pytest
 
 from dsmc import Limits, Options, check, load
 from dsmc.backends.c.toolchain.tinycc import CompileError
+from dsmc.backends.python.wide import build_machine
+from dsmc.checker.api import compile_job
+from dsmc.engine.outcome import PausedSearches, SearchConfig
+from dsmc.search.api import search
+from dsmc.search.goal import Goal
 from dsmc.search.handles import turns
 from tests.support.common import words
 
@@ -82,3 +90,13 @@ def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
     report = run(text)
     assert words(report) == {"skipped": "holds"}
     assert is_compiled(report)
+
+
+def test_the_states_of_a_paused_search_are_freed_with_it(spec, monkeypatch):
+    monkeypatch.setattr(turns, "HEAD_START", 0.001)
+    (job,) = load(spec(HEAD + STEPS))
+    config = SearchConfig(threads=1, compiler="tcc", engine="symbolic", paused=PausedSearches())
+    search(build_machine(compile_job(job)), Goal(frozenset({0})), config, Limits())
+    compiled = weakref.ref(config.paused.spaces.popitem()[1]._compiled)
+    gc.collect()
+    assert compiled() is None

@@ -82,7 +82,8 @@ class SymbolicTurns:
         if self._is_paused:
             self._entry = self._accounts.log[-1]
         else:
-            self._paused, self._entry = PausedSearches(), None
+            self._paused.clear()
+            self._entry = None
         runs: Ledger = self._found.ledger + found.ledger.select(found.ledger.runs)
         self._found = self._keep_counts(Outcome(runs, found.statistics))
         return found

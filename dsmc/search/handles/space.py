@@ -117,13 +117,13 @@ class HandleSpace(StateSpace):
 
     def begin(self, control: BatchControl) -> Event:
         """Store and evaluate the initial states."""
-        self.search.set_stop_check(control.must_stop)
+        self._set_stop_check(control)
         self.search.set_load_limit(self._pumps.limit)
         return self._pause(control, self.search.begin())
 
     def advance(self, control: BatchControl) -> Event:
         """Expand a batch of a small level, or else the rest of the level."""
-        self.search.set_stop_check(control.must_stop)
+        self._set_stop_check(control)
         counts, event = self.counts(), binding.Event.PAUSED
         milestone = counts.transitions + 1 if counts.frontier < _SMALL_LEVEL else MAX_WORD
         while event is binding.Event.PAUSED and self.counts().transitions < milestone:
@@ -135,6 +135,11 @@ class HandleSpace(StateSpace):
             self._code.optimise_if_due(self._seconds)
             self.search.upgrade_code()
         return self._pause(control, event)
+
+    def _set_stop_check(self, control: BatchControl) -> None:
+        """The control refers to this space. If C kept it alive, a paused search would never be freed."""
+        proxy = weakref.proxy(control)
+        self.search.set_stop_check(lambda: proxy.must_stop())  # noqa: PLW0108 - a bound method is no proxy
 
     def _pause(self, control: BatchControl, event: binding.Event) -> Event:
         """Report progress, and return the loop's event for one of C."""
@@ -335,8 +340,9 @@ class _Resolver:
 
     def raise_error(self) -> None:
         """Raise the reason why a question had no answer, if there was one."""
-        if self.error:
-            raise self.error
+        error, self.error = self.error, None  # its traceback would keep the space alive
+        if error:
+            raise error
 
 
 def _map_handles(of: Type, value: Value, change: Callable[[int], Number]) -> Value:

@@ -236,8 +236,10 @@ int next_level(search *s)
 	s->questions = (s->workers->c.memory->shared ? &s->answers : s->workers->c.memory)->count;
 	if (!take_all_over(s))
 		return NO_MEMORY;
-	if (s->m->subsumption && !drop_covered(s))
+	if (s->m->subsumption && !drop_covered(s)) {
+		merge(s, STATE, level + 1); /* the level counts as evaluated */
 		return why(s);
+	}
 	for (u32 i = 0; i < s->threads; i++) {
 		overloaded |= s->workers[i].overloaded;
 		s->workers[i].overloaded = 0;
