@@ -27,7 +27,7 @@ _TOY_COLUMNS = ("Design", "Toy values", "Real values", "Ratio")
 _TOY_NOTES = """Times are CPU seconds of one `dsmc check` process on one thread, from text to verdict. The toy model has
 values up to 2, and the real one up to 1,000,000,000. A dash means that the check was undecided at its limit."""
 _COLUMNS = ("Mechanism", "Design", "States", "Seconds", "States without", "Seconds without")
-_NOTES = """Each row checks the model `fixed` twice in one process, with `--engine symbolic` on one thread. Times are CPU
+_NOTES = """Each row checks a model twice in one process, with `--engine symbolic` on one thread. Times are CPU
 seconds without the system compiler. A `>` means that the check was undecided at its limit."""
 
 
@@ -37,6 +37,7 @@ class Mechanism(NamedTuple):
     name: str
     spec: Path
     disable: Callable[[], AbstractContextManager[object]]
+    model: str = "fixed"
 
 
 def _edit_header(name: str, old: str, new: str) -> AbstractContextManager[object]:
@@ -62,6 +63,12 @@ MECHANISMS = (
             "dsmc.search.handles.space.HandleSpace",
             functools.partial(HandleSpace, uses_zones=False),
         ),
+    ),
+    Mechanism(
+        "witnesses in subsumption",
+        _FOLDER / "services" / "quotas.dsm",
+        lambda: patch("dsmc.search.symbolic.regions.Region.excludes", return_value=False),
+        "bug",
     ),
     Mechanism(
         "unions in subsumption",
@@ -98,10 +105,10 @@ def compare_with_toy(spec: Path, prepared: Path, limit: float) -> list[str]:
 
 def ablate(mechanism: Mechanism, limit: float) -> list[str]:
     """Return the row of a mechanism."""
-    cells = [mechanism.name, mechanism.spec.stem]
+    cells = [mechanism.name, f"{mechanism.spec.stem} {mechanism.model}"]
     options = dsmc.Options(dsmc.Limits(seconds=limit), engine="symbolic", threads=1)
     for setting in (nullcontext(), mechanism.disable()):
-        (job,) = (job for job in dsmc.load(mechanism.spec) if job.name == "fixed")
+        (job,) = (job for job in dsmc.load(mechanism.spec) if job.name == mechanism.model)
         began = time.process_time()
         with setting:
             statistics = dsmc.check(job, options).statistics

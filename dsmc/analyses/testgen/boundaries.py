@@ -18,7 +18,6 @@ from dsmc.analyses.testgen.concolic import (
     Prefix,
     Site,
     TracedComparisons,
-    evaluate_linear,
     make_concrete,
 )
 from dsmc.analyses.testgen.cues import Cue, Decision
@@ -172,7 +171,7 @@ def _list_goals(
         if outcome is None and side:
             continue
         if after and (outcome is None or _is_implied(outcome, target)):
-            is_met = evaluate_linear(target.difference, after.values) == 0
+            is_met = target.is_true_of(after.values)
             yield _Goal(site, side, path, origin), _Lead(after, target), is_met
         else:
             yield _Goal(site, side), _Lead(before, target), False

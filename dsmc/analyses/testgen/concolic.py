@@ -40,7 +40,6 @@ from dsmc.ir.ops import Op
 from dsmc.ir.system import Action, System
 from dsmc.ir.width import NARROW, has_wide_integer
 from dsmc.smt.linear.constraints import Constraint, Linear, Relation, constrain
-from dsmc.smt.linear.products import list_factors
 from dsmc.smt.linear.solver import LinearSolver
 
 #: The operators whose result changes abruptly at some value of an operand.
@@ -85,20 +84,9 @@ class TracedComparisons(NamedTuple):
     after: Prefix | None
 
 
-def evaluate_linear(linear: Linear, values: Sequence[int]) -> int:
-    """Return the value of an expression, given that of each unknown."""
-    total = linear.offset
-    for unknown, weight in linear.form:
-        product = weight
-        for factor in list_factors(unknown):
-            product *= values[factor]
-        total += product
-    return total
-
-
 def make_concrete(of: t.Type, value: t.Value, values: Sequence[int]) -> t.Value:
     """Return a value without terms, given the value of each unknown."""
-    return sort_bags(of, map_terms(value, lambda term: evaluate_linear(term.linear, values)))
+    return sort_bags(of, map_terms(value, lambda term: term.linear.evaluate(values)))
 
 
 class _MatchedError(Exception):
@@ -186,7 +174,7 @@ class _GuidedExplorer(Explorer):
         return [self._evaluate(term.linear)]
 
     def _evaluate(self, linear: Linear) -> int:
-        return evaluate_linear(linear, self.values)
+        return linear.evaluate(self.values)
 
     def _record(self, difference: Linear, outcome: Constraint | None) -> None:
         if site := self._site:

@@ -68,6 +68,8 @@ class Region:
         self.slots, self.condition, self.number = slots, condition, number
         self.overlaps: dict[Region, _Overlap] = {}
         self.tidied: Region | None = None
+        #: Values of the unknowns of the `description` that were outside other regions.
+        self.witnesses: list[Sequence[int]] = []
 
     @cached_property
     def description(self) -> tuple[Constraint, ...]:
@@ -84,6 +86,16 @@ class Region:
         return Polyhedron(
             tuple(slot.rename(numbers) for slot in self.slots), tuple(renamed)
         ).describe()
+
+    @cached_property
+    def size(self) -> int:
+        """One more than the highest unknown of the description."""
+        return max(list_unknowns(self.description), default=-1) + 1
+
+    def excludes(self, witness: Sequence[int]) -> bool:
+        """Return whether the description is false of some values. Missing ones are zero."""
+        values = (*witness, *[0] * (self.size - len(witness)))
+        return not all(one.is_true_of(values) for one in self.description)
 
     @cached_property
     def has_products(self) -> bool:
@@ -183,13 +195,26 @@ class Regions:
             return False
         key = (region, *unclear)
         if key not in self._covered:
-            outside: list[Constraint | Exclusion] = [Exclusion(o.description) for o in unclear]
             self._covered[key] = False
             has_products = any(one.has_products for one in key)
             self.effort += len(unclear) * (_WITH_PRODUCTS if has_products else 1)
             with suppress(OpenQueryError), self._solver.hurry(_OPTIONAL_WORK):
-                self._covered[key] = not self._solver.has_solution([*region.description, *outside])
+                self._covered[key] = not self._has_witness(region, unclear)
         return self._covered[key]
+
+    def _has_witness(self, region: Region, others: Sequence[Region]) -> bool:
+        """Return whether a value of a region is outside all others. Z3's earlier answers are tried first."""
+        facts: list[Constraint | Exclusion] = [*region.description]
+        facts += (Exclusion(one.description) for one in others)
+        if any(one.has_products for one in (region, *others)):
+            return self._solver.has_solution(facts)
+        add_work(_COMPARING * len(region.witnesses))
+        if any(all(one.excludes(known) for one in others) for known in region.witnesses):
+            return True
+        found = self._solver.minimise(facts, list(map(name_unknown, range(region.size))), count=0)
+        if found is not None:
+            region.witnesses.append(found)
+        return found is not None
 
 
 def _list_terms(slots: Slots, condition: Condition) -> Slots:

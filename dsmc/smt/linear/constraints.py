@@ -10,7 +10,7 @@ import enum
 import functools
 import itertools
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
 from dsmc.smt.linear.products import UNKNOWNS, list_factors, number_product
@@ -49,6 +49,13 @@ class Linear(NamedTuple):
             products = ((number_product(own + list_factors(u)), w) for u, w in other.form)
             total = total.plus(Linear(tuple(sorted(products))), weight)
             total = total.plus(name_unknown(unknown), weight * other.offset)
+        return total
+
+    def evaluate(self, values: Sequence[int]) -> int:
+        """Return the value of the expression, given that of each unknown."""
+        total = self.offset
+        for unknown, weight in self.form:
+            total += weight * math.prod([values[factor] for factor in list_factors(unknown)])
         return total
 
     def substitute(self, values: Mapping[int, Linear]) -> Linear:
@@ -134,6 +141,10 @@ class Constraint(NamedTuple):
     def difference(self) -> Linear:
         """The expression that the constraint compares with zero."""
         return Linear(self.form, -self.bound)
+
+    def is_true_of(self, values: Sequence[int]) -> bool:
+        """Return whether these values of the unknowns satisfy the constraint."""
+        return constrain(Linear((), self.difference.evaluate(values)), self.relation) is True
 
     def rename(self, numbers: Mapping[int, int]) -> Constraint:
         """Give the unknowns other numbers, which must be distinct."""
