@@ -24,11 +24,12 @@ _FOLDER = Path(__file__).parent
 #: Each has the model `fixed`, and `toy_fixed` with values up to 2.
 SERVICES = sorted((_FOLDER / "services").glob("*.dsm"))
 _TOY_COLUMNS = ("Design", "Toy values", "Real values", "Ratio")
-_TOY_NOTES = """Times are CPU seconds of one `dsmc check` process on one thread, from text to verdict. The toy model has
-values up to 2, and the real one up to 1,000,000,000. A dash means that the check was undecided at its limit."""
-_COLUMNS = ("Mechanism", "Design", "States", "Seconds", "States without", "Seconds without")
-_NOTES = """Each row checks a model twice in one process, with `--engine symbolic` on one thread. Times are CPU
-seconds without the system compiler. A `>` means that the check was undecided at its limit."""
+_TOY_NOTES = """Times are CPU seconds of one `dsmc check` process on one thread, from text to verdict.
+The toy model has values up to 2, and the real one up to 1,000,000,000. A dash means that the check was
+undecided at its limit."""
+_COLUMNS = ("Mechanism", "Model", "States", "Seconds", "States without", "Seconds without")
+_NOTES = """Each row checks a model twice in one process, with `--engine symbolic` on one thread. Times are
+CPU seconds without the system compiler. A `>` means that the check was undecided at its limit."""
 
 
 class Mechanism(NamedTuple):

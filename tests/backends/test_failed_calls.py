@@ -22,6 +22,19 @@ CASES = {
         invariant p { n != 1 }""",
         "violated",
     ),
+    "liveness among many successors": (
+        """action jump(k in 2..1200) when n == 0 { n := k }
+        action back when n == 1200 { n := 1 }
+        explore while n < 2 or ratio(n) == 1
+        ltl p { always (n == 1200 implies eventually n == 0) }""",
+        "violated",
+    ),
+    "many steps from one state": (
+        """action jump(k in 2..1200) when n == 0 { n := k }
+        transition early { ratio(n) == 1 }
+        transition p { endless(n) and ratio(1200) == 1 }""",
+        "holds",
+    ),
     "one state": (
         "reachable never { endless(n) }\nreachable p { endless(n + 1) }",
         "reachable",

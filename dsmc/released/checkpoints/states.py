@@ -20,8 +20,9 @@ _ENCODINGS = (
     "3227fa95efa21915260452def0d8c4dc54399db4f5a638a2cda3c9a9d865773a",
     "0c8778e3ddde80a5198f3f089b099c429b5b134c1baa567f29c8b3c91eabd842",
 )
-#: A `shortcut` changes no result, and the `ranking` only chooses other canonical forms.
-_UNHASHED = r"(?ms)^\t*/\*begin (shortcut|ranking)\*/$.*?^\t*/\*end \1\*/$"
+#: A `shortcut` changes no result, and the `ranking` only chooses other canonical forms. Where a
+#: `reset` could change a result, the correction `failed-calls` discards the saved work.
+_UNHASHED = r"(?ms)^\t*/\*begin (shortcut|ranking)\*/$.*?^\t*/\*end \1\*/$|^[^\n]* /\*reset\*/\n"
 _ONES = (1 << 64) - 1
 
 

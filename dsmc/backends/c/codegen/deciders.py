@@ -32,7 +32,8 @@ class Deciders:
     def condition(self, name: str, e: Expressions, test: str, on_failure: int) -> list[str]:
         """A function from a state (and the one before) to whether something is true of it."""
         e.w.line(f"return !!{test};")
-        failure = ["\tc->broken = 0;", f"\treturn {on_failure};"]
+        resets = (f"{line} /*reset*/" for line in forget_calls(self._system))
+        failure = ["\tc->broken = 0;", *resets, f"\treturn {on_failure};"]
         before = "const u64 *s, const u64 *p" if e.state == "p" else "const u64 *s"
         unused = ["\t(void)c, (void)s;"]
         unused += ["\t(void)p;"] if e.state == "p" else []
@@ -158,3 +159,9 @@ def used(e: Expressions, name: str) -> list[str]:
 def failed(e: Expressions, lines: list[str]) -> list[str]:
     """Where a value that there is not leads to."""
     return ["failed:", *lines] if e.fails else []
+
+
+def forget_calls(system: System) -> list[str]:
+    """Return the lines that reset the depth of recursion, which a range error leaves as it was."""
+    count = len(system.functions)
+    return [f"\tfor (u32 i = 0; i < {count}; i++) c->depth[i] = 0;"] if count else []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.backends.acting import actor, labels, named
 from dsmc.backends.assertions import instrument_init, list_assertions
-from dsmc.backends.c.codegen.deciders import Deciders, failed, used
+from dsmc.backends.c.codegen.deciders import Deciders, failed, forget_calls, used
 from dsmc.backends.c.codegen.emitter import Emitter
 from dsmc.backends.c.codegen.ends import Ends, Tags
 from dsmc.backends.c.codegen.expressions import Expressions
@@ -61,7 +61,7 @@ class Steps:
         self._start(e)
         init = narrow(instrument_init(self._system), self._system)
         self._run(e, init, "begun(c, p); out = c->out;")
-        failure = ["\tc->broken = 0;", "\tc->failed = 1;", *self._forget_calls()]
+        failure = ["\tc->broken = 0;", "\tc->failed = 1;", *forget_calls(self._system)]
         conditions = Deciders(self._system, self._layout, self._pool).starts()
         head = [*conditions, "static void initial(ctx *c)", "{", "\tu64 *out = c->out;"]
         return [*self._ends.begun(), *head, *e.w.lines, "\treturn;", *failed(e, failure), "}", ""]
@@ -70,11 +70,6 @@ class Steps:
         """The state in which every variable has its type's default."""
         words_ = list_default_words(self._system, self._layout, self._pool)
         e.w.line(f"const u64 s[{max(1, len(words_))}] = {{{', '.join(words_) or '0'}}};")
-
-    def _forget_calls(self) -> list[str]:
-        """After a failure no call is under way."""
-        count = len(self._system.functions)
-        return [f"\tfor (u32 i = 0; i < {count}; i++) c->depth[i] = 0;"] if count else []
 
     # ------------------------------------------------------------ actions
 
@@ -143,7 +138,7 @@ class Steps:
             "{",
             "\tu64 *out = c->out, count = 0;",
         ]
-        failure = ["\tc->broken = 0;", "\tc->failed = 1;", *self._forget_calls()]
+        failure = ["\tc->broken = 0;", "\tc->failed = 1;", *forget_calls(self._system)]
         over = ["\tgoto over;", *failed(e, failure), "over:"] if e.fails else []
         end = ["\tc->out = out;", "\tc->count += count;", "}", ""]
         return [*head, *used(e, "s"), *e.w.lines, *over, *end]

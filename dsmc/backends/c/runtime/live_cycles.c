@@ -234,7 +234,7 @@ static int has_marks(const cycles *y, u64 facts)
 /* The effect of a step, if the property is broken where it leads, too. */
 static int note_step(worker *w, cycles *y, const u64 *to)
 {
-	u64 facts = evaluate_facts(w, to);
+	u64 facts = w->s->m->facts(&w->c, to);
 	y->steps++;
 	if (!has_all(facts, y->stay))
 		return GO_ON;
@@ -268,7 +268,7 @@ static int look_at_next(search *s, cycles *y)
 		ask_for_parts(s, s->states.at[y->scanned + AHEAD]);
 	reset_room(w);
 	unfold(w, s->states.at[y->scanned++]);
-	u64 facts = evaluate_facts(w, w->state);
+	u64 facts = s->m->facts(&w->c, w->state);
 	return has_all(facts, y->begin) ? note_steps(w, y, facts) : GO_ON;
 }
 

@@ -158,7 +158,7 @@ static void expand_node(worker *w, graph *g, u32 node)
 	u64 stride = s->m->words + 1, i = (u64)(w->c.out - w->out) / stride;
 	unfold(w, g->key ? g->key[node] : s->states.at[node]);
 	if (!g->key)
-		g->facts[node] = evaluate_facts(w, w->state);
+		g->facts[node] = s->m->facts(&w->c, w->state);
 	w->c.failed = 0;
 	if (!g->unexpanded[node])
 		s->m->owing(&w->c, w->state);
@@ -171,7 +171,7 @@ static void expand_node(worker *w, graph *g, u32 node)
 			begin_form_key(w, at);
 			continue;
 		}
-		w->orbit[i] = evaluate_facts(w, at);
+		w->orbit[i] = s->m->facts(&w->c, at);
 		if (!has_all(w->orbit[i], g->stay))
 			continue;
 		w->keys[i] = key_of(w, at);

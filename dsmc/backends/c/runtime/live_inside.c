@@ -40,7 +40,7 @@ static int look_for_start(search *s, graph *g, u64 at)
 	worker *w = &s->workers[0];
 	reset_room(w);
 	unfold(w, s->states.at[at]);
-	u64 facts = evaluate_facts(w, w->state);
+	u64 facts = s->m->facts(&w->c, w->state);
 	return !has_all(facts, g->begin | g->stay) || number_inside(g, s->states.at[at], facts) != NONE;
 }
 

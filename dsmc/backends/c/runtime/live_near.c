@@ -26,7 +26,7 @@ static int add_start(search *s, graph *g)
 	reset_room(w);
 	unfold(w, s->states.at[at]);
 	g->initial++;
-	return number_inside(g, s->states.at[at], evaluate_facts(w, w->state)) != NONE;
+	return number_inside(g, s->states.at[at], s->m->facts(&w->c, w->state)) != NONE;
 }
 
 static int is_near(const search *s, const graph *g)

@@ -5,42 +5,11 @@
 
 /* ---- one state */
 
-/* Evaluate the wanted properties of a state. If one leaves calls counted, the later ones may have failed
- * because of that, so each is evaluated again on its own. */
-static void evaluate_properties(worker *w, void (*evaluate)(ctx *, const u64 *), const u64 *state)
-{
-	const model *m = w->s->m;
-	ctx *c = &w->c;
-	u32 words = m->properties / 64 + 1;
-	u64 *wanted = c->wanted, *earlier = w->spare_flags;
-	if (m->functions)
-		copy(earlier, c->flags, words);
-	evaluate(c, state);
-	if (!forget_calls(c, m))
-		return;
-	copy(c->flags, earlier, words);
-	c->wanted = earlier + words;
-	for (u32 p = 0; p < m->properties; p++) {
-		clear(c->wanted, words);
-		c->wanted[p >> 6] = wanted[p >> 6] & 1ull << (p & 63);
-		evaluate(c, state);
-		forget_calls(c, m);
-	}
-	c->wanted = wanted;
-}
-
 void look_at(worker *w, const u64 *state, u32 which)
 {
 	w->c.flags = w->flags[which];
-	evaluate_properties(w, w->s->m->look, state);
+	w->s->m->look(&w->c, state);
 	w->c.flags = w->flags[STEP];
-}
-
-u64 evaluate_facts(worker *w, const u64 *state)
-{
-	u64 facts = w->s->m->facts(&w->c, state);
-	forget_calls(&w->c, w->s->m);
-	return facts;
 }
 
 void look_outside(worker *w)
@@ -59,9 +28,9 @@ static void look_at_end(worker *w)
 		c->flags[m->error >> 6] |= 1ull << (m->error & 63);
 	else if (m->ends) {
 		if (!(c->moved & 1))
-			evaluate_properties(w, m->rest, w->state);
+			m->rest(c, w->state);
 		if (!(c->moved & 3))
-			evaluate_properties(w, m->stuck, w->state);
+			m->stuck(c, w->state);
 	}
 }
 

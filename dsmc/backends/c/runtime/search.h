@@ -2,7 +2,6 @@
 #ifndef DSMC_SEARCH_H
 #define DSMC_SEARCH_H
 
-#include "calls.h"
 #include "model.h"
 #include "observe.h"
 #include "platform.h"
@@ -97,7 +96,6 @@ typedef struct worker {
 	u32 overloaded;          /* has one of them more messages than the limit? */
 	cached_node known[1 << CACHE_BITS];
 	u64 *flags[3];           /* STEP, STATE, OUTSIDE */
-	u64 *spare_flags;        /* room for two more sets of them */
 	char **chunk;            /* rooms for boxes */
 	u32 chunks, chunk_at;
 	u64 fresh[SUBS], fresh_nodes[SUBS]; /* put into each table since the last pause */
@@ -250,7 +248,6 @@ void expand_state(worker *w, u64 handle);
 /* The keys of the successors of a state. */
 const u64 *successors_of(worker *w, u64 handle, u64 *count);
 void look_at(worker *w, const u64 *state, u32 which);
-u64 evaluate_facts(worker *w, const u64 *state);
 void look_outside(worker *w);
 /* `begin_key` for any kind of key. */
 void begin_any_key(worker *w, const u64 *words);

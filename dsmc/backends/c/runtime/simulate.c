@@ -90,11 +90,8 @@ static void look(walk *w, const u64 *state, u64 count)
 	const model *m = w->m;
 	ctx *c = &w->now.c;
 	u64 steps = w->path.length;
-	for (u64 i = 0; m->decides && i < count; i++) {
-		forget_calls(c, m);
+	for (u64 i = 0; m->decides && i < count; i++)
 		m->look(c, w->out + i * stride(w));
-	}
-	forget_calls(c, m);
 	if (c->failed)
 		c->flags[m->error >> 6] |= 1ull << (m->error & 63);
 	note_all(w, steps);
@@ -209,7 +206,6 @@ static void reset_step(walk *w)
 {
 	ctx *c = &w->now.c;
 	arena_reset(&w->now);
-	forget_calls(c, w->m);
 	c->out = w->out;
 	c->end = w->out + (w->room - 1) * stride(w);
 	c->moved = c->failed = 0;

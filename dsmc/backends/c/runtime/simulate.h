@@ -6,7 +6,6 @@
 #ifndef DSMC_SIMULATE_H
 #define DSMC_SIMULATE_H
 
-#include "calls.h"
 #include "model.h"
 #include "observe.h"
 #include "platform.h"

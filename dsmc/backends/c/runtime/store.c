@@ -143,7 +143,6 @@ static void unfold_tree(worker *w, u64 key)
 void unfold(worker *w, u64 handle)
 {
 	search *s = w->s;
-	forget_calls(&w->c, s->m);
 	if (s->alone)
 		w->state[0] = handle;
 	else if (!s->hashed)

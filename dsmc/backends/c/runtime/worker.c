@@ -60,7 +60,7 @@ __attribute__((noinline)) static int longer(u64 **at, u64 count)
 static void go_back(worker *w)
 {
 	ctx *c = &w->c;
-	forget_calls(c, w->s->m);
+	memset(c->depth, 0, w->s->m->functions * sizeof(u32));
 	c->probing = w->puts = 0;
 	c->flags = w->flags[STEP];
 	w->outside.count = 0;
@@ -172,7 +172,6 @@ static void found_beyond(ctx *c, const u64 *state)
 {
 	worker *w = (worker *)c;
 	u64 words = w->s->m->words;
-	forget_calls(c, w->s->m);
 	if (!list_reserve(&w->outside, w->outside.count + words))
 		no_more(w);
 	copy(w->outside.at + w->outside.count, state, words); /* before anything is written where it stands */
@@ -246,8 +245,6 @@ int open_worker(worker *w, search *s)
 	for (u32 i = 0; i < 3; i++)
 		if (!(w->flags[i] = padded(flags, sizeof(u64))))
 			return 0;
-	if (!(w->spare_flags = padded(2 * flags, sizeof(u64))))
-		return 0;
 	w->c.flags = w->flags[STEP];
 	w->c.wanted = s->wanted;
 	w->c.room = 64;
@@ -272,7 +269,6 @@ void close_worker(worker *w)
 		deallocate(w->chunk[i]);
 	for (u32 i = 0; i < 3; i++)
 		deallocate(w->flags[i]);
-	deallocate(w->spare_flags);
 	deallocate(w->chunk);
 	deallocate(w->state);
 	deallocate(w->out);
