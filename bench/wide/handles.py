@@ -107,7 +107,7 @@ def compare_with_toy(spec: Path, prepared: Path, limit: float) -> list[str]:
 def ablate(mechanism: Mechanism, limit: float) -> list[str]:
     """Return the row of a mechanism."""
     cells = [mechanism.name, f"{mechanism.spec.stem} {mechanism.model}"]
-    options = dsmc.Options(dsmc.Limits(seconds=limit), engine="symbolic", threads=1)
+    options = dsmc.Options(limits=dsmc.Limits(seconds=limit), engine="symbolic", threads=1)
     for setting in (nullcontext(), mechanism.disable()):
         (job,) = (job for job in dsmc.load(mechanism.spec) if job.name == mechanism.model)
         began = time.process_time()
