@@ -1,7 +1,7 @@
 """Finds the messages and actions that a node's guards refuse, so that a test can offer them to its code.
 
 Only conditions that the code can test count: those on the node's own variables and on the message. A
-*bound*, such as `round < 3` on a step that changes `round`, keeps the model finite and does not count.
+*bound*, such as `round < 3` on a step that computes `round`, keeps the model finite and does not count.
 Each guard gets a *shadow*, a step that only leaves a mark. The shadows run in a machine of their own.
 """
 
@@ -173,7 +173,12 @@ class Guards:
 
     def _list_conditions(self, role: str, guard: x.Expr, body: s.Block) -> list[x.Expr]:
         """Return the conjuncts of a guard that the code can test, and that are no bounds."""
-        changed = {name for block in (body, *self._list_called(body)) for name in s.assigned(block)}
+        statements = (one for block in (body, *self._list_called(body)) for one in s.walk(block))
+        changed = {
+            one.place.base.name
+            for one in statements
+            if isinstance(one, s.Assign) and not isinstance(one.value, x.Lit)
+        }
         return [
             one
             for one in x.conjuncts(guard)
@@ -193,7 +198,7 @@ class Guards:
         )
 
     def _has_bound(self, condition: x.Expr, changed: set[str]) -> bool:
-        """Does a condition compare a constant with a number that the step changes?"""
+        """Does a condition compare a constant with a number that the step computes?"""
         for part in x.walk(condition):
             match part:
                 case x.Call(name) if self._has_bound(self._functions[name].body, changed):

@@ -52,6 +52,24 @@ def test_a_missing_guard_is_found(drive, old, refused):
     assert f"after this step, the spec refuses {refused} at Writer" in result.stdout
 
 
+def test_a_count_that_the_step_resets_is_no_bound(drive):
+    text = """event flushed()
+    role Log {
+      var count: 0..2 = 0
+      action add when count < 2 { count += 1 }
+      action flush when count > 0 { emit flushed(); count := 0 }
+    }"""
+    code = """
+HELLO = {"compare": ["guards"]}
+def step(r):
+    if r.get("name") == "flush":
+        return {"events": [{"name": "flushed", "fields": {}}]}
+"""
+    result = drive(text, code, "--role", "Log", "--runs", 5)
+    assert result.exit_code == 1
+    assert "the spec refuses flush() at Log" in result.stdout
+
+
 @pytest.mark.parametrize(
     ("hello", "names"),
     [
