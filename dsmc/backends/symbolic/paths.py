@@ -222,6 +222,8 @@ class Explorer:
                 sides.append(condition.extend(side))
             else:
                 sides.append(None)
+                if self._trusts_intervals:  # its caller remembers forks, so each counts once
+                    self.pruned += decide_differences(collect_intervals([*connected, side])) is None
         return _Fork(sides[0], sides[1], not self._trusts_intervals)
 
     def _is_feasible(self, constraints: Sequence[Constraint]) -> bool:
