@@ -19,6 +19,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.names import own, written
+from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.width import is_wide_domain
@@ -92,10 +93,15 @@ class Instrument:
         self._guards: dict[Span, tuple[list[int], list[int]]] = {}
 
     def list_points(self) -> tuple[Point, ...]:
-        """Return the points of code and faults, without the branches that constants rule out."""
+        """Return the points of code and faults, without the branches and steps that constants rule out."""
         live = {point for action in self._system.actions for point in self._marks_in(action)}
         code = (point for point in self._marked if point.sort is not Sort.BRANCH or point in live)
-        points = (*code, *self._faults.values(), *filter(None, self._whole.values()))
+        steps = (
+            self._whole[action.name]
+            for action in self._system.actions
+            if not any(map(_is_out_of_range, x.conjuncts(action.guard)))
+        )
+        points = (*code, *self._faults.values(), *filter(None, steps))
         return tuple(dict.fromkeys(points))
 
     def list_passed(self, action: y.Action, marks: Iterable[tuple[str, str]]) -> list[Point]:
@@ -244,3 +250,12 @@ def _messages(program: Program) -> Iterator[Point]:
     """A point for each message that is declared: it is received. Without roles messages are values."""
     for decl in program.messages if program.roles else ():
         yield Point(Sort.MESSAGE, decl.kind.name, decl.span)
+
+
+def _is_out_of_range(condition: x.Expr) -> bool:
+    """Return whether the types of its operands make a comparison false, as in `retries < 0`."""
+    match condition:
+        case x.Apply(Op.LT, (less, more)) | x.Apply(Op.GT, (more, less)):
+            low, high = less.type, more.type
+            return isinstance(low, t.Int) and isinstance(high, t.Int) and low.low >= high.high
+    return False

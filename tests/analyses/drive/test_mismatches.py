@@ -190,6 +190,16 @@ def test_uncovered_code_can_fail_the_command(drive, tmp_path):
     assert '<failure message="conforms' in junit.read_text()
 
 
+def test_a_retry_that_constants_rule_out_need_not_be_covered(drive):
+    text = """import "std/rpc.dsm"
+    use api: RemoteCall<Client, Server, bool, bool>
+    role Client { process { api.call_and_wait(Server, true) } }
+    role Server { on api.serve(_, _) { return true } }"""
+    code = 'def step(r):\n    return {"result": True} if r.get("name") == "api.serve" else None'
+    result = drive(text, code, "--role", "Server", "--runs", 3)
+    assert (result.exit_code, "not covered" in result.stdout) == (0, False), result.output
+
+
 def test_uncovered_code_can_fail_a_test_of_objects(spec):
     steps = dict.fromkeys(("add", "press"), lambda _: None)
     with pytest.raises(AssertionError, match=r"not covered: .*never"):
