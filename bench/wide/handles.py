@@ -54,7 +54,7 @@ _LEASES, _LOCK = _FOLDER / "services" / "leases.dsm", _FOLDER / "refresh_lock.ds
 MECHANISMS = (
     Mechanism(
         "the search in C",
-        _FOLDER / "services" / "settlement.dsm",
+        _FOLDER / "services" / "payments.dsm",
         lambda: patch("dsmc.search.handles.turns.HEAD_START", float("inf")),
     ),
     Mechanism(
@@ -68,7 +68,7 @@ MECHANISMS = (
     Mechanism(
         "witnesses in subsumption",
         _FOLDER / "services" / "quotas.dsm",
-        lambda: patch("dsmc.search.symbolic.regions.Region.excludes", return_value=False),
+        lambda: patch("dsmc.search.symbolic.regions.Region.excludes", lambda *_: False),
         "bug",
     ),
     Mechanism(
