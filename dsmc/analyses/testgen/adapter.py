@@ -7,14 +7,12 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Collection, Container, Hashable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
+from dsmc.analyses.testgen.operations import Outcome, Script
 from dsmc.base.aliases import forward
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-
-if TYPE_CHECKING:
-    from dsmc.analyses.testgen.operations import Script
 
 #: What code can ask to have compared, besides its messages, events, variables and results.
 OPERATIONS, GUARDS = "operations", "guards"
@@ -25,23 +23,12 @@ __getattr__ = forward(
     "Member",
     "Node",
     Cluster="dsmc.analyses.testgen.cluster",
+    Mismatch="dsmc.analyses.testgen.mismatches",
 )
 
 
 class AdapterError(ValueError):
     """The test is set up wrongly, so it says nothing about the code."""
-
-
-class Mismatch(Exception):
-    """The code does something else than the spec in the current step."""
-
-
-class CodeFailure(Mismatch):
-    """The code reports an error. Its text may vary between runs, as an address or a time does."""
-
-
-class OperationMismatch(Mismatch):
-    """The code makes other operations than the spec. That is wrong also where the code may fail."""
 
 
 class SpecNode(NamedTuple):
@@ -79,14 +66,6 @@ class Effect(NamedTuple):
     to: str
     name: str
     fields: Mapping[str, Any]
-
-
-class Outcome(NamedTuple):
-    """How an operation such as `db.read` ends: with a `result`, or with the name of an `error`."""
-
-    name: str
-    result: Any = None
-    error: str = ""
 
 
 class Call(NamedTuple):

@@ -23,13 +23,12 @@ from dsmc.analyses.testgen.adapter import (
     AdapterError,
     Call,
     Effect,
-    Mismatch,
     Op,
-    OperationMismatch,
     SpecNode,
 )
 from dsmc.analyses.testgen.comparison import compare_effects, compare_variable
 from dsmc.analyses.testgen.division import Division, find_op
+from dsmc.analyses.testgen.mismatches import Mismatch, OperationMismatch
 from dsmc.analyses.testgen.operations import Script, Transcript, read_operations
 from dsmc.analyses.testgen.probes import RETURN, THROW, Probe, Routine
 from dsmc.analyses.testgen.steps import (

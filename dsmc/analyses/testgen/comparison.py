@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from dsmc.analyses.testgen.adapter import Effect, Mismatch, Reading
+from dsmc.analyses.testgen.adapter import Effect, Reading
+from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.operations import render_arguments
 from dsmc.analyses.testgen.vocabulary import find_type
 from dsmc.ir import types as t

@@ -8,7 +8,8 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
 
-from dsmc.analyses.testgen.adapter import AdapterError, Mismatch
+from dsmc.analyses.testgen.adapter import AdapterError
+from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.objects import Member, Node, ObjectAdapter, open_event_loop
 from dsmc.analyses.testgen.saved import read_runs, write_runs
 from dsmc.analyses.testgen.tester import PERFORMABLE, Effort, Tester, list_faults

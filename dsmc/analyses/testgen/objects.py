@@ -28,14 +28,12 @@ from dsmc.analyses.testgen.adapter import (
     AdapterError,
     Call,
     Effect,
-    Mismatch,
     Op,
-    OperationMismatch,
-    Outcome,
     Reading,
     SpecNode,
 )
-from dsmc.analyses.testgen.operations import Script, render_arguments
+from dsmc.analyses.testgen.mismatches import Mismatch, OperationMismatch
+from dsmc.analyses.testgen.operations import Outcome, Script, render_arguments
 from dsmc.analyses.testgen.steps import EITHER
 from dsmc.analyses.testgen.stubs import Abandoned, Errors, Stub, Task, name_arguments
 from dsmc.analyses.testgen.vocabulary import Vocabulary, check_names, find_role

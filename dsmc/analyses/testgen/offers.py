@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from dsmc.analyses.testgen.adapter import Adapter, Call, Mismatch, Op
+from dsmc.analyses.testgen.adapter import Adapter, Call, Op
 from dsmc.analyses.testgen.cluster import Cluster
 from dsmc.analyses.testgen.guards import Guards, Refusal
+from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.operations import render_arguments
 from dsmc.analyses.testgen.steps import describe_events, list_arguments
 from dsmc.analyses.testgen.vocabulary import Vocabulary

@@ -5,16 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from dsmc.analyses.testgen.adapter import OperationMismatch, Outcome
+from dsmc.analyses.testgen.mismatches import OperationMismatch
 from dsmc.analyses.testgen.ports import DATABASE, Phase, Port
 from dsmc.analyses.testgen.probes import Probe
-from dsmc.analyses.testgen.steps import Encoder
 from dsmc.backends.python.machine import Event
 from dsmc.ir import types as t
 from dsmc.ir.names import split_qualified
 
 #: How often one call may roll back outside a transaction. Code that does so in a loop must end too.
 _MOST_IDLE_ROLLBACKS = 10
+
+
+class Outcome(NamedTuple):
+    """How an operation such as `db.read` ends: with a `result`, or with the name of an `error`."""
+
+    name: str
+    result: Any = None
+    error: str = ""
 
 
 class Operation(NamedTuple):
@@ -40,7 +47,7 @@ class Transcript(NamedTuple):
 def read_operations(
     events: Iterable[Event],
     probes: Mapping[str, Probe],
-    encode: Encoder,
+    encode: Callable[[t.Type, t.Value], Any],
     played: Container[str],
 ) -> Transcript:
     """Return the operations that begin in the events of a thread, if their instance is `played`."""

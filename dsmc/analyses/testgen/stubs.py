@@ -7,8 +7,7 @@ from queue import SimpleQueue
 from threading import Thread
 from typing import Any, TypeAlias
 
-from dsmc.analyses.testgen.adapter import Outcome
-from dsmc.analyses.testgen.operations import Operation
+from dsmc.analyses.testgen.operations import Operation, Outcome
 from dsmc.analyses.testgen.ports import CONNECTION_LOST, TIMEOUT
 
 #: Makes the operation of a name with some positional and named arguments.

@@ -7,10 +7,11 @@ from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
 from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Tracker
-from dsmc.analyses.testgen.adapter import GUARDS, Adapter, AdapterError, Mismatch
+from dsmc.analyses.testgen.adapter import GUARDS, Adapter, AdapterError
 from dsmc.analyses.testgen.choose import PassingRun, Walker
 from dsmc.analyses.testgen.cluster import Cluster
 from dsmc.analyses.testgen.guards import Guards
+from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.offers import Offers
 from dsmc.analyses.testgen.omissions import Omissions, list_omissions
 from dsmc.analyses.testgen.probes import Prober, Routine

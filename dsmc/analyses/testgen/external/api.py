@@ -7,11 +7,12 @@ import time
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.adapter import AdapterError, Mismatch
+from dsmc.analyses.testgen.adapter import AdapterError
 from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.protocol import ProgramAdapter, Timeouts
 from dsmc.analyses.testgen.external.support import check_faults, check_processes, check_start_blocks
+from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.omissions import Omissions
 from dsmc.analyses.testgen.saved import SavedRun
 from dsmc.analyses.testgen.tester import Effort, Tester, list_faults

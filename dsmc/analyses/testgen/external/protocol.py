@@ -14,10 +14,8 @@ from dsmc.analyses.testgen.adapter import (
     OPERATIONS,
     AdapterError,
     Call,
-    CodeFailure,
     Effect,
     Op,
-    Outcome,
     Reading,
     SpecNode,
 )
@@ -25,7 +23,8 @@ from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.payloads import Payloads
 from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.values import BadValue, expect, expect_keys, expect_name, quote
-from dsmc.analyses.testgen.operations import Operation, Script, render_arguments
+from dsmc.analyses.testgen.mismatches import CodeFailure
+from dsmc.analyses.testgen.operations import Operation, Outcome, Script, render_arguments
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL, Vocabulary, find_type
 from dsmc.base.escaping import show_controls
 from dsmc.ir import types as t
