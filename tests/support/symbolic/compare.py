@@ -172,8 +172,10 @@ def _move_to_zero(slots, constraints):
     """Shift each unknown with a large bound, so that `list_points` has few values to try."""
     far = (one for one in constraints if len(one.form) == 1 and abs(one.bound) > _FAR)
     shifts = {one.form[0][0]: Linear(one.form, one.bound) for one in far}
-    moved = (constrain(one.difference.substitute(shifts), one.relation) for one in constraints)
-    return tuple(slot.substitute(shifts) for slot in slots), tuple(moved)
+    moved = tuple(constrain(one.difference.substitute(shifts), one.relation) for one in constraints)
+    if any(abs(one.bound) > _FAR**2 for one in moved):
+        raise NotCompared("too large")
+    return tuple(slot.substitute(shifts) for slot in slots), moved
 
 
 def _compare_states(space, reference, denoted, *, has_more):
