@@ -19,7 +19,7 @@ from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.checker.api import Options, check, load
 from dsmc.cli import main
 from dsmc.reduce.plan import NO_REDUCTIONS
-from dsmc.search.native import space
+from dsmc.search.native import code
 from tests.support.common import ROOT
 from tests.support.processes import lives, until
 from tests.support.toolchain import forget, isolate_toolchain
@@ -244,7 +244,7 @@ def test_tinycc_goes_on_and_the_report_says_why(mock_cc, search, monkeypatch):
     mock_cc(CRASHES)
     with pytest.raises(CompileError):
         compile_text()
-    monkeypatch.setattr(space, "_RUNTIME_DELAY", -1.0)
+    monkeypatch.setattr(code, "_RUNTIME_DELAY", -1.0)
     report = search()
     assert report.statistics.engine.compiler == "tcc"
     assert "cc.sh` crashed in its self-test" in report.notes[0]

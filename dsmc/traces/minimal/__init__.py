@@ -16,7 +16,7 @@ from dsmc.base.limits import LimitReached, no_overtime
 from dsmc.engine.outcome import Run
 from dsmc.traces.minimal.arrangement import arrange_steps
 from dsmc.traces.minimal.attempts import Attempts
-from dsmc.traces.minimal.budget import SPENT, Budget, Spent
+from dsmc.traces.minimal.budget import FOLLOWED, SPENT, Budget, Spent
 from dsmc.traces.minimal.ddmin import remove_acts
 from dsmc.traces.minimal.faults import list_plain_crashes
 from dsmc.traces.minimal.switches import list_regroupings
@@ -51,6 +51,8 @@ def _minimise(machine: PythonMachine, number: int, run: Run, effort: int) -> Min
     budget = Budget(machine.system, effort, is_sampled=machine.is_sampled)
     attempts = Attempts(machine, number, run, budget)
     first, is_spent = attempts.best, True
+    if effort > 1 and len(first.acts) ** 2 > effort * FOLLOWED:
+        return Minimal(run, is_spent)  # even this budget cannot try the run without each act
     with suppress(Spent):
         _run_passes(attempts)
         is_spent = False  # the run is minimal in any order
