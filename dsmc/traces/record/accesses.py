@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
@@ -107,12 +107,11 @@ def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
         case x.Global(name):
             yield Location(name, tuple(evaluate(key, world, names) for key in keys))
         case x.Apply(op, (first, second)) if OPS[op].lazy:
-            yield from _read(first, world, names)
-            if bool(evaluate(first, world, names)) != (op is Op.OR):
+            if (yield from _read_condition(first, world, names)) != (op is Op.OR):
                 yield from _read(second, world, names)
         case x.Cond(condition, yes, no):
-            yield from _read(condition, world, names)
-            yield from _read(yes if evaluate(condition, world, names) else no, world, names)
+            is_true = yield from _read_condition(condition, world, names)
+            yield from _read(yes if is_true else no, world, names)
         case x.Let(name, value, body):
             yield from _read(value, world, names)
             yield from _read(body, world, {**names, name: evaluate(value, world, names)})
@@ -129,6 +128,19 @@ def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
         case _:
             for child in x.children(e):
                 yield from _read(child, world, names)
+
+
+def _read_condition(e: x.Expr, world: World, names: Values) -> Generator[Location, None, bool]:
+    """Like `_read`, but also return the value. Each operand of a long conjunction is evaluated once."""
+    match e:
+        case x.Apply(Op.AND | Op.OR as op, (first, second)):
+            if (yield from _read_condition(first, world, names)) == (op is Op.OR):
+                return op is Op.OR
+            return (yield from _read_condition(second, world, names))
+        case x.Apply(Op.NOT, (operand,)):
+            return not (yield from _read_condition(operand, world, names))
+    yield from _read(e, world, names)
+    return bool(evaluate(e, world, names))
 
 
 class _Choice(NamedTuple):
