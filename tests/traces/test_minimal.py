@@ -153,6 +153,14 @@ def test_a_spent_budget_is_told(
     assert found.run.length <= run.length
 
 
+def test_a_larger_budget_is_not_spent_on_a_run_that_is_too_long_for_it(spec, monkeypatch):
+    machine = machine_of(spec(WANDERING))
+    run = taken(machine, *["wander", "go", "draw", "go", "go"])
+    monkeypatch.setattr("dsmc.traces.minimal.FOLLOWED", 10)
+    assert minimal(machine, 0, run, effort=2).run is run
+    assert minimal(machine, 0, run, effort=3).run.length < run.length
+
+
 def test_random_runs_need_no_crash() -> None:
     """A read after one write of three, with or without the crash that a random run had."""
     machine = machine_of(ROOT / "models/quorum_store.dsm", "r1_w1_crash")
