@@ -1,6 +1,7 @@
 """The symbolic engine finds the states, verdicts and lengths of the reference engine."""
 
 from collections import Counter
+from contextlib import nullcontext, suppress
 from random import Random
 
 import pytest
@@ -12,6 +13,7 @@ from tests.support.generator import load_text
 from tests.support.generator.shapes.amounts import HISTORIES, write_valued_history
 from tests.support.laws.corpus import list_files, list_small_specs
 from tests.support.laws.subject import MAX_STATES, open_subject
+from tests.support.skips import NotCompared
 from tests.support.symbolic import __main__ as command
 from tests.support.symbolic.compare import compare_engines, compare_handles, has_integer_choice
 from tests.support.symbolic.trial import MAX_SKIPPED, run_trial
@@ -160,6 +162,10 @@ def test_every_history():
     assert_no_difference({seed: run_trial(seed, text) for seed, text in texts.items()})
 
 
+#: Its history has a set of integers, which this test treats as wide.
+DECLINED_IN_C = {"models/transaction_manager"}
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SHIPPED if is_evening() else CHOOSING)
 def test_shipped_models(name):
@@ -169,7 +175,8 @@ def test_shipped_models(name):
             system = compile_job(subject.job)
         if has_integer_choice(system):
             compare_engines(system, max_states=MAX_STATES)
-            compare_handles(system, max_states=MAX_STATES)
+            with suppress(NotCompared) if name in DECLINED_IN_C else nullcontext():
+                compare_handles(system, max_states=MAX_STATES)
             compared += 1
     assert bool(compared) == (name in CHOOSING)
 
