@@ -54,7 +54,7 @@ _LEASES, _LOCK = _FOLDER / "services" / "leases.dsm", _FOLDER / "refresh_lock.ds
 MECHANISMS = (
     Mechanism(
         "the search in C",
-        _FOLDER / "services" / "payments.dsm",
+        _FOLDER / "services" / "settlement.dsm",
         lambda: patch("dsmc.search.handles.turns.HEAD_START", float("inf")),
     ),
     Mechanism(
