@@ -25,7 +25,7 @@ from dsmc.base.source import NOWHERE
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.stmt import EMIT
-from dsmc.ir.system import Purpose
+from dsmc.ir.system import Action, Purpose
 
 FORMAT = "dsmc-mismatch-1"
 #: The title of the entry for the initialisation, which precedes those of the steps.
@@ -100,7 +100,7 @@ def _list_steps(machine: CuedMachine, state: State, entry: dict[str, Any]) -> It
     """Yield the steps that fit a description. Several may, such as those of two idle threads."""
     poll()
     for action in machine.system.actions:
-        if action.origin.title == entry["step"]:
+        if _name_step(action) == entry["step"]:
             for _, raw in machine.list_steps(state, action, partial(_find_wide_value, entry)):
                 step = machine.decode_step(raw)
                 if _agree(_describe_step(machine, state, step), entry):
@@ -114,6 +114,11 @@ def _agree(found: dict[str, Any], saved: dict[str, Any]) -> bool:
     return are_alike and all(saved.get(key) == found[key] for key in found.keys() - {"variables"})
 
 
+def _name_step(action: Action) -> str:
+    """Return the name under which a step is saved. It is only ever compared as a whole."""
+    return action.origin.title
+
+
 def _describe_start(machine: PythonMachine, state: State) -> dict[str, Any]:
     cue = make_start_cue(machine.starts[state])
     return {"step": _START, **_describe_cue(machine, cue, {}, machine.decode(state))}
@@ -123,7 +128,7 @@ def _describe_step(machine: PythonMachine, before: State, step: TracedStep) -> d
     action, system = step.action, machine.system
     acting = list_acting(system, action, [value for _, value, _ in step.labels])
     return {
-        "step": action.origin.title,
+        "step": _name_step(action),
         "nodes": [
             encode(r, n) for r in system.roles for n in range(r.size) if r.first + n in acting
         ],
