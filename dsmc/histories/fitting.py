@@ -95,7 +95,7 @@ def _made(name: str, initial: str | None) -> Specification:
     """An object that holds at the beginning what is said."""
     if initial is None:
         return _OBJECTS[name]()
-    made = _OBJECTS[name](_value(initial))
+    made = _OBJECTS[name](parse_initial(initial))
     if not made.holds.has(made.initial):
         first = words.value(made.initial)
         refuse_all(f"a {name} cannot have the initial value {first}", f"expected {made.holds.name}")
@@ -120,8 +120,8 @@ def _fitting(history: Operations, asked: Iterable[str]) -> str:
     return fitting[0]
 
 
-def _value(text: str) -> object:
-    """A value as it is written in EDN; several words are a text."""
+def parse_initial(text: str) -> object:
+    """Return the value of `--initial`, which is EDN; several words are a string. Raises `Mistakes`."""
     from dsmc.base.diagnostics import Mistakes
     from dsmc.base.source import Source
     from dsmc.histories.formats import edn

@@ -15,8 +15,9 @@ from dsmc.base.limits import enforce
 from dsmc.histories import check
 from dsmc.histories.budget import Budget, run_limited
 from dsmc.histories.findings import Finding, Weaker
-from dsmc.histories.fitting import normalise, specification
+from dsmc.histories.fitting import normalise, parse_initial, specification
 from dsmc.histories.formats.mistakes import refuse, refuse_all
+from dsmc.histories.formats.numbers import number
 from dsmc.histories.formats.reading import (
     Calls,
     Origin,
@@ -26,6 +27,7 @@ from dsmc.histories.formats.reading import (
     has_transactions,
     read_record,
 )
+from dsmc.histories.formats.registers import apply_initial, has_lists
 from dsmc.histories.formats.skipped import Skipped
 from dsmc.histories.guarantees import ALL, Kind, Known, named
 from dsmc.histories.isolation import anomalies, levels
@@ -80,7 +82,7 @@ class Recorded:
     ) -> None:  # fmt: skip
         self._path = path
         self.skipped = Skipped()
-        self._record = record or read_record(path, form, self.skipped.add)
+        self._record = record or read_record(path, form, self.skipped.add, raw=initial is not None)
         model = normalise(object or "")
         self._is_transactional = _TRANSACTIONAL.fullmatch(model) is not None
         self._object = None if self._is_transactional else object
@@ -95,8 +97,22 @@ class Recorded:
     @cached_property
     def has_transactions(self) -> bool:
         """Are transactions recorded, if nothing that is asked says otherwise?"""
-        return self._is_transactional or (
-            not self._given(*_OPTIONS) and has_transactions(self._record)
+        if self._is_transactional:
+            return True
+        if self._given(_OBJECT, _KEYED) or not has_transactions(self._record):
+            return False
+        return not self.is_multi_register
+
+    @cached_property
+    def is_multi_register(self) -> bool:
+        """Whether `--initial` alone makes Elle's transactions on registers the operations of one object."""
+        if self._given(*_OPTIONS) != [_INITIAL] or self._is_transactional:
+            return False
+        record = self._record
+        return (
+            isinstance(record, Calls)
+            and has_transactions(record)
+            and not has_lists(as_transactions(self._path, record))
         )
 
     @cached_property
@@ -107,7 +123,15 @@ class Recorded:
     @cached_property
     def transactions(self) -> Transactions:
         """What is recorded, as transactions. Raises `Mistakes`."""
-        return as_transactions(self._path, self._record)
+        history = as_transactions(self._path, self._record)
+        if self._initial is None:
+            return history
+        value = parse_initial(self._initial)
+        if isinstance(
+            self._record, Transactions
+        ):  # these formats have only numbers and plain words
+            value = number(self._initial)
+        return apply_initial(history, value)
 
     @cached_property
     def _facts(self) -> Facts:
@@ -130,7 +154,7 @@ class Recorded:
         """Raises `Mistakes` if a word is unknown, or an option was given that would change nothing."""
         if self.are_asked(word):
             _refuse_vain(
-                f"`{word}` applies to transactions, not to objects", self._given(*_OPTIONS)
+                f"`{word}` applies to transactions, not to objects", self._given(_OBJECT, _KEYED)
             )
         elif word != ALL and named(word)[0].kind is Kind.WORKLOAD:
             _refuse_vain(

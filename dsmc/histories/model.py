@@ -44,6 +44,17 @@ UNOBSERVED: Final = _Unobserved.UNOBSERVED
 """The nil in Knossos's `[:read key nil]`, which its multi-register matches with any value."""
 
 
+class _Nil(Enum):
+    NIL = "nil"
+
+    def __str__(self) -> str:
+        return self.value
+
+
+NIL: Final = _Nil.NIL
+"""A recorded nil in transactions whose initial value is stated, because None stands for that value."""
+
+
 class Truth(Enum):
     """A recorded truth value. It equals Python's own, but no number: those are 0 and 1 as well, even
     in tuples and sets.

@@ -104,11 +104,11 @@ def named(one: Operation) -> str:
     return f"#{one.id} `{operation(one)}`{of}{by}"
 
 
-def access(one: Access) -> str:
-    """What a transaction did."""
+def access(one: Access, initial: Any = None) -> str:
+    """What a transaction did. A read of the initial state shows the value `initial`."""
     match one:
         case Read(key, seen):
-            return f"r {value(key)} → {value(seen)}"
+            return f"r {value(key)} → {value(initial if seen is None else seen)}"
         case ReadList(key, values):
             return f"r {value(key)} → {value(values)}"
         case ReadWhere(predicate, pairs):

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import pytest
 
+from dsmc.histories.formats.registers import apply_initial
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
 from tests.support.common import is_evening
 from tests.support.definitions.driving import Driver, Tally, decide, read_verdict
@@ -131,12 +132,12 @@ def list_transactions(events):
     return txs
 
 
-def record(txs):
-    """Return the history as clients see it: without version orders, and with nil as the initial value."""
+def record(txs, zero=None):
+    """Return the history as clients see it: without version orders, and with `zero` for the value 0."""
     recorded = []
     for number, tx in enumerate(txs):
         accesses = tuple(
-            (Read if s.method == "read" else Write)(s.key, s.value or None) for s in tx.steps
+            (Read if s.method == "read" else Write)(s.key, s.value or zero) for s in tx.steps
         )
         recorded.append(
             Transaction(number, tx.session, accesses, Status(tx.status), tx.start, tx.end)
@@ -171,6 +172,19 @@ def test_recordings():
             if None not in (verdicts[weaker], verdicts[stronger]):
                 expected = verdicts[weaker] if verdicts[weaker] == verdicts[stronger] else None
                 assert read_verdict(decide(history, name)) == expected, (name, txs)
+    tally.require_both_verdicts(unviolated=("phantom", "dirty_write"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("initial", [0, None])
+def test_recordings_with_a_stated_initial_value(initial):
+    """Transactions also write that value, and may then abort."""
+    names = [*LEVELS, *ANOMALIES]
+    tally = Tally(names)
+    for txs in map(list_transactions, list_runs("r")):
+        history = apply_initial(record(txs, initial), initial)
+        verdicts = {name: read_verdict(decide(history, name)) for name in names}
+        tally.compare(verdicts, find_violated(txs, 0, names, is_model=False), txs)
     tally.require_both_verdicts(unviolated=("phantom", "dirty_write"))
 
 

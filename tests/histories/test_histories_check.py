@@ -159,7 +159,7 @@ def test_what_an_object_can_begin_with(object: str, initial: str, says: str) -> 
 VAIN = [
     ("causal.jsonl", ["--keyed"], "remove --keyed"),
     ("register.edn", ["--keyed"], "1 is not a [key value] pair"),
-    ("register.edn", ["-g", "serializable", "--initial", "1"], "remove --initial"),
+    ("register.edn", ["-g", "serializable", "-o", "register"], "remove --object"),
     ("bank.json", ["-g", "nonnegative", "--initial", "1", "-o", "set"], "--object, --initial"),
 ]
 

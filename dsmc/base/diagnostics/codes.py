@@ -767,7 +767,8 @@ CODES: dict[str, Page] = {
     "D713": Page(
         "history does not match the object or guarantee",
         "The history uses an operation that the object does not have, or it contains single operations"
-        " where the guarantee requires transactions, or vice versa.",
+        " where the guarantee requires transactions, or vice versa. It is also reported for a value of"
+        " `--initial` that the history cannot have.",
     ),
     "D714": Page(
         "unknown guarantee, object or format",

@@ -60,7 +60,11 @@ def history() -> None:
 @single_option(
     "--object", "-o", metavar="NAME", help="Object type, such as cas_register. Default: inferred."
 )
-@single_option("--initial", metavar="VALUE", help="Initial value of the object, in EDN.")
+@single_option(
+    "--initial",
+    metavar="VALUE",
+    help="Initial value of the object, or of each key of transactions, in EDN.",
+)
 @single_option("--format", "form", metavar="NAME", help="Input format. Default: detected.")
 @click.option("--keyed", is_flag=True, help="Read each value as a [key value] pair.")
 @max_time(f"Time limit for each guarantee. Default: {_SECONDS:g} s, not counting reading the file.")
@@ -221,6 +225,8 @@ class _Report:
                     self._rows.append(build_row(one, partial(_happened, recorded, name)))
         if name == "all":
             self._tell(history_text.summary(every, recorded.weaker(name)))
+            if recorded.is_multi_register:
+                self._tell("To check isolation levels instead, add --object rw-register.\n")
 
     def _begin(self, recorded: Recorded, name: str) -> None:
         """Report the size of the history, once."""

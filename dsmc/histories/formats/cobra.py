@@ -26,13 +26,15 @@ def seems(folder: Path) -> bool:
 
 def transactions(folder: Path) -> Transactions:
     """The history of a folder. Raises `Mistakes`."""
-    everything = [
-        transaction
-        for path in sorted(folder.glob("*.log"), key=lambda path: (len(path.name), path.name))
-        for transaction in _session(path)
-    ]
+    everything = parse(folder).transactions
     written = {a.write for t in everything for a in t.accesses if isinstance(a, Write)}
     return Transactions(tuple(_with_initial(transaction, written) for transaction in everything))
+
+
+def parse(folder: Path) -> Transactions:
+    """Return the transactions as recorded, with no value taken as initial. Raises `Mistakes`."""
+    paths = sorted(folder.glob("*.log"), key=lambda path: (len(path.name), path.name))
+    return Transactions(tuple(transaction for path in paths for transaction in _session(path)))
 
 
 def _with_initial(transaction: Transaction, written: set[Value]) -> Transaction:

@@ -28,6 +28,11 @@ def seems(head: bytes) -> bool:
 
 def transactions(path: Path, content: bytes) -> Transactions:
     """The history of a file. Raises `Mistakes`."""
+    return with_initial(parse(path, content).transactions, 0)
+
+
+def parse(path: Path, content: bytes) -> Transactions:
+    """Return the transactions as recorded, with no value taken as initial. Raises `Mistakes`."""
     reader = _Reader(content)
     try:
         found = reader.history()
@@ -36,7 +41,7 @@ def transactions(path: Path, content: bytes) -> Transactions:
     if reader.at < len(content):
         message = f"`{path}` has extra data after the history, at byte {reader.at}"
         refuse_all(message, "were two files concatenated?", UNREADABLE)
-    return with_initial(found, 0)
+    return Transactions(tuple(found))
 
 
 class _Reader:

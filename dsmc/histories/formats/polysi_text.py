@@ -23,6 +23,11 @@ _Name = tuple[Value, Value, int]
 
 def transactions(source: Source) -> Transactions:
     """The history of a text. Raises `Mistakes`."""
+    return without_initial(with_initial(parse(source).transactions, 0))
+
+
+def parse(source: Source) -> Transactions:
+    """Return the transactions as recorded, with no value taken as initial. Raises `Mistakes`."""
     found: dict[_Name, list[Access]] = {}
     ends: dict[_Name, int] = {}
     last: _Name | None = None
@@ -40,7 +45,7 @@ def transactions(source: Source) -> Transactions:
         _transaction(name, accesses).at(span_line(source, ends[name]))
         for name, accesses in found.items()
     ]
-    return without_initial(with_initial(everything, 0))
+    return Transactions(tuple(everything))
 
 
 def _access(source: Source, at: int, line: str) -> tuple[Value, Value, Access]:

@@ -67,6 +67,8 @@ class Format(Frozen):
     seems: Callable[[Path, bytes], bool]
     read: Reader
     others: tuple[str, ...] = ()
+    #: If `read` applies a rule of the format for initial values, this reads without that rule.
+    read_raw: Reader | None = None
 
 
 # ---------------------------------------------------------------- how each is known and read
@@ -129,7 +131,8 @@ def _calls(events: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
 
 FORMATS = (
     Format("cobra", "a folder with one Cobra log per session",
-           lambda path, _: cobra.seems(path), lambda path, *_: cobra.transactions(path)),
+           lambda path, _: cobra.seems(path), lambda path, *_: cobra.transactions(path),
+           read_raw=lambda path, *_: cobra.parse(path)),
     Format("jepsen-log", "a Jepsen or Maelstrom text log", _is_log, _calls(jepsen_log.events)),
     Format("edn", "events of Jepsen, Knossos or Elle, in EDN", _is_edn,
            _calls(lambda source, skip: jepsen.events(source, edn.read(source), skip)),
@@ -141,9 +144,10 @@ FORMATS = (
            _text(json_lines.operations)),
     Format("awdit", "AWDIT's test format", _is_awdit, _text(awdit.transactions)),
     Format("polysi-text", "the text format of PolySI, Plume and IsoVista", _is_polysi,
-           _text(polysi_text.transactions)),
+           _text(polysi_text.transactions), read_raw=_text(polysi_text.parse)),
     Format("dbcop", "dbcop's binary format", lambda _, head: dbcop.seems(head),
-           lambda path, content, _: dbcop.transactions(path, content)),
+           lambda path, content, _: dbcop.transactions(path, content),
+           read_raw=lambda path, content, _: dbcop.parse(path, content)),
 )  # fmt: skip
 
 
@@ -182,11 +186,15 @@ def _detect(path: Path, content: bytes) -> Format:
 # ---------------------------------------------------------------- what is recorded
 
 
-def read_record(path: Path, name: str | None = None, skip: Skip = discard) -> Record:
-    """What a file records. Raises `Mistakes`."""
+def read_record(
+    path: Path, name: str | None = None, skip: Skip = discard, *, raw: bool = False
+) -> Record:
+    """What a file records; if `raw`, without the format's rule for initial values. Raises `Mistakes`."""
     form = None if name is None else format_named(name)
     path, content = _open(path)
-    return (form or _detect(path, content)).read(path, content, skip)
+    form = form or _detect(path, content)
+    read = form.read_raw if raw and form.read_raw else form.read
+    return read(path, content, skip)
 
 
 def has_transactions(record: Record) -> bool:

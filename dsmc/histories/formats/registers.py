@@ -5,20 +5,70 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.histories.model import Access, Read, Status, Transaction, Transactions, Value, Write
+from dsmc.histories import words
+from dsmc.histories.formats.mistakes import refuse_all
+from dsmc.histories.model import (
+    NIL,
+    Access,
+    Append,
+    Read,
+    ReadList,
+    Status,
+    Transaction,
+    Transactions,
+    Value,
+    Write,
+)
+
+
+def has_lists(history: Transactions) -> bool:
+    """Return whether the keys of a history hold lists, rather than registers."""
+    accesses = (access for transaction in history.transactions for access in transaction.accesses)
+    return any(isinstance(access, (Append, ReadList)) for access in accesses)
+
+
+def apply_initial(history: Transactions, initial: Value) -> Transactions:
+    """Return a history as recorded, given that every key starts with `initial`. Raises `Mistakes`.
+
+    Nil is then a value like any other, so a read of it needs a write unless it is the initial value.
+    """
+    if has_lists(history):
+        if initial not in (None, ()):
+            message = f"a list-append history cannot have the initial value {words.value(initial)}"
+            refuse_all(message, "every list starts empty; remove --initial")
+        return history
+
+    def mark_nil(access: Access) -> Access:
+        is_nil = isinstance(access, (Read, Write)) and access.value is None
+        return replace(access, value=NIL) if is_nil else access
+
+    marked = (_changed(t, [mark_nil(a) for a in t.accesses]) for t in history.transactions)
+    return with_initial(marked, NIL if initial is None else initial)
 
 
 def with_initial(transactions: Iterable[Transaction], initial: Value) -> Transactions:
-    """A history in which reads of `initial`, where nobody wrote it, are of the initial state."""
+    """Return the history in which reads of `initial` are of the initial state.
+
+    A read stays as it is if it names a write, or if it names none and a transaction that may have
+    committed wrote the same value. The checkers then try both sources.
+    """
     everything = tuple(transactions)
-    written = {version for transaction in everything for version in _written(transaction)}
+    rewritten = {
+        key
+        for transaction in everything
+        if transaction.status is not Status.FAIL
+        for key, value in _written(transaction)
+        if value == initial
+    }
+    write_ids = {a.write for t in everything for a in t.accesses if isinstance(a, Write)}
 
-    def shown(access: Access) -> Access:
-        if isinstance(access, Read) and access.value == initial:
-            return access if (access.key, initial) in written else Read(access.key, None)
-        return access
+    def resolve(access: Access) -> Access:
+        if not isinstance(access, Read) or access.value != initial:
+            return access
+        has_writer = access.key in rewritten if access.write is None else access.write in write_ids
+        return access if has_writer else Read(access.key, None)
 
-    changed = tuple(_changed(t, [shown(a) for a in t.accesses]) for t in everything)
+    changed = tuple(_changed(t, [resolve(a) for a in t.accesses]) for t in everything)
     return Transactions(changed, first=initial)
 
 

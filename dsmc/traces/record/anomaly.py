@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from dsmc.base.frozen import replace
 from dsmc.histories import words
-from dsmc.histories.model import Access, Read, Transactions, Value
+from dsmc.histories.model import Access, Transactions, Value
 from dsmc.histories.verdict import Verdict, Violated
 from dsmc.traces.record.data import Anomaly, Dependency
 
@@ -25,9 +25,7 @@ def find_anomaly(history: Transactions, verdict: Verdict) -> Anomaly | None:
         return None
 
     def describe(access: Access) -> str:
-        if isinstance(access, Read) and access.value is None:
-            access = Read(access.key, history.first)
-        return words.access(access)
+        return words.access(access, history.first)
 
     accesses = {one.id: one.accesses for one in history.transactions}
     return build_anomaly(

@@ -56,7 +56,7 @@ def of_transactions(history: Transactions) -> Happenings:
     timed = all(one.invoked is not None for one in known)
     times = {n: (one.invoked, one.returned) for n, one in enumerate(known)}
     moments = times if timed else _turns(known)
-    made = tuple(_transaction(one, *moments[n]) for n, one in enumerate(known))
+    made = tuple(_transaction(one, history.first, *moments[n]) for n, one in enumerate(known))
     return Happenings("transaction", ("outcome", "accesses"), made, timed)
 
 
@@ -75,9 +75,11 @@ _OUTCOME: Mapping[Status, str] = {
 }  # fmt: skip
 
 
-def _transaction(one: Transaction, invoked: int | None, returned: int | None) -> Happening:
+def _transaction(
+    one: Transaction, initial: Value, invoked: int | None, returned: int | None
+) -> Happening:
     assert invoked is not None
-    said = [words.access(access) for access in one.accesses]
+    said = [words.access(access, initial) for access in one.accesses]
     rest = f", and {len(said) - _MOST} more" if len(said) > _MOST else ""
     short = f"{one.id}: {', '.join(said[:_MOST])}{rest}"
     return Happening(

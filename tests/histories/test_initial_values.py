@@ -1,0 +1,212 @@
+"""`dsmc history check --initial` on transactions, in every format that records them."""
+
+import json
+import struct
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.cli import main
+from dsmc.histories.guarantees import KNOWN
+
+FORMATS = ["edn", "jepsen-json", "jepsen-log", "awdit", "polysi-text", "dbcop", "cobra"]
+#: Each transaction has its own session. `r1=7` reads 7 from key 1, and `w1=7` writes it.
+SERIAL = "r1=7 w1=1; r1=1 r2=7"
+ANOMALIES = {
+    "lost_update": "r1=7 w1=1; r1=7 w1=2",
+    "write_skew": "r1=7 w2=1; r2=7 w1=1",
+    "read_skew": "r1=7 r2=1; w1=1 w2=1",
+    "non_repeatable_read": "r1=7 r1=1; w1=1",
+    "long_fork": "w1=1; w2=1; r1=1 r2=7; r1=7 r2=1",
+}
+
+
+def parse(text):
+    return [
+        [(word[0], int(word[1]), json.loads(word[3:])) for word in part.split()]
+        for part in text.split(";")
+    ]
+
+
+def list_events(transactions, outcomes):
+    for process, rows in enumerate(transactions):
+        requested = [(f, key, None if f == "r" else value) for f, key, value in rows]
+        yield process, "invoke", requested
+        yield process, outcomes.get(process, "ok"), rows
+
+
+def format_edn(rows):
+    return "[" + " ".join(f"[:{f} {key} {json.dumps(value)}]" for f, key, value in rows) + "]"
+
+
+def write_cobra(folder, transactions):
+    """A write's id is its key and value, so a read of a value that was not written has an unknown id."""
+    folder.mkdir()
+    for number, rows in enumerate(transactions):
+        records = [
+            b"W" + struct.pack(">3q", 100 * key + value, key, value)
+            if f == "w"
+            else b"R" + struct.pack(">4q", 0, 100 * key + value, key, value)
+            for f, key, value in rows
+        ]
+        name = struct.pack(">q", number)
+        (folder / f"{number}.log").write_bytes(b"".join([b"S", name, *records, b"C", name]))
+
+
+def encode_dbcop(transactions):
+    parts = [struct.pack("<5Q", 0, 0, 0, 0, 0), (struct.pack("<Q", 2) + b"db") * 3]
+    parts.append(struct.pack("<Q", len(transactions)))
+    for rows in transactions:
+        events = [struct.pack("<?QQ?", f == "w", key, value, True) for f, key, value in rows]
+        parts += [struct.pack("<QQ", 1, len(rows)), *events, b"\1"]
+    return b"".join(parts)
+
+
+def format_text(form, transactions, outcomes):
+    events = list_events(transactions, outcomes)
+    match form:
+        case "edn":
+            lines = [
+                f"{{:process {process} :type :{kind} :f :txn :value {format_edn(rows)}}}"
+                for process, kind, rows in events
+            ]
+        case "jepsen-log":
+            lines = [
+                f"{process}\t:{kind}\t:txn\t{format_edn(rows)}" for process, kind, rows in events
+            ]
+        case "jepsen-json":
+            return "\n".join(
+                json.dumps({"process": process, "type": kind, "f": "txn", "value": rows})
+                for process, kind, rows in events
+            )
+        case "awdit":
+            sessions = ("\n".join(f"{f} {k} {v}" for f, k, v in rows) for rows in transactions)
+            lines = [f"{session}\n=====" for session in sessions]
+        case _:
+            lines = [
+                f"{f}({key},{value},{number},{-1 if number in outcomes else number})"
+                for number, rows in enumerate(transactions)
+                for f, key, value in rows
+            ]
+    return "\n".join(lines).replace("null", "nil") + "\n"
+
+
+@pytest.fixture
+def check(tmp_path):
+    """Record transactions and check them. `outcomes` has those that did not commit, by number."""
+
+    def run(text, *options, form="edn", outcomes=None):
+        path, transactions = tmp_path / f"h{len(list(tmp_path.iterdir()))}", parse(text)
+        if form == "cobra":
+            write_cobra(path, transactions)
+        elif form == "dbcop":
+            path.write_bytes(encode_dbcop(transactions))
+        else:
+            path.write_text(format_text(form, transactions, outcomes or {}))
+        arguments = ["history", "check", str(path), "--format", form, *options]
+        return CliRunner().invoke(main, arguments, catch_exceptions=False)
+
+    return run
+
+
+@pytest.mark.parametrize("form", FORMATS)
+def test_only_the_stated_value_needs_no_write(check, form):
+    assert check(SERIAL, "-g", "serializable", "--initial", "7", form=form).exit_code == 0
+    result = check(SERIAL, "-g", "serializable", "--initial", "8", form=form)
+    assert result.exit_code == 1
+    assert "read 7 from key 1, which no transaction wrote" in result.output
+
+
+@pytest.mark.parametrize("form", FORMATS)
+@pytest.mark.parametrize("anomaly", ANOMALIES)
+def test_an_anomaly_with_the_initial_value_is_found(check, form, anomaly):
+    options = ("-g", anomaly, "-g", "serializable", "--initial", "7")
+    result = check(ANOMALIES[anomaly], *options, form=form)
+    assert f"no_{anomaly} is violated" in result.output
+    assert "serializable is violated" in result.output
+    assert "garbage" not in result.output
+
+
+def test_every_level_and_anomaly_takes_it(check):
+    names = [one.name.removeprefix("no_") for one in KNOWN if one.of_transactions]
+    options = ["-o", "rw-register", *(f"--guarantee={name}" for name in names)]
+    assert "garbage read" in check("r1=0 w1=1; r1=1 r2=0", *options).output
+    assert check("r1=0 w1=1; r1=1 r2=0", *options, "--initial", "0").exit_code == 0
+
+
+@pytest.mark.parametrize("form", ["polysi-text", "dbcop"])
+def test_it_replaces_the_initial_value_of_a_format(check, form):
+    assert check("r1=0", "-g", "serializable", form=form).exit_code == 0
+    assert "garbage read" in check("r1=0", "-g", "serializable", "--initial", "7", form=form).output
+
+
+@pytest.mark.parametrize(
+    ("text", "initial", "says"),
+    [
+        ("r1=null", "0", "T1 read nil from key 1, which no transaction wrote"),
+        ("w1=null; r1=null", "0", "holds"),
+        ('w1="nil"; r1=null', "0", "garbage read"),
+        ("r1=null", "nil", "holds"),
+        ("r1=false", "0", "garbage read"),
+        ("r1=false", "false", "holds"),
+        ('r1=""', '""', "holds"),
+        ("w1=1 r1=0", "0", "T1 read 0 from key 1 after writing 1 to it"),
+        ("w1=1; r1=0", "0", "T2 read 0 from key 1, which T1 overwrote"),
+        ("r1=0 w1=1; r1=1 w1=0; r1=0", "0", "holds"),
+    ],
+)
+def test_values(check, text, initial, says):
+    assert says in check(text, "-g", "strict_serializable", "--initial", initial).output
+
+
+@pytest.mark.parametrize(
+    ("form", "outcome", "options"),
+    [
+        ("edn", "fail", ["--initial", "0"]),
+        ("edn", "info", ["--initial", "0"]),
+        ("polysi-text", "fail", []),
+    ],
+)
+def test_an_uncommitted_write_of_the_initial_value_makes_no_dirty_read(
+    check, form, outcome, options
+):
+    options = ["-g", "serializable", "-g", "dirty_read", *options]
+    assert check("w1=0; r1=0", *options, form=form, outcomes={0: outcome}).exit_code == 0
+    assert check("w1=1; r1=1", *options, form=form, outcomes={0: "fail"}).exit_code == 1
+
+
+def test_all_guarantees_are_isolation_levels_unless_the_history_can_be_operations(check):
+    levels = "strongest that hold: strict_serializable"
+    assert levels in check(SERIAL, "--initial", "7", "-o", "rw-register").output
+    assert "\n  serializable " in check(SERIAL, "--initial", "7", form="awdit").output
+    output = check(SERIAL, "--initial", "7").output
+    assert "strongest that hold: linearizable" in output
+    assert "add --object rw-register" in output
+
+
+def test_pictures_show_the_initial_value(check, tmp_path):
+    options = ("-g", "serializable", "--initial", "7", "--out", str(tmp_path / "out"))
+    check(ANOMALIES["write_skew"], *options)
+    pictures = [path.read_text(encoding="utf-8") for path in tmp_path.glob("out/*.[sd]??")]
+    assert pictures
+    assert all("r 1 → 7" in picture and "→ nil" not in picture for picture in pictures)
+
+
+@pytest.mark.parametrize(
+    ("text", "initial", "form", "says"),
+    [
+        (SERIAL, "[7", "edn", "is not a valid EDN value"),
+        (SERIAL, "[7", "awdit", "is not a valid EDN value"),
+        ("r1=[]", "0", "edn", "a list-append history cannot have the initial value 0"),
+    ],
+)
+def test_a_bad_value_is_rejected(check, text, initial, form, says):
+    result = check(text, "-g", "serializable", "--initial", initial, form=form)
+    assert result.exit_code == 2
+    assert "error[D713]" in result.stderr
+    assert says in result.stderr
+
+
+@pytest.mark.parametrize("initial", ["[]", "nil"])
+def test_lists_start_empty(check, initial):
+    assert "\n  serializable " in check("r1=[] r2=null", "--initial", initial).output
