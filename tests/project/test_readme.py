@@ -30,6 +30,18 @@ def test_the_readme_shows_the_spec() -> None:
     assert SPEC.read_text(encoding="utf-8") in text
 
 
+def test_the_readme_shows_a_bug_its_fix_and_a_regression_test() -> None:
+    """`test_the_readme_shows_the_spec` checks that these outputs are current."""
+    text = README.read_text(encoding="utf-8")
+    bug, fix, regression, wide, *_ = re.findall(r"(?ms)^```console\n(.*?)^```$", text)
+    assert bug.splitlines()[0] == fix.splitlines()[0]
+    assert "one_leader  violated" in bug
+    assert "one_leader  holds" in fix
+    assert "1 model, 0 not as expected" in regression
+    assert "no_loss  violated" in wide
+    assert "Z3 pruned" in wide
+
+
 @pytest.mark.slow
 def test_tutorial() -> None:
     """Its models pass, and its picture is current."""

@@ -47,8 +47,8 @@ def output(arguments: str, *more: str, folder: Path = ROOT) -> str:
 
 
 def page(text: str) -> str:
-    """The page with what the tool says today."""
-    text = _SPEC.sub(lambda _: f"```dsm\n{SPEC.read_text(encoding='utf-8')}```", text)
+    """Return the README with the current output, and with the demo's spec as its first spec."""
+    text = _SPEC.sub(lambda _: f"```dsm\n{SPEC.read_text(encoding='utf-8')}```", text, count=1)
     return rerun_commands(text)
 
 
@@ -57,6 +57,7 @@ def rerun_commands(text: str) -> str:
 
     As a reader would, it saves each `dsm` block under the name of its spec, and applies each `diff`
     block to the spec saved last. A command that names no such file runs in the repository.
+    A block whose output begins with `...` shows only the last paragraph, which has the verdicts.
     """
     with tempfile.TemporaryDirectory() as name:
         saved: list[Path] = []
@@ -67,6 +68,8 @@ def rerun_commands(text: str) -> str:
                 command = body.splitlines()[0].removeprefix("$ dsmc ")
                 is_local = any(path.name in command.split() for path in saved)
                 printed = output(command, folder=Path(name) if is_local else ROOT)
+                if body.splitlines()[1:2] == ["..."]:
+                    printed = "...\n" + printed.rpartition("\n\n")[2]
                 return f"```console\n$ dsmc {command}\n{printed}```"
             if kind == "dsm":
                 saved.append(Path(name, f"{name_spec(body)}.dsm"))
