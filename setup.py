@@ -1,4 +1,4 @@
-"""Adds the examples and the manual to the wheel. The rest is in pyproject.toml."""
+"""Adds the examples, the manual and the changelog to the wheel. The rest is in pyproject.toml."""
 
 from pathlib import Path
 
@@ -10,11 +10,13 @@ class BuildWithShippedFiles(build_py):
     """An editable install needs no copy: it reads these folders from the checkout."""
 
     def run(self) -> None:
-        """Build the package and copy the examples and the manual into it."""
+        """Build the package and copy those files into it."""
         super().run()
         if not self.editable_mode:
+            shipped = Path(self.build_lib, "dsmc/cli/shipped")
             for folder in ("specs", "models", "docs"):
-                self.copy_tree(folder, str(Path(self.build_lib, "dsmc/cli/shipped", folder)))
+                self.copy_tree(folder, str(shipped / folder))
+            self.copy_file("CHANGELOG.md", str(shipped))
 
 
 setup(cmdclass={"build_py": BuildWithShippedFiles})

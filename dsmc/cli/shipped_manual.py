@@ -1,4 +1,4 @@
-"""Reads the manual in docs/, and renders its pages for a reader who has no checkout."""
+"""Reads the manual in docs/ and the changelog, and renders them for a reader who has no checkout."""
 
 from __future__ import annotations
 
@@ -15,6 +15,9 @@ from dsmc.base.source import NOWHERE
 from dsmc.frontend.prelude.library import SHIPPED
 
 _DOCS = SHIPPED / "docs"
+_CHANGELOG_PAGE, _CHANGELOG_FILE = "changelog", "CHANGELOG.md"
+#: The end of a release's anchor, which may be left out: `0.5.0` finds `0.5.0 (2026-12-29)`.
+_DATE = re.compile(r"-\d{4}-\d\d-\d\d$")
 # Each pattern also matches code, so that nothing inside code is taken for a heading or a link.
 _FENCE = r"^```(?s:.*?)^```$"
 _HEADING = re.compile(rf"{_FENCE}|^(?P<marks>#+) (?P<title>.*)$", re.MULTILINE)
@@ -35,11 +38,16 @@ class Heading(NamedTuple):
 
 def read_pages() -> dict[str, str]:
     """Return the Markdown of every page by its name, such as `faults` or `design/search`."""
-    paths = sorted(_DOCS.rglob("*.md"))
+    names = [path.relative_to(_DOCS).with_suffix("").as_posix() for path in _DOCS.rglob("*.md")]
     return {
-        path.relative_to(_DOCS).with_suffix("").as_posix(): path.read_text(encoding="utf-8")
-        for path in paths
+        name: (SHIPPED / _locate_page(name)).read_text(encoding="utf-8")
+        for name in sorted([*names, _CHANGELOG_PAGE])
     }
+
+
+def _locate_page(name: str) -> str:
+    """Return the path of a page in the repository."""
+    return _CHANGELOG_FILE if name == _CHANGELOG_PAGE else f"docs/{name}.md"
 
 
 def list_headings(markdown: str) -> list[Heading]:
@@ -78,7 +86,7 @@ def render_page(name: str, section: str = "") -> str:
     """
     pages = read_pages()
     name, _, anchor = name.partition("#")
-    name = name.removeprefix("docs/").removesuffix(".md")
+    name = name.removeprefix("docs/").removesuffix(".md").replace("CHANGELOG", _CHANGELOG_PAGE)
     if f"{name}/README" in pages:
         name += "/README"
     if name not in pages:
@@ -98,9 +106,11 @@ def _make_anchor(title: str) -> str:
 def _cut_section(name: str, markdown: str, anchor: str) -> str:
     """Return the text under a heading, with its subsections."""
     headings = list_headings(markdown)
-    first = next((one for one in headings if one.anchor == anchor), None)
+    first = next(
+        (one for one in headings if anchor in (one.anchor, _DATE.sub("", one.anchor))), None
+    )
     if first is None:
-        anchors = [one.anchor for one in headings]
+        anchors = list(dict.fromkeys(one.anchor for one in headings))
         help = did_you_mean(anchor, anchors) or f"its sections are {_quote_all(anchors, ', ')}"
         raise _report_unknown(f"the page `{name}` has no section `{anchor}`", help)
     later = (one.start for one in headings if one.start > first.start and one.level <= first.level)
@@ -119,7 +129,7 @@ def _suggest_page(name: str, pages: dict[str, str]) -> str:
         if heading.anchor in anchors and "/" not in page
     ]
     if commands:
-        return f"try {_quote_all(commands, ' or ')}"
+        return f"try {_quote_all(dict.fromkeys(commands), ' or ')}"
     return did_you_mean(name, pages) or "`dsmc manual` lists the pages"
 
 
@@ -138,7 +148,7 @@ def _render_link(page: str, link: re.Match[str]) -> str:
     if link["target"] is None or "://" in link["target"]:
         return link[0]
     relative, _, anchor = link["target"].partition("#")
-    source = f"docs/{page}.md"
+    source = _locate_page(page)
     path = posixpath.join(posixpath.dirname(source), relative) if relative else source
     place = _describe_place(posixpath.normpath(path), anchor)
     return f"[Picture: {link['text']} ({place})]" if link["image"] else f"{link['text']} ({place})"

@@ -42,7 +42,8 @@ def list_messages(source):
 
 def test_the_index_says_what_each_page_is_for():
     entries = re.findall(r"(?m)^  (\S+) +(.*(?:\n   +.*)*)", run().stdout)
-    assert [name for name, _ in entries] == sorted(path.stem for path in ROOT.glob("docs/*.md"))
+    names = ["changelog", *(path.stem for path in ROOT.glob("docs/*.md"))]
+    assert [name for name, _ in entries] == sorted(names)
     assert [name for name, text in entries if not re.fullmatch(r"(?s)[\w`][^|]*\.", text)] == []
 
 
@@ -63,6 +64,15 @@ def test_a_section_is_printed_with_its_subsections(args):
     assert re.findall(r"(?m)^## .*", text) == ["## Time"]
     assert text.startswith("## Time\n")
     assert "\n### Failure detectors\n" in text
+
+
+@pytest.mark.parametrize("name", ["changelog", "CHANGELOG.md"])
+def test_the_changelog_is_a_page_with_a_section_for_each_release(name):
+    assert run(name).stdout.startswith("# Changelog\n")
+    text = run(name, "0.5.0").stdout
+    assert re.findall(r"(?m)^## \S+", text) == ["## 0.5.0"]
+    assert "\n### Incompatible changes\n" in text
+    assert "Wide ranges (`dsmc manual wide-ranges`)" in text
 
 
 def test_a_folder_stands_for_its_index():

@@ -26,7 +26,14 @@ def package(tmp_path_factory):
     source = folder / "source"
     for name in ("dsmc", "specs", "models", "docs"):
         shutil.copytree(ROOT / name, source / name, ignore=shutil.ignore_patterns("*.pyc"))
-    for name in ("pyproject.toml", "setup.py", "MANIFEST.in", "README.md", "LICENSE"):
+    for name in (
+        "pyproject.toml",
+        "setup.py",
+        "MANIFEST.in",
+        "README.md",
+        "CHANGELOG.md",
+        "LICENSE",
+    ):
         shutil.copy(ROOT / name, source)
     build("sdist", source)
     shutil.rmtree(source)
@@ -75,3 +82,10 @@ def test_it_prints_the_manual(package, run):
     assert "causal_order.svg in dsmc's repository" in guide
     assert str(docs / "payment.svg") in run("manual", "tutorial")
     assert "\n  faults " in run("manual")
+
+
+def test_it_prints_the_changelog(package, run):
+    append(package / "cli/shipped/CHANGELOG.md", "From the wheel.\n")
+    changelog = run("manual", "changelog")
+    assert "\n### Corrected verdicts\n" in changelog
+    assert changelog.endswith("From the wheel.\n")

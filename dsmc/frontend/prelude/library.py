@@ -9,7 +9,7 @@ from dsmc.base.source import Source
 
 _PACKAGE = Path(__file__).resolve().parents[2]
 _COPY = _PACKAGE / "cli" / "shipped"
-#: Contains specs/, models/ and docs/: the copy that setup.py puts in a wheel, or else the checkout.
+#: Contains specs/, models/, docs/ and the changelog: a wheel's copy (see setup.py), or the checkout.
 SHIPPED = _COPY if _COPY.is_dir() else _PACKAGE.parent
 
 
