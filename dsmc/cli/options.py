@@ -165,7 +165,8 @@ CHECK_ENGINE = click.option(
     "--engine",
     type=click.Choice(["auto", "python", "c", "symbolic", "z3"]),
     default="auto",
-    help=f"{_AUTO_ENGINE} z3 runs bounded model checking up to --depth.",
+    help=f"{_AUTO_ENGINE} z3 is the bounded engine: it looks for a counterexample of up to"
+    " --depth steps, and proves nothing.",
 )
 THREADS = click.option(
     "--threads",
