@@ -126,10 +126,9 @@ class Recorded:
         history = as_transactions(self._path, self._record)
         if self._initial is None:
             return history
-        value = parse_initial(self._initial)
-        if isinstance(
-            self._record, Transactions
-        ):  # these formats have only numbers and plain words
+        value = parse_initial(self._initial)  # it must be valid EDN for every format
+        if isinstance(self._record, Transactions):
+            # The formats of other checkers have only numbers and plain words.
             value = number(self._initial)
         return apply_initial(history, value)
 
