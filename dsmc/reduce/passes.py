@@ -292,16 +292,17 @@ def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:
 def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
     # The protocol reductions treat all nodes alike, in loops that the detection would reject.
     sources = (record.source for record in part.applied if isinstance(record.lift, Expand))
-    return _permute(part, part.system, find_group(next(sources, part.system)))
+    return add_permutations(part, part.system, find_group(next(sources, part.system)))
 
 
 def _find_temporal_symmetry(part: Reduced, _: Goal) -> Reduced:
     from dsmc.reduce.liveness import find_temporal_symmetry
 
-    return _permute(part, *find_temporal_symmetry(part.system))
+    return add_permutations(part, *find_temporal_symmetry(part.system))
 
 
-def _permute(part: Reduced, system: y.System, group: tuple[Symmetric, ...]) -> Reduced:
+def add_permutations(part: Reduced, system: y.System, group: tuple[Symmetric, ...]) -> Reduced:
+    """Record that a search of the system may permute the names of a group."""
     if not group:
         return part
     every = part.names

@@ -27,6 +27,17 @@ class Exhausted(Frozen):
     is_bounded: bool
 
 
+class Confirmed(Frozen):
+    """A certificate that Z3 confirmed an inductive invariant. Only `search.invariants` makes one."""
+
+    #: The properties that the invariant implies, or for a witness, that it excludes.
+    properties: frozenset[int]
+    #: The number of its lemmas, without their renamings.
+    lemmas: int
+    #: The switches of the reductions that it relies on.
+    reductions: tuple[str, ...]
+
+
 class Unfinished(Frozen):
     """The end of a search that may have left states unvisited, and so proves nothing."""
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
+from math import inf
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, TypeVar
 
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -38,17 +39,31 @@ _OPERATOR_COST = 6
 _QUERY_COST = 300
 
 
+class Bounds(NamedTuple):
+    """What an encoding assumes: the length of each variable's unbounded sequences, and rounds of loops."""
+
+    longest: Mapping[str, int] = {}
+    rounds: float = inf
+
+
+UNBOUNDED = Bounds()
+
+
 class Agreement:
     """Compares with the exact encoding. What has none agrees: no proof rests on it.
 
     `spend` is given the work done, in terms, and may end it by an exception.
     """
 
-    def __init__(self, system: y.System, spend: Callable[[int], None]) -> None:
-        self._spend = spend
+    def __init__(
+        self, system: y.System, spend: Callable[[int], None], bounds: Bounds = UNBOUNDED
+    ) -> None:
+        self._spend, self._rounds = spend, bounds.rounds
         self._types = {variable.name: variable.type for variable in system.variables}
-        self._state = _make_symbols(self._types.items(), "now.")
-        self._old = _make_symbols(((name, self._types[name]) for name in self._state), "old.")
+        self._state = _make_symbols(self._types.items(), "now.", bounds)
+        self._old = _make_symbols(
+            ((name, self._types[name]) for name in self._state), "old.", bounds
+        )
         self._system = system
         self._has_states = len(self._state) == len(self._types)
         self._mentions = Mentions()
@@ -90,7 +105,7 @@ class Agreement:
         """Encode something once, with new encoders: a failure leaves them in disorder."""
         if key not in self._encoded and self._has_states:
             with suppress(Unsupported):
-                steps = Steps(self._system, Fresh(), self._tick)
+                steps = Steps(self._system, Fresh(), self._tick, self._rounds)
                 self._encoded[key] = encode(steps, Encoder(self._system.functions, self._tick))
         encoded: T | None = self._encoded.setdefault(key)
         return encoded
@@ -155,11 +170,13 @@ def _is_bounded(term: terms.Term) -> bool:
     return not isinstance(term, terms.Applied) and all(map(is_finite, term.ends or ()))
 
 
-def _make_symbols(typed: Iterable[tuple[str, t.Type]], prefix: str) -> State:
+def _make_symbols(
+    typed: Iterable[tuple[str, t.Type]], prefix: str, bounds: Bounds = UNBOUNDED
+) -> State:
     symbols = {}
     for name, of in typed:
         with suppress(Unsupported):
-            symbols[name] = Fresh().value(of, f"{prefix}{name}")
+            symbols[name] = Fresh(bounds.longest.get(name)).value(of, f"{prefix}{name}")
     return symbols
 
 

@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
+from typing import Protocol
+
+from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.smt import scalar as sc
-from dsmc.smt.runs import Move, Runs
+from dsmc.smt.runs import Move
 from dsmc.smt.scalar import Truth
 from dsmc.smt.steps import State
 
 #: What one state decides.
 OF_STATES = (y.Invariant, y.Reachable)
+
+
+class Conditions(Protocol):
+    """Encodes the conditions of a system."""
+
+    system: y.System
+
+    def good(self, e: x.Expr, state: State, old: State | None = None) -> Truth:
+        """Return when a condition is defined and true."""
 
 
 def refusal(prop: y.Property) -> str:
@@ -25,7 +37,7 @@ def refusal(prop: y.Property) -> str:
             return ""
 
 
-def decided_by_state(runs: Runs, prop: y.Property, state: State) -> Truth:
+def decided_by_state(runs: Conditions, prop: y.Property, state: State) -> Truth:
     """Does a state violate an invariant, or reach what is to be reached?"""
     match prop:
         case y.Invariant(_, e):
@@ -36,7 +48,7 @@ def decided_by_state(runs: Runs, prop: y.Property, state: State) -> Truth:
             return False
 
 
-def decided_by_step(runs: Runs, prop: y.Property, before: State, move: Move) -> Truth:
+def decided_by_step(runs: Conditions, prop: y.Property, before: State, move: Move) -> Truth:
     """Does a way of a step violate a property of steps, or is it what is to be taken?"""
     way = move.way
     match prop:

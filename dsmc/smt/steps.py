@@ -8,6 +8,7 @@ one another, and are joined into one wherever they meet.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from math import inf
 from typing import TypeVar
 
 from dsmc.base.frozen import Frozen, replace
@@ -67,13 +68,18 @@ class Way(Frozen):
 
 class Steps:
     """The steps of a system. The fresh names of what is chosen have facts in `fresh`; `tick` is as in
-    `Encoder`.
+    `Encoder`. With `rounds`, it is an error if a loop goes on after so many rounds that depend on the state.
     """
 
     def __init__(
-        self, system: y.System, fresh: Fresh, tick: Callable[[], object] = lambda: None
+        self,
+        system: y.System,
+        fresh: Fresh,
+        tick: Callable[[], object] = lambda: None,
+        rounds: float = inf,
     ) -> None:
         self.system = system
+        self._rounds = rounds
         self._tick = tick
         self._types = {variable.name: variable.type for variable in system.variables}
         self._at = Encoder(system.functions, tick)
@@ -223,16 +229,19 @@ class Steps:
 
     def _while(self, way: Way, condition: x.Expr, body: s.Block) -> list[Way]:
         done: list[Way] = []
-        going = [way]
+        going, rounds_left = [way], self._rounds
         for _ in range(_MOST_ROUNDS):
             found = []
             for one in going:
                 value, looked = self._value(one, condition)
                 done.append(replace(looked, path=sc.both((looked.path, sc.negated(value)))))
                 path = sc.both((looked.path, value))
-                if path is not False:
+                if path is not False and rounds_left > 0:
                     found += self._scoped(body, replace(looked, path=path))
+                elif path is not False:
+                    done.append(replace(looked, path=False, error=sc.either((looked.error, path))))
             found = _matter(found)
+            rounds_left -= any(one.path is not way.path for one in found)
             done += [one for one in found if one.leaving is not None]
             going = self._joined([one for one in found if one.leaving is None])
             if not going:

@@ -11,7 +11,9 @@
 from __future__ import annotations
 
 import functools
+import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from itertools import zip_longest
 from math import inf
 from typing import Any, TypeAlias
@@ -37,11 +39,32 @@ class Unsupported(Exception):
         self.what = what
 
 
-@functools.cache
+class _Limit(threading.local):
+    elements = MOST
+
+
+_limit = _Limit()
+
+
+@contextmanager
+def allow_elements(most: int) -> Iterator[None]:
+    """In a block, write out collections with this many possible elements instead of `MOST`."""
+    outer, _limit.elements = _limit.elements, most
+    try:
+        yield
+    finally:
+        _limit.elements = outer
+
+
 def universe(type: Type) -> tuple[Value, ...]:
     """All values of the elements of a collection. Raises `Unsupported` if they are too many."""
+    return _list_values(type, _limit.elements)
+
+
+@functools.cache
+def _list_values(type: Type, most: int) -> tuple[Value, ...]:
     count = t.size(type)
-    if count is None or count > MOST:
+    if count is None or count > most:
         name = type.carries if isinstance(type, t.Record) and type.carries else t.show(type)
         raise Unsupported(f"a set, bag or map over the large type {name}")
     return tuple(t.values(type))
@@ -52,7 +75,7 @@ def form(type: Type) -> Type:
     if not isinstance(type, t.Bag):
         return type
     size = t.size(type.of)
-    return type if size is not None and size <= MOST else t.Seq(type.of, type.bound)
+    return type if size is not None and size <= _limit.elements else t.Seq(type.of, type.bound)
 
 
 def fields_of(type: t.Variant, case: int) -> tuple[Type, ...]:
@@ -100,25 +123,37 @@ def case_of(type: t.Variant, case: int, args: Sequence[Symbolic]) -> Symbolic:
     return (case, tuple(tuple(args) if n == case else o for n, o in enumerate(others)))
 
 
-@functools.cache
 def constants(type: Type) -> tuple[Symbolic, ...]:
     """The universe of a type as constants."""
-    return tuple(constant(type, value) for value in universe(type))
+    return _list_constants(type, _limit.elements)
 
 
 @functools.cache
+def _list_constants(type: Type, most: int) -> tuple[Symbolic, ...]:
+    return tuple(constant(type, value) for value in _list_values(type, most))
+
+
 def places(type: Type) -> dict[Symbolic, int]:
     """The places of the constants in the universe."""
-    return {value: place for place, value in enumerate(constants(type))}
+    return _number_constants(type, _limit.elements)
+
+
+@functools.cache
+def _number_constants(type: Type, most: int) -> dict[Symbolic, int]:
+    return {value: place for place, value in enumerate(_list_constants(type, most))}
 
 
 # ---------------------------------------------------------------- any value
 
 
 class Fresh:
-    """Makes values of which nothing is known but their types; what that says are the `facts`."""
+    """Makes values of which nothing is known but their types; what that says are the `facts`.
 
-    def __init__(self) -> None:
+    With `longest`, a sequence that has no bound gets that one.
+    """
+
+    def __init__(self, longest: int | None = None) -> None:
+        self._longest = longest
         self.facts: list[Truth] = []
 
     def value(self, type: Type, name: str) -> Symbolic:
@@ -137,7 +172,7 @@ class Fresh:
             case t.Map(key, of):
                 return tuple(self.value(of, f"{name}.{n}") for n in range(len(universe(key))))
             case t.Seq(of, bound):
-                return self._sequence(type, of, bound, name)
+                return self._sequence(type, of, self._longest if bound is None else bound, name)
             case t.Bag(of, bound):
                 return self._bag(of, bound, name)
             case _:

@@ -1,0 +1,144 @@
+"""The lemmas that the learner currently believes. Each says that no state lies in a cube."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.search.invariants.atoms import Cube, Test, Vocabulary, list_bits
+from dsmc.search.invariants.budget import spend
+from dsmc.search.invariants.generalising import CONVINCING, count_expected, leave_each_out, shorten
+from dsmc.search.invariants.samples import Sample
+from dsmc.search.invariants.sat import Circuit
+from dsmc.search.invariants.symmetry import Image, Renaming, list_images
+from dsmc.search.invariants.walks import Sampler
+
+#: A cube is suspect if chance alone would have put fewer samples into it. Before it becomes a lemma,
+#: so many steps are taken from the samples that miss it by one literal.
+_SUSPECT, _PROBING_STEPS = 3, 100
+#: So many renamings of a refuted cube give it a sample, and one fewer for each so many that are tried.
+_RENAMED_SAMPLES, _IMAGES_PER_SAMPLE = 4, 40
+#: The work of renaming one atom.
+_ATOM_WORK = 5e-8
+
+
+class Lemmas:
+    """Cubes that no sample satisfies, however it is renamed.
+
+    `cubes` has each lemma under the variable that switches it on in the solver, with all its renamings.
+    """
+
+    def __init__(
+        self,
+        vocabulary: Vocabulary,
+        circuit: Circuit,
+        sampler: Sampler,
+        renamings: Sequence[Renaming],
+    ) -> None:
+        self._atoms, self._circuit, self._renamings = vocabulary.atoms, circuit, renamings
+        self._sampler, self._samples = sampler, sampler.samples
+        self._sent = vocabulary.sent
+        self.cubes: dict[int, Cube] = {}
+        #: The lemma that each renamed pair of literals belongs to.
+        self._pairs: dict[Cube, int] = {}
+
+    def solve(self, goals: Sequence[int]) -> bool:
+        """Return whether a state that satisfies all lemmas can make some literals true."""
+        return self._circuit.solve([*self.cubes, *goals])
+
+    def remove(self, lemma: int) -> None:
+        """Stop believing a lemma."""
+        del self.cubes[lemma]
+        self._circuit.add_clauses([(-lemma,)])
+
+    def exclude(self, cube: Sequence[int]) -> int:
+        """Add a lemma that excludes a cube. If the cube has samples, return their column instead."""
+        may_probe = True
+        while not (column := self._samples.select(cube)):
+            short = shorten(self._samples, cube)
+            if may_probe and count_expected(self._samples, short) < _SUSPECT:
+                may_probe = False
+                self._sampler.explore_near(
+                    list(leave_each_out(self._samples, short)), _PROBING_STEPS
+                )
+                self._samples.index()
+                if self._samples.select(short):
+                    continue
+            if images := self._list_empty_images(short):
+                self._add(self._widen(short, images))
+                break
+        return column
+
+    def _add(self, images: list[Cube]) -> None:
+        lemma = self._circuit.add_input()
+        self.cubes[lemma] = images[0]
+        self._circuit.add_clauses([(*(-one for one in cube), -lemma) for cube in images])
+        if len(images[0]) == 2:
+            self._pairs |= dict.fromkeys(images, lemma)
+
+    def _list_empty_images(self, cube: Cube) -> list[Cube]:
+        """Return all renamings of a cube if none has a sample. Otherwise the cube gets one too."""
+        images, samples, found = [], self._samples, 0
+        for image in list_images(cube, self._renamings):
+            if column := samples.select(image.cube):
+                samples.add(_rename_back(next(samples.list_samples(column)), image))
+                found += 1
+            images.append(image.cube)
+            if found and found + len(images) // _IMAGES_PER_SAMPLE >= _RENAMED_SAMPLES:
+                break
+        if not found:
+            return images
+        samples.index()
+        return []
+
+    def _widen(self, cube: Cube, images: list[Cube]) -> list[Cube]:
+        """Replace literals by weaker ones while the cube stays empty, and return its renamings.
+
+        "This was sent" is the most useful: it stays true, so few steps can enter the cube.
+        """
+        for position in range(len(cube) if len(cube) > 1 else 0):
+            literal, rest = cube[position], cube[:position] + cube[position + 1 :]
+            for weaker in self._list_weaker(literal, rest):
+                wider = (*rest[:position], weaker, *rest[position:])
+                if (found := self._list_empty_images(wider)) and self._link(literal, weaker):
+                    cube, images = wider, found
+                    break
+        return images
+
+    def _list_weaker(self, literal: int, rest: Cube) -> list[int]:
+        """Return what the samples say follows from a literal and excludes the rest, weakest first."""
+        samples, siblings = self._samples, self._atoms[abs(literal)].siblings
+        unsent = (n for n in siblings if self._atoms[n].test is not Test.WAS_SENT)
+        related = self._sent | samples.pack(one for n in unsent for one in (n, -n))
+        related &= ~samples.pack({literal, *rest, *(-one for one in rest)})
+        related &= samples.pack_row(next(samples.list_samples(samples.get_column(literal))).row)
+        excluded = samples.unpack(samples.find_absent(samples.select(rest), related))
+        column, weaker = samples.get_column(literal), []
+        for other in excluded:
+            is_sent = self._atoms[abs(other)].test is Test.WAS_SENT
+            if samples.select((-other,), column):
+                continue
+            if not is_sent and samples.count(other) <= samples.count(literal):
+                continue  # it is equivalent
+            if abs(other) in siblings or count_expected(samples, (literal, -other)) >= CONVINCING:
+                weaker.append(other)
+        return sorted(weaker, key=samples.count, reverse=True)
+
+    def _link(self, literal: int, weaker: int) -> bool:
+        """Make sure that the lemmas say that one literal implies another. Return whether they can."""
+        pair = tuple(sorted((literal, -weaker)))
+        if self._pairs.get(pair) in self.cubes or not self.solve(pair):
+            return True
+        if images := self._list_empty_images(pair):
+            self._add(images)
+        return bool(images)
+
+
+def _rename_back(sample: Sample, image: Image) -> Sample:
+    """Turn a sample of an image into one of the original cube. By symmetry, it is reachable too."""
+    atoms, undone = list(list_bits(sample.row)), list(sample.undone)
+    while image.source and image.renaming:
+        atoms = list(map(image.renaming.sources.__getitem__, atoms))
+        undone.append(image.renaming)
+        image = image.source
+    spend(_ATOM_WORK * len(atoms) * (len(undone) + 4))
+    return Sample(sample.state, sum(1 << atom for atom in atoms), tuple(undone))

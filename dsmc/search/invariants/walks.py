@@ -1,0 +1,226 @@
+"""Takes random runs in the reference engine, and steers them towards states that are rarely seen.
+
+Every run gives the actions new weights. Most runs continue from a state that showed a new pair of
+literals, or in which a rare atom had just become true.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from math import log
+from random import Random
+
+from dsmc.backends.python.machine import ByAction, PythonMachine
+from dsmc.engine.growing import Growing
+from dsmc.engine.judge import is_within, judge_states
+from dsmc.engine.machine import State
+from dsmc.ir import types as t
+from dsmc.reduce.symmetry.permute import Named, permuted_state
+from dsmc.search.invariants.atoms import Vocabulary, list_bits
+from dsmc.search.invariants.budget import DeclinedError, spend
+from dsmc.search.invariants.rows import RowReader
+from dsmc.search.invariants.samples import Sample, Samples
+
+#: All initial states are samples, so a lemma is true in each of them.
+_MOST_INITIAL = 50_000
+#: The steps of a run from an initial state, of one that continues another, and of one near a cube.
+_FULL_RUN, _SHORT_RUN, _NEAR_RUN = 150, 35, 12
+#: The weights of the actions last for about so many steps, and give so many orders.
+_STEPS_PER_WEIGHTS, _ORDERS = 70, 8
+#: The factors by which the weights may make faults and requests rarer than other steps.
+_RARITIES = (1, 16, 256)
+#: The properties are evaluated on one of so many samples. The learner notices what that misses.
+_JUDGED_STRIDE = 16
+#: Sampling ends early if a batch of so many steps finds only so many new states.
+_BATCH, _FEW_NEW = 1_000, 20
+#: For each atom, so many states are kept in which it has just become true.
+_ENTRIES = 8
+#: The work of trying an action, of each successor, of recording a sample, and of renaming a variable.
+_ACTION_WORK, _SUCCESSOR_WORK, _SAMPLE_WORK, _VARIABLE_WORK = 1e-6, 1.5e-6, 1.2e-5, 2e-5
+
+
+def _limit_initial_states(states: list[State]) -> None:
+    if len(states) > _MOST_INITIAL:
+        raise DeclinedError(f"there are more than {_MOST_INITIAL:,} initial states")
+
+
+class Stepper:
+    """Takes random steps. `violated` collects the assertions and range errors that it meets."""
+
+    def __init__(self, machine: PythonMachine, seed: int) -> None:
+        self.machine, self.random = machine, Random(seed)  # noqa: S311
+        self.initial, self.violated = machine.initial(Growing(_limit_initial_states))
+        self._actions = machine.apart()
+        self._is_work = [action.origin.kind.is_work for action in machine.system.actions]
+        self._taken = [0] * len(self._actions)
+        self._orders: list[list[tuple[int, ByAction]]] = []
+        self._steps_left = 0
+
+    def list_successors(self, state: State, action: int) -> list[State]:
+        """Return the targets of an action's steps."""
+        successors: list[State] = []
+        if is_within(self.machine, state):
+            self._actions[action](state, successors, self.violated)
+        spend(_ACTION_WORK + _SUCCESSOR_WORK * len(successors))
+        return successors
+
+    def walk(self, state: State, length: int) -> Iterator[State]:
+        """Yield the states after each step of a random run."""
+        if self._steps_left <= 0:
+            self._orders, self._steps_left = self._draw_orders(), _STEPS_PER_WEIGHTS
+        random, violated, is_within = self.random.random, self.violated, self.machine.is_within
+        orders, tried, made = self._orders, 0, 0
+        for _ in range(length):
+            if is_within and not is_within(state):
+                break
+            successors: list[State] = []
+            for position, (number, action) in enumerate(orders[int(random() * _ORDERS)]):
+                action(state, successors, violated)
+                if successors:
+                    self._taken[number] += 1
+                    tried, made = tried + position + 1, made + len(successors)
+                    break
+            else:
+                break
+            self._steps_left -= 1
+            yield (state := successors[int(random() * len(successors))])
+        violated[:] = set(violated)
+        spend(_ACTION_WORK * tried + _SUCCESSOR_WORK * made)
+
+    def _draw_orders(self) -> list[list[tuple[int, ByAction]]]:
+        """Return random orders in which to try the actions, all drawn with the same new weights.
+
+        Actions that were seldom taken tend to come first. Faults and requests are often made rare.
+        """
+        random, actions = self.random.random, list(enumerate(self._actions))
+        rarity = self.random.choice(_RARITIES)
+        delays = [
+            (taken + 50) * (1 if is_work else rarity) / 4 ** int(random() * 5)
+            for taken, is_work in zip(self._taken, self._is_work, strict=True)
+        ]
+        spend(_ACTION_WORK * _ORDERS * len(actions))
+        times = ([-log(1 - random()) * delay for delay in delays] for _ in range(_ORDERS))
+        return [[action for _, action in sorted(zip(one, actions, strict=True))] for one in times]
+
+
+class Sampler:
+    """Adds reachable states to `samples`."""
+
+    def __init__(self, stepper: Stepper, vocabulary: Vocabulary) -> None:
+        self.stepper, self.samples = stepper, Samples(vocabulary)
+        self._machine, self._random = stepper.machine, stepper.random
+        self._reader = RowReader(vocabulary, stepper.machine.layout)
+        self.initial = [
+            Sample(state, vocabulary.read_state(self._machine.decode(state)))
+            for state in stepper.initial
+        ]
+        self._novel = [one for one in self.initial if self.samples.add(one)]
+        #: For each literal, the set of those that were true just after it had become true.
+        self._partners: dict[int, int] = defaultdict(int)
+        self._entries: dict[int, list[Sample]] = {}
+        self._entered: list[int] = []
+        self._entry_counts: dict[int, int] = defaultdict(int)
+        self._judged = 0
+
+    def explore(self, steps: int) -> None:
+        """Take about so many steps, or fewer if they seldom find a new state."""
+        for _ in range(steps // _BATCH):
+            before, taken = len(self.samples.members), 0
+            while taken < _BATCH:
+                taken += self._walk(*self._choose_start())
+            if len(self.samples.members) - before < _FEW_NEW:
+                return
+
+    def explore_from(self, start: Sample, steps: int) -> None:
+        """Take about so many steps in short runs from a sample, and return to it later."""
+        self._novel.append(start)
+        while steps > 0:
+            steps -= self._walk(start, self._random.randint(1, _SHORT_RUN))
+
+    def explore_near(self, columns: Sequence[int], steps: int) -> None:
+        """Take about so many steps in very short runs from the samples of some columns."""
+        columns = [column for column in columns if column]
+        while steps > 0 and columns:
+            column = self._random.choice(columns)
+            first = self._random.randrange(column.bit_length())
+            later = column >> first
+            start = self.samples.members[first + (later & -later).bit_length() - 1]
+            steps -= self._walk(self._restore(start), _NEAR_RUN)
+
+    def list_successors(self, source: Sample, action: int, copies: int = 0) -> list[Sample]:
+        """Return the targets of an action's steps.
+
+        With `copies`, each element that a bag has several times first gets that many. This leaves the
+        row as it is, but the state may be unreachable.
+        """
+        machine, state = self._machine, self._restore(source).state
+        if copies:
+            values = machine.decode(state)
+            for name in (
+                one.name for one in machine.system.variables if isinstance(one.type, t.Bag)
+            ):
+                counts = Counter[t.Value](values[name]).items()
+                values[name] = tuple(
+                    one for one, n in counts for _ in range(copies if n > 1 else 1)
+                )
+            state = machine.encode(values)
+        targets = self.stepper.list_successors(state, action)
+        return [Sample(one, self._reader.follow(state, source.row, one)) for one in targets]
+
+    def _restore(self, sample: Sample) -> Sample:
+        """Return a sample whose state is renamed like its row."""
+        if not sample.undone:
+            return sample
+        machine, names = self._machine, dict[Named, tuple[int, ...]]()
+        for renaming in sample.undone:
+            for of, inverse in renaming.inverse.items():
+                names[of] = tuple(inverse[name] for name in names.get(of, range(of.size)))
+        spend(_VARIABLE_WORK * len(machine.system.variables))
+        values = permuted_state(machine.system, machine.decode(sample.state), names)
+        return Sample(machine.encode(values), sample.row)
+
+    def list_decided(self) -> set[int]:
+        """Return the properties that the steps so far have decided, or some states since the last call."""
+        judged = self.samples.members[self._judged :: _JUDGED_STRIDE]
+        states = [sample.state for sample in judged if not sample.undone]
+        self._judged = len(self.samples.members)
+        spend(_SUCCESSOR_WORK * len(states) * len(self._machine.state_deciders))
+        decided = judge_states(self._machine, states, lambda _: True)
+        return {*self.stepper.violated, *(number for number, _ in decided)}
+
+    def _choose_start(self) -> tuple[Sample, int]:
+        random = self._random
+        if self._entered and random.random() < 1 / 2:
+            atom = min(random.choices(self._entered, k=2), key=self._entry_counts.__getitem__)
+            return random.choice(self._entries[atom]), _SHORT_RUN
+        if random.random() < 1 / 4:
+            return random.choice(self.initial), _FULL_RUN
+        return self._novel[max(random.choices(range(len(self._novel)), k=2))], _SHORT_RUN
+
+    def _walk(self, start: Sample, length: int) -> int:
+        """Take one run, and return the number of its states."""
+        source, before, count = start.state, start.row, 1
+        follow, add = self._reader.follow, self.samples.add
+        for state in self.stepper.walk(source, length):
+            row = follow(source, before, state)
+            if add(sample := Sample(state, row)):
+                self._note_changes(sample, row ^ before)
+            source, before, count = state, row, count + 1
+        spend(_SAMPLE_WORK * count)
+        return count
+
+    def _note_changes(self, sample: Sample, changed: int) -> None:
+        literals, partners, is_novel = self.samples.pack_row(sample.row), self._partners, False
+        for atom in list_bits(changed):
+            literal = atom if sample.row >> atom & 1 else -atom
+            if (more := partners[literal] | literals) != partners[literal]:
+                partners[literal], is_novel = more, True
+            if literal > 0:
+                count = self._entry_counts[atom] = self._entry_counts[atom] + 1
+                if count == 1:
+                    self._entered.append(atom)
+                    self._entries[atom] = [sample] * _ENTRIES
+                self._entries[atom][count % _ENTRIES] = sample
+        if is_novel:
+            self._novel.append(sample)

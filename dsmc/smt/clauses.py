@@ -1,0 +1,61 @@
+"""A solver for queries under tens of thousands of short clauses."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+import z3
+
+from dsmc.base.work import RESOURCE_UNITS
+from dsmc.smt import scalar as sc
+from dsmc.smt.interrupts import heeded
+from dsmc.smt.scalar import Truth
+from dsmc.smt.solving import Clock, count_resources, give_up
+from dsmc.smt.translation import check, make_solver, term
+
+#: Z3 returns after this much work, so that a budget can end a hard query. It keeps what it has learnt.
+_SLICE = 1.0
+
+
+class ClauseSolver:
+    """Decides conditions under some facts. It reports its work to `spend`, which may raise to stop it."""
+
+    @heeded()
+    def __init__(self, facts: Sequence[Truth], spend: Callable[[float], None]) -> None:
+        self._spend = spend
+        self._solver = make_solver(z3.SimpleSolver)
+        # The problems are nearly propositional, and these settings halve their time.
+        self._solver.set("relevancy", 0, "arith.solver", 2)
+        self._solver.set(rlimit=int(_SLICE * RESOURCE_UNITS))
+        self._solver.add(term(sc.both(facts)))
+
+    @heeded()
+    def exclude(self, atoms: Mapping[int, Truth], cubes: Sequence[Sequence[int]]) -> None:
+        """Assume that no cube is true. A cube lists numbers of atoms, negative ones if negated."""
+        for number, atom in atoms.items():
+            self._solver.add(z3.Bool(f"atom!{number}", self._solver.ctx) == term(atom))
+        # Z3 parses text much faster than it takes terms from Python.
+        text = [f"(declare-const atom!{number} Bool)" for number in atoms]
+        for cube in cubes:
+            literals = (f"(not atom!{n})" if n > 0 else f"atom!{-n}" for n in cube)
+            text.append(f"(assert (or false {' '.join(literals)}))")
+        self._solver.from_string("".join(text))
+
+    @heeded()
+    def is_possible(self, condition: Truth) -> bool:
+        """Return whether a condition can be true. Raises `GaveUp` if Z3 does not know."""
+        if condition is False:
+            return False
+        solver = self._solver
+        solver.push()
+        solver.add(term(condition))
+        while True:
+            before = count_resources(solver)
+            answer = check(solver, ())
+            work = (count_resources(solver) - before) / RESOURCE_UNITS
+            self._spend(work)
+            if answer != z3.unknown:
+                solver.pop()
+                return bool(answer == z3.sat)
+            if work < _SLICE:
+                give_up(solver, Clock())
