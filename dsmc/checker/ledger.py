@@ -22,17 +22,20 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
 6. `record_quiescence`: every run ends, and a temporal property is true wherever one can.
 7. `record_law` and `record_scenario`: every case was tried, or the solver proved that none fails.
 8. `record_removed_assertion`: in a variant of the job, the assertion is true or its code does not exist.
+9. `record_invariant`: Z3 has `Confirmed` that some lemmas are initially true, that every step preserves
+   them, and that they imply the property. It also shows that no step exceeds a bound of the encoding.
+   Only `search.invariants` issues these certificates, and `run.invariants` audits them first.
 
 A proof that was made earlier, or for another system, arrives in three ways:
 
-9. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
-   (`run.journal`). Only the latter's reductions are audited again. For the journals of release
-   246d402c, it is inferred from a complete search. `run.inherited` takes it from the system that another
-   version built from the same inputs. `run.corrections` voids those of corrected specs.
-10. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
+10. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
+    (`run.journal`). Only the latter's reductions are audited again. For the journals of release
+    246d402c, it is inferred from a complete search. `run.inherited` takes it from the system that another
+    version built from the same inputs. `run.corrections` voids those of corrected specs.
+11. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
     from a check of fewer properties (`strategies.side_checks`, `plan.variants.cut_off`).
     A proof that may depend on the merging of identical messages is withdrawn first.
-11. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
+12. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
     A check that is abandoned has no final ledger, and repeats the announced results (`limited`).
 
 A proof is not enough for "holds" if a range error may have cut runs short (`is_cut_off`), or if an
@@ -65,7 +68,7 @@ from dsmc.engine.outcome import NOT_TOLD, Run, Verdict
 from dsmc.engine.stop import NO_TRACE
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Claims
-from dsmc.search.result import Exhausted, SearchResult, Store, Unfinished
+from dsmc.search.result import Confirmed, Exhausted, SearchResult, Store, Unfinished
 from dsmc.search.temporal.result import TemporalResult
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.validate import Artefact
@@ -236,9 +239,14 @@ class Ledger(Frozen):
         return frozenset(Ledger(found).runs)
 
     @property
+    def proofs(self) -> dict[int, Proved]:
+        """The entries of the properties that no run decides."""
+        return {n: e for n, e in self.entries.items() if isinstance(e, Proved)}
+
+    @property
     def proved(self) -> frozenset[int]:
         """The properties that no run decides."""
-        return frozenset(n for n, e in self.entries.items() if isinstance(e, Proved))
+        return frozenset(self.proofs)
 
     @property
     def decided(self) -> frozenset[int]:
@@ -390,6 +398,14 @@ def record_static_proofs(claims: Claims, known: Ledger) -> Ledger:
     if not claims.assumes <= known.proved:
         return Ledger()
     return Ledger({n: Proved(switches) for n, switches in claims.settled.items()})
+
+
+def record_invariant(confirmed: Confirmed) -> Ledger:
+    """Record the properties that an inductive invariant implies."""
+    lemmas = f"{confirmed.lemmas:,} lemma{'s' * (confirmed.lemmas != 1)}"
+    what = f"an inductive invariant of {lemmas}" if confirmed.lemmas else "it for every state"
+    proof = Proved(confirmed.reductions, f"Z3 confirmed {what}")
+    return Ledger(dict.fromkeys(sorted(confirmed.properties), proof))
 
 
 def record_quiescence(restated: Ledger, error: int, numbers: Sequence[int]) -> Ledger:

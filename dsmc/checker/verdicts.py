@@ -285,9 +285,10 @@ class Evidence:
             return self._describe_scenario(number, verdict, prop)
         if verdict is Verdict.VIOLATED:
             return Result(prop, verdict, note=entry.note)
-        note = SAFETY_REFINEMENT if y.find_refinement(prop) else entry.note
+        notes = [entry.note, SAFETY_REFINEMENT if y.find_refinement(prop) else ""]
         if isinstance(entry, Proved) and entry.is_probabilistic:
-            note = "; ".join(filter(None, (note, PROBABILISTIC)))
+            notes.append(PROBABILISTIC)
+        note = "; ".join(filter(None, notes))
         vacuity = self.probed.vacuity(number, self._searched.proved.__contains__)
         return Result(prop, verdict, note=note, vacuity=vacuity)
 

@@ -1163,9 +1163,9 @@ CODES: dict[str, Page] = {
     ),
     "D825": Page(
         "a proof failed its audit",
-        "Before `dsmc prove` reports a proof, it takes random runs in the reference engine. One of them "
+        "Before dsmc reports a proof by induction, it takes random runs in the reference engine. One of them "
         "contradicted the proof, or the SMT encoding behind it. This is a bug in dsmc, not in the spec. "
-        "All proofs of the model are discarded; any counterexample shown is real.",
+        "The proof is discarded, and `dsmc check` goes on with its search. Any counterexample shown is real.",
     ),
     "D826": Page(
         "a counter outgrows its range",

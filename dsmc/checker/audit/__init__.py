@@ -12,9 +12,12 @@ same audit. Passing it proves nothing.
 * `audit_system` takes random `runs` of the original system. None may decide a property that is claimed to
   have no such run, and the `encoding` of a proof must admit their steps. `values` narrows choices that are
   too large for these runs.
+* `lemmas` evaluates a learnt invariant on new random runs, and applies the other tests to its proof.
 """
 
 from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
@@ -22,6 +25,9 @@ from dsmc.checker.audit.effort import Effort
 from dsmc.checker.audit.runs import take_runs
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import System
+
+if TYPE_CHECKING:
+    from dsmc.smt.agreement import Bounds
 
 
 class Audit(Frozen):
@@ -45,11 +51,13 @@ def audit_system(
     seed: int = 0,
     encoded: System | None = None,
     undecided: frozenset[int] = frozenset(),
+    bounds: Bounds | None = None,
 ) -> Audit:
     """Look for runs that decide the `claims`, with the effort of about that many `steps`.
 
     Runs for the `undecided` properties are returned too, but are no failure. If a system was `encoded`
-    for a proof, the runs are compared with that encoding. The machine may take only some of its steps.
+    for a proof, perhaps within `bounds`, the runs are compared with that encoding. The machine may take
+    only some of its steps.
     """
     walking = steps // 3 if encoded else steps
     sample = take_runs(machine, claims | undecided, Effort(walking), seed)
@@ -57,7 +65,7 @@ def audit_system(
     if encoded:
         from dsmc.checker.audit.encoding import Comparison
 
-        comparison = Comparison(machine, encoded, Effort(steps - walking), seed)
+        comparison = Comparison(machine, encoded, Effort(steps - walking), seed, bounds)
         mismatch, compared = comparison.find_mismatch(sample), comparison.count
     names = (machine.system.properties[n].name for n in sorted(claims.intersection(sample.decided)))
     refuted = next((f"a random run contradicts the verdict on `{name}`" for name in names), "")

@@ -22,7 +22,7 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import shown
 from dsmc.ir.ops import RangeError
 from dsmc.ir.temporal import conditions
-from dsmc.smt.agreement import Agreement, Labels, Values
+from dsmc.smt.agreement import UNBOUNDED, Agreement, Bounds, Labels, Values
 
 #: The cost of a comparison, apart from its terms.
 _COMPARISON_COST = 20
@@ -33,9 +33,16 @@ _Step = tuple[State, RawStep]
 class Comparison:
     """Compares a machine with the encoding of a system, until the effort is spent."""
 
-    def __init__(self, machine: PythonMachine, system: y.System, effort: Effort, seed: int) -> None:
+    def __init__(
+        self,
+        machine: PythonMachine,
+        system: y.System,
+        effort: Effort,
+        seed: int,
+        bounds: Bounds | None = None,
+    ) -> None:
         self._machine, self._system, self._effort = machine, system, effort
-        self._agreement = Agreement(system, effort.spend)
+        self._agreement = Agreement(system, effort.spend, bounds or UNBOUNDED)
         self._functions = {function.name: function for function in system.functions}
         self._decode = functools.cache(machine.decode)
         self._random = random.Random(seed)  # noqa: S311

@@ -77,6 +77,8 @@ class Query(Frozen):
     has_delays: bool = False
     #: With a `width`, whether only durations are wide, and so short that single ticks may be enough.
     may_tick: bool = False
+    #: Whether a hopeless search may be paused for a proof by a learnt invariant.
+    may_prove: bool = False
     #: These three are passed on to the `Goal` of each search.
     stop_at_any: frozenset[int] = frozenset()
     probes: frozenset[int] = frozenset()
@@ -112,6 +114,7 @@ class Reason(enum.Enum):
     FEWER_FAULTS = "with fault budgets of 1"
     BREADTH_FIRST = "breadth-first search"
     STALLS = "liveness at rest"
+    INVARIANT = "inductive invariant"
     AUDIT = "audit"
 
 
@@ -226,6 +229,16 @@ class Hunt(Frozen):
     cut: Cut | None = None
 
 
+class Proving(Frozen):
+    """Try to prove properties by a learnt invariant, unless the check has tried that before.
+
+    The result is an `Outcome` with the proofs, which have passed their audit.
+    """
+
+    properties: frozenset[int]
+    work: float
+
+
 class SymbolicTurn(Frozen):
     """Continue the symbolic plan for the query, until it ends or all its turns have done some `work`."""
 
@@ -255,13 +268,17 @@ class Snapshot(Frozen):
     #: The time that a limit had left when the first of those searches began, and the time of the pauses.
     seconds_allowed: float = math.inf
     seconds_paused: float = 0.0
+    #: The properties that an invariant has proved.
+    proved: frozenset[int] = frozenset()
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
 Steps: TypeAlias = Generator[
-    Attempt | Preparation | Hunt | SymbolicTurn | Auditing | Incident | Announcement, Any, T
+    Attempt | Preparation | Hunt | SymbolicTurn | Proving | Auditing | Incident | Announcement,
+    Any,
+    T,
 ]
-Advice: TypeAlias = Generator[Hunt | Preparation | SymbolicTurn, Any, bool]
+Advice: TypeAlias = Generator[Hunt | Preparation | SymbolicTurn | Proving | Announcement, Any, bool]
 
 
 class Supervisor(Protocol):

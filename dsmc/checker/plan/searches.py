@@ -18,6 +18,7 @@ from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger, record_runs, record_static_proofs, record_stop
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.auditing import audit_round
+from dsmc.checker.plan.invariants import InvariantFinder
 from dsmc.checker.plan.race import race
 from dsmc.checker.plan.requests import (
     BRIEF_SEARCH,
@@ -102,7 +103,7 @@ def _check_symbolically(query: Query) -> Plan:
         keep_lengths=query.reductions.keep_lengths or bool(query.shortest),
     )
     hunter = WideHunter(query)
-    query = replace(query, reductions=reductions, hunt=False, guest=None)
+    query = replace(query, reductions=reductions, hunt=False, guest=None, may_prove=False)
     wanted = query.wanted | ({query.error} if query.temporal - query.temporal_probes else set())
     safety = replace(query, wanted=wanted, temporal=frozenset())
     plain = Attempt(Reason.INITIAL, wanted, query.config, supervisors=query.supervisors)
@@ -273,20 +274,25 @@ def _check_safety(query: Query) -> Plan:
         for doubt in divided.doubts:
             yield Incident(doubt)
         groups = divided.groups
-    return (
-        yield from _check_groups(query, found, groups) if groups else _reduce_safety(query, found)
-    )
+    finder = InvariantFinder(query, found.ledger)
+    if groups:
+        return (yield from _check_groups(query, found, groups, finder))
+    return (yield from _reduce_safety(query, found, finder))
 
 
-def _check_groups(query: Query, found: Outcome, groups: Sequence[frozenset[int]]) -> Plan:
+def _check_groups(
+    query: Query, found: Outcome, groups: Sequence[frozenset[int]], finder: InvariantFinder
+) -> Plan:
     """Search the slice of each group with an open property. Any slice decides those that all share."""
     shared = frozenset.intersection(*groups)
     needed = query.wanted - query.probes - found.ledger.decided - shared
     slices: list[Outcome] = []
     for group in [group for group in groups if group & needed] or groups[:1]:
+        if (proved := finder.found.ledger.proved) and group & needed <= proved:
+            continue
         part = replace(query, wanted=query.wanted & group, group=group)
-        slices.append((yield from _reduce_safety(part, found)))
-        if not query.stop_at_any.isdisjoint(slices[-1].ledger.runs) and needed - group:
+        slices.append((yield from _reduce_safety(part, found, finder)))
+        if not query.stop_at_any.isdisjoint(slices[-1].ledger.runs) and needed - group - proved:
             return totals.join_slices(slices, stopped=FIRST_FOUND)
         if slices[-1].statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
             break
@@ -294,12 +300,15 @@ def _check_groups(query: Query, found: Outcome, groups: Sequence[frozenset[int]]
     return totals.join_slices(slices)
 
 
-def _reduce_safety(query: Query, found: Outcome) -> Plan:
+def _reduce_safety(query: Query, found: Outcome, finder: InvariantFinder) -> Plan:
     """Search with reductions for what has not been `found`, and then shorten the traces."""
     slow = SlowProperties()
     found, last = yield from retry(
-        replace(query, temporal=frozenset()), lambda rest: _search_and_hunt(rest, slow), found
+        replace(query, temporal=frozenset()),
+        lambda rest: _search_and_hunt(rest, slow, finder),
+        found,
     )
+    found = finder.conclude(query, found)
     can_go_on = found.statistics.cause in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND)
     if query.config.depth_first or query.supervisors or not (can_go_on and query.shorten):
         return found
@@ -317,13 +326,13 @@ def _reduce_safety(query: Query, found: Outcome) -> Plan:
     return (yield from _shorten(quick, found))
 
 
-def _search_and_hunt(query: Query, slow: SlowProperties) -> Steps[Round]:
+def _search_and_hunt(query: Query, slow: SlowProperties, finder: InvariantFinder) -> Steps[Round]:
     """Escalate through the reductions, hunting for bugs meanwhile."""
     hunter = BugHunter(query)
     hunts = query.hunt and query.config.engine != "python" and not query.config.depth_first
     guests = (query.guest,) if query.guest else ()
-    supervisors = (*query.supervisors, slow) + (hunter,) * hunts + guests
-    last = yield from _Escalation(replace(query, supervisors=supervisors)).plan()
+    supervisors = (*query.supervisors, slow, finder) + (hunter,) * hunts + guests
+    last = yield from _Escalation(replace(query, supervisors=supervisors), finder).plan()
     needed = query.wanted - query.probes - _list_settled(query, last.parts)
     cause, is_large = last.found.statistics.cause, last.found.statistics.states >= ENOUGH
     is_due = is_large or not query.stop_at_any.isdisjoint(needed)
@@ -366,8 +375,8 @@ def _check_liveness(query: Query, attempt: Attempt) -> Plan:
 class _Escalation:
     """Searches with ever more expensive reductions, each for the properties that are still open."""
 
-    def __init__(self, query: Query) -> None:
-        self._query = query
+    def __init__(self, query: Query, finder: InvariantFinder | None = None) -> None:
+        self._query, self._finder = query, finder
         self._open = query.wanted
         self._config = query.config
         #: The searches so far, without their proofs: only the last search is audited.
@@ -400,7 +409,8 @@ class _Escalation:
             last = _end_early(static)
         else:
             last = (yield from self._saturate_if_large(request, static)).doubt(*self._defects)
-        proofs = sum((record_static_proofs(one, last.ledger) for one in claims), Ledger())
+        known = last.ledger + (self._finder.found.ledger if self._finder else Ledger())
+        proofs = sum((record_static_proofs(one, known) for one in claims), Ledger())
         proofs = proofs.select(settled)
         if proofs.entries:
             notes.append(_NEVER_BLOCKS)

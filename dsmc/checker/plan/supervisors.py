@@ -46,8 +46,8 @@ SHORTEN_WORK = 3.0
 
 
 def list_undecided(attempt: Attempt, now: Snapshot) -> frozenset[int]:
-    """Return the properties for which a search has no run yet. Without traces, its hits give none."""
-    return attempt.properties - now.decided if attempt.traces else attempt.properties
+    """Return the properties of a search without a proof or a run. Without traces, its hits give none."""
+    return attempt.properties - now.proved - (now.decided if attempt.traces else frozenset())
 
 
 class Deadline:

@@ -23,7 +23,7 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
-from dsmc.ir.width import NARROW, has_wide_integer
+from dsmc.ir.width import NARROW, has_wide_integer, list_wide_choices
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 
 #: A search that stopped with fewer states did not suffer from state explosion.
@@ -117,6 +117,8 @@ def _advise(report: Report) -> Iterator[str]:
         yield "save memory with --store fingerprint"
     declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
     if not all(isinstance(p, y.APART) for p in declared):
+        if not (list_wide_choices(system) or any(a.reason == "invariant" for a in report.attempts)):
+            yield f"try a proof without a search: dsmc prove {_format_job(report.job)}"
         yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"
 
 

@@ -34,3 +34,16 @@ def warn(doubt: Doubt) -> Diagnostic:
     if doubt.kind.is_defect:
         advice += ". This is a bug in dsmc: please report it"
     return Diagnostic(code, f"{what}{detail}; continued without {titles}", NOWHERE, help=advice)
+
+
+def warn_of_proof(detail: str) -> Diagnostic:
+    """Return the warning that a proof was discarded because of a defect."""
+    message = f"the proof failed its audit and was discarded: {detail}"
+    return Diagnostic("D825", message, NOWHERE, help="this is a bug in dsmc: please report it")
+
+
+def report_failed_proof(error: ReductionError) -> Diagnostic:
+    """Return the warning for a defect in the proof by a learnt invariant. Raises it under `STRICT`."""
+    if os.environ.get(STRICT):
+        raise error
+    return warn_of_proof(error.doubt.detail)

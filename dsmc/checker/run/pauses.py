@@ -9,9 +9,11 @@ from typing import Any, Protocol
 from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
 from dsmc.checker.plan.requests import (
+    Announcement,
     Attempt,
     Hunt,
     Preparation,
+    Proving,
     Snapshot,
     Supervisor,
     SymbolicTurn,
@@ -62,7 +64,7 @@ class Pauses:
         self,
         totals: Totals,
         system: System,
-        run: Callable[[Hunt | Preparation | SymbolicTurn], Any],
+        run: Callable[[Hunt | Preparation | SymbolicTurn | Proving | Announcement], Any],
         *,
         is_wide: bool = False,
     ) -> None:
@@ -75,6 +77,9 @@ class Pauses:
         self.seconds = 0.0
         #: The properties for which hunts have found a run.
         self._caught: frozenset[int] = frozenset()
+        #: Those that an invariant has proved, and the time that this has taken.
+        self._proved: frozenset[int] = frozenset()
+        self._proving_seconds = 0.0
         #: Whether the last search has passed its budget of states at a milestone.
         self.is_over_budget = False
 
@@ -86,6 +91,12 @@ class Pauses:
     def add_turn(self) -> None:
         """Count a turn of the symbolic engine. It is no side work, so it leaves that budget alone."""
         self._turns += 1
+
+    def add_proof(self, proved: frozenset[int], seconds: float) -> None:
+        """Count an attempt to learn an invariant. Like a turn, it has a budget of its own."""
+        self.add_turn()
+        self._proved |= proved
+        self._proving_seconds += seconds
 
     def supervise(
         self, attempt: Attempt, needed: frozenset[int] | None, pacer: Pacer | None
@@ -136,7 +147,8 @@ class Pauses:
             self._caught,
             self._side,
             self._allowed,
-            self.seconds,
+            max(0.0, self.seconds - self._proving_seconds),
+            self._proved,
         )
 
     def _consult(self, one: Supervisor, attempt: Attempt, now: Progress, growth: float) -> bool:

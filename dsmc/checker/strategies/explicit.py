@@ -174,12 +174,17 @@ class _PlanStep(NamedTuple):
         return Purpose.ORIGINAL if is_original else Purpose.PLANNED
 
     @property
-    def has_side_checks(self) -> bool:
-        """Side checks are hunts, so they serve no search with a budget and no expected length."""
-        options, variant = self.parent.options, self.variant
-        may_hunt = options.hunt and options.engine != "python" and options.order == "breadth"
+    def may_pause(self) -> bool:
+        """Side checks and proofs serve no search with a budget and no expected length."""
+        variant = self.variant
         is_exempt = variant.states or variant.is_side_check or _is_counted(self.parent.job)
-        return may_hunt and not is_exempt
+        return self.parent.options.hunt and not is_exempt
+
+    @property
+    def has_side_checks(self) -> bool:
+        """Like hunts, they need a breadth-first search in C."""
+        options = self.parent.options
+        return self.may_pause and options.engine != "python" and options.order == "breadth"
 
     @property
     def traits(self) -> Traits:
@@ -388,7 +393,7 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
     unwanted = _list_unwanted(target.system, variant)
     query = replace(query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted)
     side = SideChecks(variant, target.system, query, step.decide_side)
-    query = replace(query, guest=side if step.has_side_checks else None)
+    query = replace(query, guest=side if step.has_side_checks else None, may_prove=step.may_pause)
     watcher = announcer if known and known.has_listener else None
     searched = _search(check, target, variant, query, previous, watcher)
     if announcer:

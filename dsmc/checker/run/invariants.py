@@ -1,0 +1,57 @@
+"""Runs and audits an attempt to prove properties by a learnt invariant (see `search.invariants`)."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.limits import overtime
+from dsmc.checker.audit.lemmas import audit_invariant
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import record_invariant
+from dsmc.checker.plan.requests import Proving, Query
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
+from dsmc.search.invariants.api import Learnt, Task, learn_invariant
+
+_MAY_BE_VACUOUS = (
+    "a property may hold vacuously: the proof neither reached nor excluded one of its conditions"
+)
+
+
+class Proof(NamedTuple):
+    """The result of a `Proving` request, and how it ended, for the log."""
+
+    found: Outcome
+    summary: str
+
+
+def find_invariant(machine: PythonMachine, task: Task) -> Learnt:
+    """Learn an invariant, and audit it if there is one.
+
+    Raises `ReductionError` for any defect, and lets limits and Ctrl-C pass.
+    """
+    with blame():
+        learnt = learn_invariant(machine.system, task)
+        if learnt.invariant is None:
+            return learnt
+        with overtime():  # the proof would be lost without it
+            failure = audit_invariant(machine, learnt.proved, learnt.invariant)
+    if failure:
+        raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, detail=failure))
+    return learnt
+
+
+def run_proof(machine: PythonMachine, query: Query, request: Proving) -> Proof:
+    """Try to prove the properties of a request. Raises like `find_invariant`."""
+    probes = request.properties & query.probes
+    learnt = find_invariant(
+        machine, Task(request.properties, request.work, probes, query.reductions)
+    )
+    unproved = sorted(request.properties - probes - learnt.proved - learnt.decided)
+    reasons = dict.fromkeys(learnt.reasons[number] for number in unproved)
+    if learnt.certificate is None:
+        return Proof(skip_search(), f"not proved: {'; '.join(reasons or learnt.reasons.values())}")
+    notes = (_MAY_BE_VACUOUS,) * bool(probes - learnt.proved - learnt.decided)
+    found = Outcome(record_invariant(learnt.certificate), skip_search().statistics, notes=notes)
+    names = ", ".join(query.names[number] for number in sorted(learnt.proved - probes))
+    return Proof(found, "; ".join((f"proved {names or 'that a property is vacuous'}", *reasons)))
