@@ -4,22 +4,25 @@ from __future__ import annotations
 
 from functools import partial
 
+from dsmc.analyses.learning import Learning, learn
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import overtime
-from dsmc.base.source import NOWHERE
 from dsmc.checker.api import compile_job
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.values import narrow_choices
 from dsmc.checker.earlier_counts import accept_earlier_counts
 from dsmc.checker.expectations import compare_verdicts, list_pins, refuse_unknown, unexpected
+from dsmc.checker.ledger import match_properties
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, refuse_no_start
+from dsmc.checker.run.incidents import warn_of_proof
 from dsmc.checker.strategies.bounded import (
     add_observed,
     asked,
+    deepened,
     drop_observers,
     follower,
     refusal,
@@ -34,7 +37,7 @@ from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run, Statistics, Verdict
 from dsmc.engine.sampling import list_nearest
-from dsmc.engine.stop import INTERRUPTED, catch_stop
+from dsmc.engine.stop import INTERRUPTED, catch_stop, cause_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, Expectation, ExpectProperty
@@ -77,6 +80,8 @@ class Proof(Frozen):
     warnings: tuple[Diagnostic, ...] = ()
     #: The expectations about one property that were confirmed or refuted in full.
     decided: tuple[Expectation, ...] = ()
+    #: The size of the learnt invariant, if a result rests on one.
+    lemmas: int | None = None
 
     @property
     def unused(self) -> tuple[str, ...]:
@@ -88,7 +93,10 @@ class Proof(Frozen):
 def prove(
     job: Job, properties: tuple[str, ...] = (), most: int = 3, seconds: float | None = None
 ) -> Proof:
-    """Try to prove the properties of a job, by k-induction with k up to the most. Raises `Mistakes`."""
+    """Try to prove the properties of a job, by a learnt invariant or by k-induction with k up to the most.
+
+    Raises `Mistakes`.
+    """
     system = compile_job(job, properties)
     refuse_unknown(job, system, properties)
     seconds_left = TimeLeft(seconds)
@@ -131,13 +139,61 @@ def _as_report(proof: Proof) -> Report:
 
 
 def _prove_system(job: Job, whole: System, most: int, seconds: float | None) -> Proof:
-    """Try to prove the properties of a system, without comparing the job's expectations."""
+    """Try to prove the properties of a system, without comparing the job's expectations.
+
+    Plain induction comes first, then a learnt invariant, and for what is left k-induction with candidates.
+    """
     clock = Clock(seconds)
     system = drop_observers(job, whole)
     machine = PythonMachine(system)
+    numbers = match_properties(system.properties, whole.properties)
+    prover = _induce(system, [], clock, 1)
+    learning = Learning()
+    if not _is_stopped(prover, clock, seconds):
+        settled = {*prover.base.found, *(prover.proved if machine.error in prover.proved else ())}
+        settled -= set() if system is whole else {machine.error}  # an observer may have one
+        safety = {n for n, prop in enumerate(whole.properties) if not isinstance(prop, y.APART)}
+        if wanted := frozenset(safety - {numbers[n] for n in settled}):
+            learning = learn(job, whole, wanted, seconds, clock.gone)
+            prover.stopped = learning.stopped or prover.stopped
+    is_error_free = learning.lemmas is not None  # of the system without observers
+    rest = {numbers[n] for n in prover.open_ if n != machine.error or not is_error_free}
+    rest -= {n for n, result in learning.results.items() if result.shortest}
+    sample, guesses, left_out = list[State](), list[Candidate](), 0
+    if rest and not _is_stopped(prover, clock, seconds):
+        if rest <= learning.sampled:  # the base case may find shorter runs
+            prover.stopped = deepened(prover.base, most - 1)
+        else:
+            sample = _sampled(machine) if most_choices(system) <= _MOST_CHOICES else []
+            guesses, left_out = _guessed(machine, sample)
+            first, prover = prover, _induce(system, guesses, clock, most)
+            prover.proved |= first.proved
+            prover.base.found |= first.base.found
+    is_error_free |= machine.error in prover.proved
+    audit = _Auditor(machine, prover, len(sample) + len(guesses), is_error_free=is_error_free)
+    teller = _Teller(job, machine, prover, audit, is_error_free=is_error_free)
+    with overtime():
+        results = tuple(teller.result(number) for number in range(len(system.properties)))
+    results = add_observed(whole, system, results, "not proved: ")
+    return Proof(
+        job,
+        whole,
+        tuple(_add_learnt(result, number, learning) for number, result in enumerate(results)),
+        prover.k,
+        len(sample) + learning.samples,
+        len(guesses) + learning.tried,
+        left_out,
+        clock.gone,
+        surprises=(),
+        interrupted=prover.stopped == INTERRUPTED,
+        warnings=tuple(map(warn_of_proof, filter(None, (audit.failure, learning.failure)))),
+        lemmas=learning.lemmas,
+    )
+
+
+def _induce(system: System, guesses: list[Candidate], clock: Clock, most: int) -> Prover:
+    """Try k-induction for each k up to the most. Raises `Mistakes` if there is no initial state."""
     wanted = asked(system)
-    sample = _sampled(machine) if wanted and most_choices(system) <= _MOST_CHOICES else []
-    guesses, left_out = _guessed(machine, sample)
     prover = Prover(system, wanted, guesses, clock)
     if wanted:
         with catch_stop() as caught:
@@ -146,23 +202,28 @@ def _prove_system(job: Job, whole: System, most: int, seconds: float | None) -> 
             prover.stopped = caught.reason
         started = prover.base.started or prover.base.depth < 0
         refuse_no_start(started, dict.fromkeys(prover.base.found, Run(())))
-    audit = _Auditor(machine, prover, len(sample) + len(guesses))
-    teller = _Teller(job, machine, prover, audit)
-    with overtime():
-        results = tuple(teller.result(number) for number in range(len(system.properties)))
-    return Proof(
-        job,
-        whole,
-        add_observed(whole, system, results, "not proved: "),
-        prover.k,
-        len(sample),
-        len(guesses),
-        left_out,
-        clock.gone,
-        surprises=(),
-        interrupted=prover.stopped == INTERRUPTED,
-        warnings=_warn(audit.failure),
-    )
+    return prover
+
+
+def _is_stopped(prover: Prover, clock: Clock, seconds: float | None) -> bool:
+    """Return whether a limit or Ctrl-C leaves no room for another stage."""
+    return cause_of(prover.stopped) is not None or (seconds is not None and clock.gone >= seconds)
+
+
+def _add_learnt(result: Result, number: int, learning: Learning) -> Result:
+    """Return the better of k-induction's result and the learner's. If both failed, give their reasons."""
+    is_unknown = result.verdict is Verdict.UNKNOWN
+    if number in learning.results and (is_unknown or not result.shortest):
+        return learning.results[number]
+    if not is_unknown:
+        return result
+    if not (reason := learning.reasons.get(number)) or result.note == _ERRORS:
+        return result
+    if number in learning.sampled:
+        return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}; try `dsmc check`")
+    if result.trace is None or cause_of(reason):  # induction was not the method to finish
+        return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}")
+    return replace(result, note=f"{result.note}; no invariant was learnt, because {reason}")
 
 
 # ---------------------------------------------------------------- the audit
@@ -173,12 +234,14 @@ class _Auditor:
     are void, if they are (`failure`). `work` is the number of sampled states and candidates.
     """
 
-    def __init__(self, machine: PythonMachine, prover: Prover, work: int) -> None:
+    def __init__(
+        self, machine: PythonMachine, prover: Prover, work: int, *, is_error_free: bool
+    ) -> None:
         system = machine.system
         self.machine = machine
         self.runs: dict[int, Run] = {}
         self.failure = ""
-        if machine.error not in prover.proved:
+        if not (is_error_free and prover.proved):
             return
         steps = scale_effort(system) + prover.k * work
         with catch_stop() as caught:
@@ -195,12 +258,6 @@ class _Auditor:
             self.runs, self.failure = audit.runs, audit.failure
         if caught.reason:
             prover.stopped, prover.proved = caught.reason, {}
-
-
-def _warn(failure: str) -> tuple[Diagnostic, ...]:
-    message = f"the proof failed its audit and was discarded: {failure}"
-    help = "this is a bug in dsmc: please report it, and use `dsmc check` for this spec"
-    return (Diagnostic("D825", message, NOWHERE, "", help),) if failure else ()
 
 
 # ---------------------------------------------------------------- candidates
@@ -227,13 +284,20 @@ def _sampled(machine: PythonMachine) -> list[State]:
 
 
 class _Teller:
-    def __init__(self, job: Job, machine: PythonMachine, prover: Prover, audit: _Auditor) -> None:
+    def __init__(
+        self,
+        job: Job,
+        machine: PythonMachine,
+        prover: Prover,
+        audit: _Auditor,
+        *,
+        is_error_free: bool,
+    ) -> None:
+        self._is_error_free = is_error_free
         self._audit = audit
         self._job = job
         self._machine = machine
         self._prover = prover
-        properties = enumerate(machine.system.properties)
-        self._error = next(n for n, p in properties if isinstance(p, y.NoError))
 
     def result(self, number: int) -> Result:
         """What is known of a property."""
@@ -253,7 +317,7 @@ class _Teller:
                 self._counterexample(prop, number),
                 self._why(prop, number),
             )
-        if self._error not in self._prover.proved:
+        if not self._is_error_free:
             return Result(prop, Verdict.UNKNOWN, note=_ERRORS)
         never = isinstance(prop, y.Reachable | y.Fires)
         note = _how(proven) + f"; {SAFETY_REFINEMENT}" * bool(y.find_refinement(prop))

@@ -195,7 +195,7 @@ def proof_data(proof: Proof) -> dict[str, Any]:
         "within": within(proof.system), "unused": list(proof.unused),
         "proof": {
             "k": proof.k, "sample": proof.sample, "candidates": proof.candidates,
-            "left_out": proof.left_out, "seconds": round(proof.seconds, 6),
+            "left_out": proof.left_out, "lemmas": proof.lemmas, "seconds": round(proof.seconds, 6),
         },
     }  # fmt: skip
 

@@ -114,7 +114,7 @@ model m { expect i violated; expect no_range_error violated }"""
 
 def test_prove_lists_a_tolerance_that_it_cannot_decide_as_unused(spec):
     text = (STORE % "expect alive tolerates { crash Store at most 1 }").replace(
-        "invariant", "quiescent"
+        "invariant alive {", "ltl alive { always"
     )
     result = run(spec, PROVE, text)
     assert "not used: `expect … tolerates`" in result.output
@@ -123,7 +123,7 @@ def test_prove_lists_a_tolerance_that_it_cannot_decide_as_unused(spec):
 
 def test_prove_lists_a_length_that_it_cannot_decide_as_unused(spec):
     """Only the audit finds this counterexample, so it need not be the shortest."""
-    text = """var x: 0..9 = 0
+    text = """var x: 0..999 = 0
 action up when x < 9 { x += 1 }
 invariant low { x < 8 }
 model m { expect low violated in 7 steps }

@@ -101,13 +101,13 @@ test_random_systems = make_counted_test(
     ("name", "how"),
     [
         ("tcommit", "proved, k = 1"),
-        ("two_phase", "proved, k = 1, with 100 auxiliary invariants"),
+        ("two_phase", "proved: Z3 confirmed an inductive invariant of "),
     ],
 )
 def test_commit(name: str, how: str) -> None:
     proof = proof_of(ROOT / f"specs/{name}.dsm")
     assert words(proof)["consistent"] == "holds"
-    assert notes(proof)["consistent"] == how
+    assert notes(proof)["consistent"].startswith(how)
 
 
 STEPS = """spec s
@@ -150,21 +150,50 @@ invariant fine { n != 9 }
     assert set(prover.proved) == {1}
     prover.prove(3)
     assert prover.proved[0].k == 3
-    assert notes(prove(job))["fine"].startswith("proved, k = 1, with")
+    assert notes(prove(job))["fine"].startswith("proved: Z3 confirmed")
 
 
-def test_what_is_not_proved_is_not_violated(spec: Callable[[str], Path]) -> None:
-    """The counterexample to induction begins in a state that nobody may get to, and says so."""
+def test_candidates_prove_what_the_learner_declines(spec: Callable[[str], Path]) -> None:
     text = """spec s
+var n: 0..1000 = 0
+action up when n < 2 { n += 1 }
+action bad when n == 8 { n := 9 }
+invariant fine { n != 9 }
+"""
+    proof = proof_of(spec(text), most=1)
+    assert notes(proof)["fine"].startswith("proved, k = 1, with")
+    assert proof.lemmas is None
+
+
+@pytest.mark.slow
+def test_rest_and_guarantees() -> None:
+    """Only the learnt invariant covers them. Its samples lead to the witnesses."""
+    proof = proof_of(ROOT / "specs/polling_commit.dsm")
+    assert words(proof)["atomic_commit_ac1"] == words(proof)["no_range_error"] == "holds"
+    assert words(proof)["decided"] == "unknown"
+    proof = proof_of(ROOT / "specs/lease.dsm")
+    assert (words(proof)["no_deadlock"], words(proof)["late"]) == ("holds", "reachable")
+    assert f"of {proof.lemmas} lemmas" in notes(proof)["no_deadlock"]
+
+
+HARD = """spec s
 var n: 0..1000 = 0
 var m: 0..1000 = 0
 action up when n < 500 { n += 1; m := (m * 7 + n) mod 1000 }
 action home when n == 500 { n := 0; m := 0 }
 invariant hard { not (n == 499 and m == 3) }
 """
-    proof = proof_of(spec(text), most=1)
+
+
+def test_what_is_not_proved_is_not_violated(spec: Callable[[str], Path]) -> None:
+    """The counterexample to induction begins in a state that nobody may get to, and says so."""
+    proof = proof_of(spec(HARD), most=1)
     (hard,) = (r for r in proof.results if r.name == "hard")
-    assert (hard.word, hard.note) == ("unknown", "not proved: not k-inductive up to k = 1")
+    assert hard.word == "unknown"
+    assert hard.note == (
+        "not proved: not k-inductive up to k = 1; no invariant was learnt, because `n` has an integer"
+        " with more than 256 values"
+    )
     assert hard.trace is not None
     assert hard.trace.verdict == "not proved"
     assert hard.trace.steps[0].title == "an arbitrary state, possibly unreachable"
@@ -176,7 +205,7 @@ invariant hard { not (n == 499 and m == 3) }
 def test_a_base_that_fails_is_a_run(spec: Callable[[str], Path]) -> None:
     """It takes two steps: the base case needs k = 3. Below that, only the audit finds the run."""
     text = """spec s
-var n: 0..9 = 0
+var n: 0..999 = 0
 action up when n < 9 { n += 1 }
 invariant few { n < 2 }
 """
@@ -193,7 +222,7 @@ def test_a_range_error_leaves_the_rest_unknown(spec: Callable[[str], Path]) -> N
     text = "spec s\nvar n: 0..9 = 0\naction up { n += 1 }\ninvariant fine { n < 10 }\n"
     proof = proof_of(spec(text))
     assert notes(proof)["fine"] == "proved, but only for runs without a range error"
-    assert words(proof) == {"fine": "unknown", "no_range_error": "unknown"}
+    assert words(proof) == {"fine": "unknown", "no_range_error": "violated"}
 
 
 def test_within_a_bound(spec: Callable[[str], Path]) -> None:
@@ -215,11 +244,11 @@ model m { explore while n <= 3 }
 
 def test_refusals_are_by_name(spec: Callable[[str], Path]) -> None:
     histories = prove(load(ROOT / "models/linearizable_register.dsm")[0])
-    assert set(words(histories).values()) == {"unknown"}
-    assert "not proved: the SMT encoding does not support histories" in notes(histories).values()
+    assert words(histories)["linearizable"] == words(histories)["no_range_error"] == "unknown"
+    assert notes(histories)["linearizable"] == "not proved: no monitor follows its history"
     queue = "spec s\nvar q: seq<0..3> = []\naction a { q := q + [1] }\ninvariant i { true }\n"
     (note,) = {*notes(proof_of(spec(queue))).values()}
-    assert note.startswith("not proved: the SMT encoding does not support any value of seq<0..3>")
+    assert note == "not proved: a sequence in `q` grows beyond 12 elements"
 
 
 def test_no_time(spec: Callable[[str], Path]) -> None:
@@ -236,30 +265,29 @@ def run(*args: str) -> Result:
 def test_exit_codes(spec: Callable[[str], Path]) -> None:
     good = run(str(ROOT / "specs/two_phase.dsm"))
     assert good.exit_code == 0
-    assert "holds (proved, k = 1, with" in good.output
+    assert "holds (proved: Z3 confirmed an inductive invariant of" in good.output
     bad = "spec s\nvar n: 0..9 = 0\naction up when n < 9 { n += 1 }\ninvariant few { n == 0 }\n"
     assert run(str(spec(bad))).exit_code == 1
-    assert run(str(ROOT / "specs/two_phase_commit.dsm"), "-k", "1").exit_code == 3
+    assert run(str(spec(HARD)), "-k", "1").exit_code == 3
     assert run(str(spec("spec s\nvar n: 0..9 = true\n"))).exit_code == 2
 
 
 @pytest.mark.slow
-def test_as_data(tmp_path: Path) -> None:
-    told = run(
-        str(ROOT / "specs/two_phase_commit.dsm"), "-p", "agreement", "-k", "1", "--json",
-        "--out", str(tmp_path),
-    )  # fmt: skip
+def test_as_data(spec: Callable[[str], Path], tmp_path: Path) -> None:
+    told = run(str(spec(HARD)), "-p", "hard", "-k", "1", "--json", "--out", str(tmp_path / "out"))
     (data,) = json.loads(told.stdout)
     assert data["format"] == "dsmc-proof-1"
     assert data["proof"]["k"] == 1
     assert data["proof"]["candidates"] > data["proof"]["left_out"] == 0
-    assert {p["name"] for p in data["properties"]} == {"agreement", "no_range_error"}
-    names = {path.name for path in tmp_path.rglob("agreement.*")}
-    assert {"agreement.svg", "agreement.txt", "agreement.json"} <= names
+    assert {p["name"] for p in data["properties"]} == {"hard", "no_range_error"}
+    names = {path.name for path in tmp_path.rglob("hard.*")}
+    assert {"hard.svg", "hard.txt", "hard.json"} <= names
 
 
 def test_one_candidate(spec: Callable[[str], Path]) -> None:
-    text = "spec s\nvar n: 0..9 = 0\naction up when n < 9 { n += 1 }\ninvariant not_7 { n != 7 }\n"
+    text = (
+        "spec s\nvar n: 0..999 = 0\naction up when n < 9 { n += 1 }\ninvariant not_7 { n != 7 }\n"
+    )
     told = run(str(spec(text))).output
     assert "  1 candidate for auxiliary invariants, from 10 states\n" in told
 
@@ -267,3 +295,14 @@ def test_one_candidate(spec: Callable[[str], Path]) -> None:
 def test_the_start_does_without_z3() -> None:
     code = "import sys, dsmc.cli; sys.exit('z3' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
+
+
+def test_a_run_that_only_the_learner_samples_is_shown(spec: Callable[[str], Path]) -> None:
+    """Uniform random runs do not guess 24 choices in a row."""
+    text = """spec s
+var g: 0..24 = 0
+action turn(x in 0..3) when g < 24 { if x == (g * 3 + 1) mod 4 { g += 1 } else { g := 0 } }
+invariant shut { g < 24 }
+"""
+    (shut, _) = proof_of(spec(text)).results
+    assert (shut.word, shut.steps, shut.shortest) == ("violated", 24, True)

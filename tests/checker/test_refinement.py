@@ -6,6 +6,7 @@ from unittest import mock
 
 import pytest
 
+from dsmc.analyses.learning import Learning
 from dsmc.analyses.prove import prove
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Options, check, check_program, load, program_of
@@ -322,7 +323,10 @@ def test_a_checkpoint_notices_a_change_in_the_abstract_file(write, tmp_path, ext
 def test_a_counterexample_to_induction_begins_anywhere(write):
     concrete = "var x: 0..9\naction up when x < 8 { x += if x == 5 then 1 else 2 }\n"
     job = write(concrete + 'refines spec of "abstract.dsm" {}', "var x: 0..9\naction up { x += 2 }")
-    with mock.patch("dsmc.analyses.prove._guessed", return_value=([], 0)):
+    with (
+        mock.patch("dsmc.analyses.prove._guessed", return_value=([], 0)),
+        mock.patch("dsmc.analyses.prove.learn", return_value=Learning()),
+    ):
         result = prove(job, most=1).results[0]
     assert result.word == "unknown"
     assert "  x: 5 → 6" in result.trace.reasons

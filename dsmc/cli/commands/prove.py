@@ -42,7 +42,7 @@ def prove(
     out: Path | None,
     as_json: bool,
 ) -> None:
-    """Prove safety properties by k-induction with Z3.
+    """Prove safety properties with Z3, by a learnt invariant or by k-induction.
 
     A property that cannot be proved is unknown. Its counterexample to induction may start in an
     unreachable state. Exits with 0 if every result is as expected, 1 if one is not, and 3 if one is

@@ -210,8 +210,10 @@ def build_proof_document(proof: Proof) -> Document:
     """Return the verdicts, with the counterexamples to the properties and to induction."""
     unproved = [r.trace for r in proof.results if r.trace and r.verdict is Verdict.UNKNOWN]
     left_out = f" ({proof.left_out:,} more were not tried)" if proof.left_out else ""
+    methods = [f"k-induction up to k = {proof.k}"] * bool(proof.k)
+    methods += ["a learnt invariant"] * (proof.lemmas is not None)
     covered = [
-        f"k-induction up to k = {proof.k}, in {proof.seconds:.2f} s",
+        f"{' and '.join(methods) or 'no proof'}, in {proof.seconds:.2f} s",
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"
         f" from {many(proof.sample, 'state')}",
         *describe_unused(proof.unused),
@@ -407,7 +409,8 @@ def _describe_declined(one: Declined) -> str:
 
 def _attempt(entry: LogEntry) -> tuple[str, ...]:
     s = entry.statistics
-    name = entry.description if s or entry.reason == "audit" else f"prepare {entry.description}"
+    is_preparation = not s and entry.reason not in ("audit", "invariant")
+    name = f"prepare {entry.description}" if is_preparation else entry.description
     name = f"{entry.variant}: {name}" if entry.variant else name
     engine, states = (s.engine.name, f"{s.states:,}") if s else ("", "")
     return name, engine, states, f"{entry.seconds:.2f}", entry.outcome

@@ -1,0 +1,96 @@
+"""The stage of `dsmc prove` that learns an inductive invariant (see `search.invariants`)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.limits import enforce, overtime
+from dsmc.checker.audit import audit_system
+from dsmc.checker.audit.effort import scale_effort
+from dsmc.checker.ledger import is_witness, record_invariant
+from dsmc.checker.results import Result
+from dsmc.checker.run.invariants import find_invariant
+from dsmc.checker.strategies.bounded import report_run
+from dsmc.checker.verdicts import SAFETY_REFINEMENT
+from dsmc.engine.doubts import ReductionError
+from dsmc.engine.outcome import Limits, SearchConfig, Verdict
+from dsmc.engine.stop import Cause, catch_stop, raise_stop
+from dsmc.frontend.project import Job
+from dsmc.ir import system as y
+from dsmc.search.api import search
+from dsmc.search.goal import Goal
+from dsmc.search.invariants.api import Learnt, Task
+
+#: The learner's budget. Under a time limit it is at most this share of the seconds that are left.
+WORK, _TIME_SHARE = 30.0, 0.5
+#: Samples keep no runs. For the properties that they decide, a search of so many states looks for the
+#: shortest one, and then random runs with this effort for any.
+_STATES, _RUN_EFFORT = 20_000, 100_000
+
+
+class Learning(Frozen):
+    """What the stage has found, by property number."""
+
+    #: The proofs, and the counterexamples and witnesses.
+    results: Mapping[int, Result] = {}
+    #: Why each of the other properties was not proved.
+    reasons: Mapping[int, str] = {}
+    #: Those that a sample seems to decide, so that no other proof is worth trying.
+    sampled: frozenset[int] = frozenset()
+    #: The lemmas of the invariant, if there is one, those that were tried, and the sampled states.
+    lemmas: int | None = None
+    tried: int = 0
+    samples: int = 0
+    #: The limit or Ctrl-C that ended it, and the defect that has voided its proof.
+    stopped: str = ""
+    failure: str = ""
+
+
+def learn(
+    job: Job, system: y.System, wanted: frozenset[int], seconds: float | None, spent: float
+) -> Learning:
+    """Try to prove some properties, after some of the `seconds` of a time limit are `spent`."""
+    work = WORK if seconds is None else min(WORK, _TIME_SHARE * (seconds - spent))
+    found, machine = Learning(), PythonMachine(system)
+    try:
+        with catch_stop() as caught, enforce(seconds, spent=spent):
+            learnt = find_invariant(machine, Task(wanted, work))
+            found = _record_proofs(system, learnt)
+            runs = _find_runs(job, machine, learnt.decided)
+            found = replace(found, results={**found.results, **runs})
+    except ReductionError as error:
+        reasons = dict.fromkeys(wanted, "the proof failed its audit")
+        return Learning(reasons=reasons, failure=error.doubt.detail)
+    reasons = {**dict.fromkeys(wanted, caught.reason), **found.reasons}
+    return replace(found, reasons=reasons, stopped=caught.reason)
+
+
+def _record_proofs(system: y.System, learnt: Learnt) -> Learning:
+    found = Learning({}, learnt.reasons, learnt.decided, None, learnt.tried, learnt.samples)
+    if learnt.certificate is None:
+        return found
+    results = {}
+    for number, proof in record_invariant(learnt.certificate).proofs.items():
+        prop = system.properties[number]
+        note = f"proved: {proof.note}" + f"; {SAFETY_REFINEMENT}" * bool(y.find_refinement(prop))
+        verdict = Verdict.VIOLATED if is_witness(prop) else Verdict.HOLDS
+        results[number] = Result(prop, verdict, note=note)
+    return replace(found, results=results, lemmas=learnt.certificate.lemmas)
+
+
+def _find_runs(job: Job, machine: PythonMachine, numbers: frozenset[int]) -> dict[int, Result]:
+    """Return the results of those properties that a short search or new random runs decide."""
+    if not numbers:
+        return {}
+    searched = search(machine, Goal(numbers), SearchConfig(engine="python"), Limits(_STATES))
+    if searched.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
+        raise_stop(searched.statistics.stopped)
+    runs = searched.runs
+    if rest := numbers.difference(runs):
+        effort = scale_effort(machine.system) + _RUN_EFFORT
+        runs = audit_system(machine, frozenset(), effort, undecided=rest).runs | runs
+    with overtime():
+        results = {n: report_run(job, machine, n, runs[n]) for n in numbers.intersection(runs)}
+    return {n: replace(result, shortest=n in searched.runs) for n, result in results.items()}
