@@ -403,4 +403,44 @@ DELAYS = {
         Edit("reduce.delays.steady", "advanced if is_always else", "advanced if True else"),
     ),
 }
-FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC | DELAYS
+_LEARNT, _CONFIRMATION = "search/test_invariants.py::", "search.invariants.confirmation"
+#: Faults in the parts that a proof by a learnt invariant relies on.
+INVARIANTS = {
+    "invariants: no sequence exceeds its bound": Fault(
+        f"{_LEARNT}test_the_bound_of_a_sequence_is_proved",
+        Edit("search.invariants.encoding", "bound is None and sc.less(longest, length)", "False"),
+    ),
+    "invariants: no loop exceeds its bound": Fault(
+        f"{_LEARNT}test_the_bound_of_a_loop_is_proved",
+        Edit("smt.steps", "error=sc.either((looked.error, path))", "error=looked.error"),
+    ),
+    "invariants: a request is work": Fault(
+        f"{_LEARNT}test_a_request_does_not_prevent_rest",
+        Edit("search.invariants.encoding", "action.origin.kind.is_work if", "True if"),
+    ),
+    "invariants: every role is symmetric": Fault(
+        f"{_LEARNT}test_a_node_that_the_steps_single_out_is_not_renamed",
+        Edit("search.invariants.preparation", "symmetry(steps).group", "steps.roles"),
+    ),
+    "invariants: a stored name is not renamed": Fault(
+        f"{_LEARNT}test_renamed_lemmas_hold",
+        Edit("search.invariants.atoms", "atoms[permuted(of, name, permutation)]", "atoms[name]"),
+    ),
+    "invariants: the lemmas hold initially": Fault(
+        f"{_LEARNT}test_z3_rejects_lemmas_that_exclude_every_state",
+        Edit(_CONFIRMATION, "at_start if action == -1 else in_invariant", "in_invariant"),
+    ),
+    "invariants: only an initial state breaks a lemma": Fault(
+        f"{_LEARNT}test_z3_rejects_a_lemma_that_a_step_breaks",
+        Edit(_CONFIRMATION, "is_start or any(", "is_start and any("),
+    ),
+    "invariants: a received message was never sent": Fault(
+        f"{_LEARNT}test_z3_remembers_a_message_after_its_receipt",
+        Edit(_CONFIRMATION, "_is_past(vocabulary, atom) and not is_start", "False"),
+    ),
+    "invariants: the lemmas imply the properties": Fault(
+        f"{_LEARNT}test_z3_rejects_lemmas_that_imply_too_little",
+        Edit(_CONFIRMATION, "in sorted(properties)", "in ()"),
+    ),
+}
+FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC | DELAYS | INVARIANTS

@@ -1,0 +1,78 @@
+"""Compares a proof by a learnt invariant with the states that a search reaches."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from unittest import mock
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.run.invariants import find_invariant
+from dsmc.ir import system as y
+from dsmc.search.invariants.api import Task, enter_workspace
+from tests.support import oracle
+
+#: Small specs need few samples, and with few the learner guesses more wrong lemmas.
+_FIRST_STEPS, _AUDIT_STEPS = 1_000, 1_000
+WORK = 1.5
+
+
+@contextmanager
+def sample_briefly():
+    with (
+        mock.patch("dsmc.search.invariants.api.FIRST_STEPS", _FIRST_STEPS),
+        mock.patch("dsmc.checker.audit.lemmas._STEPS", _AUDIT_STEPS),
+    ):
+        yield
+
+
+@contextmanager
+def prove_at_once():
+    """Let every reduced search look hopeless at its first pause."""
+    with (
+        sample_briefly(),
+        mock.patch("dsmc.engine.progress._LEAST", 2),
+        mock.patch.multiple("dsmc.checker.plan.invariants", HOPELESS=((0, 0),), PROOF_WORK=WORK),
+    ):
+        yield
+
+
+def make_task(system, work=WORK):
+    numbers = (n for n, prop in enumerate(system.properties) if not isinstance(prop, y.APART))
+    return Task(frozenset(numbers), work)
+
+
+def learn(system, work=WORK):
+    """Return the audited result for all safety properties. Raises `ReductionError`."""
+    with sample_briefly():
+        return find_invariant(PythonMachine(system), make_task(system, work))
+
+
+def list_proved(system, learnt):
+    return {system.properties[number].name for number in learnt.proved}
+
+
+def find_excluded_state(invariant, most):
+    """Return a reachable state that violates a lemma, among the first `most`, or else None.
+
+    The interpreter takes the steps. A state counts again for each set of messages sent before it.
+    """
+    system, vocabulary = invariant.prepared.system, invariant.vocabulary
+    slow = oracle.Oracle(system)
+    masks = [
+        (sum(1 << n for n in cube if n > 0), sum(1 << -n for n in cube if n < 0))
+        for orbit in invariant.orbits
+        for cube in orbit
+    ]
+    waiting = [(state, 0) for state in slow.initial()]
+    seen = set(waiting)
+    with enter_workspace():
+        for state, sent in waiting:
+            row = vocabulary.read_state(slow.thaw(state)) | sent
+            if any(row & true == true and not row & false for true, false in masks):
+                return slow.thaw(state)
+            if len(seen) < most and slow.holds(system.within, state):
+                targets = ((one, row & vocabulary.sent) for one in slow.successors(state)[0])
+                new = [one for one in dict.fromkeys(targets) if one not in seen]
+                seen.update(new)
+                waiting += new
+    return None
