@@ -105,6 +105,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.refinement
 	$(BIN)/python -m bench.tolerate
 	$(BIN)/python -m bench.ladder
+	$(BIN)/python -m bench.invariants
 	$(BIN)/python -m bench.wide
 	$(BIN)/python -m bench.waits
 	$(BIN)/python -m bench.side_work

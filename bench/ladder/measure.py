@@ -53,8 +53,9 @@ class Result:
     states: int | None
     peak: int
     verdict: str = ""
-    #: The seconds spent in searches.
+    #: The seconds spent in searches, and in the attempt to learn an invariant.
     searching: float = 0
+    proving: float = 0
 
 
 def measure_budget() -> float:
@@ -83,8 +84,9 @@ def run_dsmc(
     later = (a for a in report["attempts"] if a["reason"] not in _FIRST_ATTEMPTS)
     states = max(search["states"] or 0 for search in (report["statistics"], *later))
     searching = sum(a["seconds"] for a in report["attempts"] if a["kind"] == "search")
+    proving = sum(a["seconds"] for a in report["attempts"] if a["reason"] == "invariant")
     outcome, verdict = read_outcome(report), describe_verdicts(report)
-    return Result(case, outcome, ran.seconds, states, ran.peak, verdict, searching)
+    return Result(case, outcome, ran.seconds, states, ran.peak, verdict, searching, proving)
 
 
 def describe_verdicts(report: dict[str, Any]) -> str:

@@ -73,7 +73,13 @@ def render_verdicts(heading: Sequence[str], results: Sequence[Result]) -> str:
         ]
         for r in results
     ]
-    return render_section("Role-level protocols", heading, table(columns, rows, 3), _VERDICT_NOTES)
+    tried, total = [r for r in results if r.proving], sum(r.seconds for r in results)
+    proofs = (
+        f"The rows take {total:,.0f} s in all. Attempts at a [proof](#learnt-invariants) take"
+        f" {sum(r.proving for r in tried):.0f} s of that, in {len(tried)} of the {len(results)} rows."
+    )
+    body = [*table(columns, rows, 3), "", proofs]
+    return render_section("Role-level protocols", heading, body, _VERDICT_NOTES)
 
 
 def render_flags(heading: Sequence[str], runs: Sequence[Sequence[Result]]) -> str:

@@ -1,0 +1,1 @@
+"""The benchmark of proofs by learnt invariants."""
