@@ -69,10 +69,20 @@ def test_vacuity_is_found(spec):
     assert result.vacuity.whole
 
 
-@pytest.mark.parametrize("change", [{"hunt": False}, {"to_the_end": True}, {"audit_length": 0}])
+@pytest.mark.parametrize(
+    "change", [{"hunt": False}, {"to_the_end": True}, {"audit_length": 0}, {"first": True}]
+)
 def test_options_that_rule_it_out(spec, change):
     report = check_text(spec, LOCK, replace(REDUCED, **change))
     assert report.result("exclusive").word == "holds"
+    assert not list_proofs(report)
+
+
+def test_no_proof_is_tried_while_a_full_history_is_searched():
+    (job, *_) = load(ROOT / "specs/chain_replication.dsm")
+    with prove_at_once():
+        report = check(job, REDUCED, on_smaller=None)
+    assert report.result("linearizable").word == "holds"
     assert not list_proofs(report)
 
 

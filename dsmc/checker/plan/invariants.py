@@ -17,7 +17,9 @@ from dsmc.engine.stop import Cause
 PROOF_WORK = 12.0
 #: A search looks hopeless if its levels still grow by a factor after some work. Growth falls as a search
 #: proceeds, and few of those that end within a minute pass one of these pairs.
-HOPELESS = ((1.9, 0.75), (1.5, 5.0), (1.25, 10.0), (1.1, 20.0), (1.0, 30.0))
+HOPELESS = ((1.9, 1.8), (1.5, 5.0), (1.3, 15.0), (1.0, 50.0))
+#: If one violation ends the check, the search and its hunts get this much work first.
+_FIRST_VIOLATION_WORK = 50.0
 
 
 class InvariantFinder:
@@ -40,8 +42,7 @@ class InvariantFinder:
         if attempt is not self._attempt:
             self._attempt, self._began = attempt, now.work
         has_runs = now.caught | (attempt.properties - list_undecided(attempt, now))
-        is_hopeless = any(now.growth >= g and now.work - self._began >= w for g, w in HOPELESS)
-        if self._is_due and is_hopeless and self._open - has_runs - query.probes:
+        if self._is_due and self._open - has_runs - query.probes and self._may_pay(attempt, now):
             self._is_due = False
             work = min(PROOF_WORK, TIME_SHARE * now.seconds_allowed)
             self.found = yield Proving(self._open - has_runs, work)
@@ -49,6 +50,14 @@ class InvariantFinder:
                 yield Announcement(self.found)
         proved = self.found.ledger.proved
         return bool(proved) and list_undecided(attempt, now) <= proved | query.probes
+
+    def _may_pay(self, attempt: Attempt, now: Snapshot) -> bool:
+        """Return whether a search looks hopeless, and a proof could end it."""
+        if attempt.part and attempt.part.system.observers:  # only a search judges full histories
+            return False
+        if self._query.stop_at_any and now.work < _FIRST_VIOLATION_WORK:
+            return False
+        return any(now.growth >= g and now.work - self._began >= w for g, w in HOPELESS)
 
     def conclude(self, query: Query, found: Outcome) -> Outcome:
         """Add the proofs to the outcome of the searches for all properties, or for a group of them."""

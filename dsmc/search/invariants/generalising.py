@@ -6,6 +6,7 @@ import heapq
 import math
 from collections.abc import Iterator, Sequence
 
+from dsmc.base.work import add_work
 from dsmc.search.invariants.atoms import Cube
 from dsmc.search.invariants.samples import Samples
 
@@ -13,10 +14,13 @@ from dsmc.search.invariants.samples import Samples
 CONVINCING = 30
 #: All triples are tried only in a cube of at most so many literals.
 _FEW_LITERALS = 24
+#: The work for each literal of a cube, besides that of the queries about samples.
+_LITERAL_WORK = 3e-6
 
 
 def shorten(samples: Samples, cube: Sequence[int]) -> Cube:
     """Return the first convincing part of a cube that has no sample, or else the most convincing."""
+    add_work(_LITERAL_WORK * len(cube))
     best, most = tuple(cube), -1.0
     for candidates in _list_candidates(samples, sorted(cube, key=samples.count)):
         for candidate in candidates:

@@ -17,7 +17,7 @@ _FEW_BITS = 8
 #: The most values of one field whose rows are remembered.
 _REMEMBERED = 1 << 14
 #: The work of reading one atom of a value that is not remembered.
-_ATOM_WORK = 2e-7
+_ATOM_WORK = 1.5e-6
 
 
 class _Rows(dict[Any, int]):
