@@ -175,10 +175,13 @@ def _prove_system(job: Job, whole: System, most: int, seconds: float | None) -> 
     with overtime():
         results = tuple(teller.result(number) for number in range(len(system.properties)))
     results = add_observed(whole, system, results, "not proved: ")
+    induced = {numbers[n] for n in asked(system) if n != machine.error or system is whole}
     return Proof(
         job,
         whole,
-        tuple(_add_learnt(result, number, learning) for number, result in enumerate(results)),
+        tuple(
+            _add_learnt(one, n, learning, is_induced=n in induced) for n, one in enumerate(results)
+        ),
         prover.k,
         len(sample) + learning.samples,
         len(guesses) + learning.tried,
@@ -210,7 +213,7 @@ def _is_stopped(prover: Prover, clock: Clock, seconds: float | None) -> bool:
     return cause_of(prover.stopped) is not None or (seconds is not None and clock.gone >= seconds)
 
 
-def _add_learnt(result: Result, number: int, learning: Learning) -> Result:
+def _add_learnt(result: Result, number: int, learning: Learning, *, is_induced: bool) -> Result:
     """Return the better of k-induction's result and the learner's. If both failed, give their reasons."""
     is_unknown = result.verdict is Verdict.UNKNOWN
     if number in learning.results and (is_unknown or not result.shortest):
@@ -221,7 +224,7 @@ def _add_learnt(result: Result, number: int, learning: Learning) -> Result:
         return result
     if number in learning.sampled:
         return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}; try `dsmc check`")
-    if result.trace is None or cause_of(reason):  # induction was not the method to finish
+    if cause_of(reason) or not is_induced:
         return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}")
     return replace(result, note=f"{result.note}; no invariant was learnt, because {reason}")
 

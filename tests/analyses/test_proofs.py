@@ -248,7 +248,10 @@ def test_refusals_are_by_name(spec: Callable[[str], Path]) -> None:
     assert notes(histories)["linearizable"] == "not proved: no monitor follows its history"
     queue = "spec s\nvar q: seq<0..3> = []\naction a { q := q + [1] }\ninvariant i { true }\n"
     (note,) = {*notes(proof_of(spec(queue))).values()}
-    assert note == "not proved: a sequence in `q` grows beyond 12 elements"
+    assert note.startswith("not proved: the SMT encoding does not support any value of seq<0..3>")
+    assert note.endswith(
+        "; no invariant was learnt, because a sequence in `q` grows beyond 12 elements"
+    )
 
 
 def test_no_time(spec: Callable[[str], Path]) -> None:

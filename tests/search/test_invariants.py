@@ -155,7 +155,7 @@ def test_nothing_is_proved_beside_a_range_error():
     ("declaration", "reason"),
     [
         ("var n: 0..1000 = 0", "`n` has an integer with more than 256 values"),
-        ("var m: map<0..99, set<0..99>> = [k: {} for k in 0..99]", "most of all for `m`"),
+        ("var m: map<0..99, set<0..99>> = [k: {} for k in 0..99]", "most of all `m`"),
         ("var q: seq<bool> = []\naction add { q := q + [true] }", "grows beyond 12 elements"),
     ],
 )

@@ -179,5 +179,5 @@ def _limit_size(variables: tuple[y.Variable, ...], longest: Mapping[str, int]) -
     if sum(sizes.values()) > MOST_SCALARS:
         largest = shown(max(sizes, key=sizes.__getitem__))
         raise DeclinedError(
-            f"a state needs more than {MOST_SCALARS:,} Boolean variables, most of all for `{largest}`"
+            f"the parts of a state have more than {MOST_SCALARS:,} values, most of all `{largest}`"
         )

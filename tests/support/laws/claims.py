@@ -241,7 +241,7 @@ def limit_by_model(subject, rng):
 
 
 LAWS = (
-    # Most invariants are not inductive at the law's small depth.
+    # Many specs have no invariant that is found within the law's time limit.
     Law("prove", prove, max_skipped=0.4, rate=0.015),
     Law("simulate", simulate, rate=0.03),
     Law("solve", solve, rate=0.06),
