@@ -9,7 +9,13 @@ from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
 from dsmc.checker.plan.requests import Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.plan.searches import PYTHON_STATES, plan_searches
-from dsmc.checker.plan.supervisors import Deadline, OrderFinder, Reanalyser, SaturationFinder
+from dsmc.checker.plan.supervisors import (
+    BugHunter,
+    Deadline,
+    OrderFinder,
+    Reanalyser,
+    SaturationFinder,
+)
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Engine, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
@@ -207,7 +213,8 @@ def test_a_range_error_is_confirmed_without_reordering():
 def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stopped):
     plan = plan_searches(replace(QUERY, hunt=True, shorten=False))
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
-    attempt.supervisors[1].found = {0: RUN}
+    (hunter,) = (s for s in attempt.supervisors if isinstance(s, BugHunter))
+    hunter.found = {0: RUN}
     with pytest.raises(StopIteration) as end:
         plan.send(searched(Cause.ABANDONED, proven=proven))
     assert end.value.value.ledger.runs == {0: RUN}

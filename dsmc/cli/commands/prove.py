@@ -42,11 +42,11 @@ def prove(
     out: Path | None,
     as_json: bool,
 ) -> None:
-    """Prove safety properties with Z3, by a learnt invariant or by k-induction.
+    """Prove safety properties by induction with Z3.
 
-    A property that cannot be proved is unknown. Its counterexample to induction may start in an
-    unreachable state. Exits with 0 if every result is as expected, 1 if one is not, and 3 if one is
-    unknown.
+    It learns the auxiliary invariants from random runs. A property that cannot be proved is unknown.
+    Its counterexample to induction may start in an unreachable state. Exits with 0 if every result is
+    as expected, 1 if one is not, and 3 if one is unknown.
     """
     from dsmc.analyses.prove import prove as prove_job
     from dsmc.checker.options import Options, apply_settings
