@@ -117,7 +117,7 @@ class Source:
     """The Python files of a repository, given as texts by path. Each is parsed when it is first needed."""
 
     def __init__(self, texts):
-        self._texts, self._parts = texts, {}
+        self._texts, self._parts, self._users = texts, {}, {}
         self._paths_by_word = defaultdict(list)
         for path, text in texts.items():
             for word in set(re.findall(r"\w+", text)):
@@ -130,7 +130,12 @@ class Source:
         return self._parts[path]
 
     def list_users(self, path, name):
-        """Yield the parts that may use a name of a file. A method may be called on any object."""
+        """Return the parts that may use a name of a file. A method may be called on any object."""
+        if (path, name) not in self._users:
+            self._users[path, name] = list(self._find_users(path, name))
+        return self._users[path, name]
+
+    def _find_users(self, path, name):
         module = path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
         owner, _, word = name.rpartition(".")
         for other in self._paths_by_word[word]:
