@@ -91,9 +91,11 @@ def bags_as_sequences(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     monkeypatch.setattr(
         v, "form", lambda of: t.Seq(of.of, of.bound) if isinstance(of, t.Bag) else of
     )
-    v.constants.cache_clear()
+    v._list_constants.cache_clear()
+    v._number_constants.cache_clear()
     yield
-    v.constants.cache_clear()
+    v._list_constants.cache_clear()
+    v._number_constants.cache_clear()
 
 
 NETWORKS = {
