@@ -1,6 +1,7 @@
 """The command `log check` and its outputs."""
 
 import json
+from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -125,3 +126,15 @@ def test_bad_input_exits_with_2(check, spec, options, words):
 def test_a_spec_among_the_logs_is_refused(check):
     result = check("count=1\n", "c.dsm")
     assert (result.exit_code, "`c.dsm` is a spec" in result.output) == (2, True)
+
+
+def test_component_assumptions_are_reported_for_any_number_of_ids(tmp_path):
+    nodes = ("api", "relay", "worker1", "worker2")
+    lines = (json.dumps({"node": node, "event": "starting"}) for node in nodes)
+    (tmp_path / "shop.jsonl").write_text("\n".join(lines))
+    spec = Path(__file__).parents[1] / "data/logs/shop/shop.dsm"
+    command = ["log", "check", str(spec), str(tmp_path / "shop.jsonl"), "-D", "ORDERS=1000000000"]
+    result = CliRunner().invoke(main, command)
+    assert result.exit_code == 0
+    assert "constants: ORDERS = 1000000000, db.ISOLATION = read_committed" in result.output
+    assert "db assumes: no connection is lost" in result.output

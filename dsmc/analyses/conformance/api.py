@@ -23,10 +23,12 @@ from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE
+from dsmc.checker.configuration import Configuration, evaluate_configuration
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, Stop, catch_stop, cause_of, stop_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job
+from dsmc.ir.types import Role
 
 #: How many orders of the lines that nodes have in several files are checked.
 _MOST_ORDERS = 32
@@ -83,6 +85,16 @@ class LogChecker:
         by_id, self._sharing = find_independent_ids(job, complete=complete)
         self._checker: IdChecker | SystemChecker = by_id or compile_together(job, complete=complete)
         self._system = self._checker.system
+
+    def evaluate_configuration(self) -> Configuration:
+        """Return the constants, faults and assumptions for the report.
+
+        The spec with a single id has the same ones unless the ids are nodes, and is already type-checked.
+        """
+        checker = self._checker
+        if isinstance(checker, IdChecker) and not isinstance(checker.type, Role):
+            return evaluate_configuration(checker.single.job)
+        return evaluate_configuration(self._job)
 
     def check(
         self,

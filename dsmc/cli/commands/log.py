@@ -119,7 +119,6 @@ def check(
     """
     from dsmc.analyses.conformance.api import LogChecker, take_only
     from dsmc.base.diagnostics import Mistakes
-    from dsmc.checker.configuration import evaluate_configuration
     from dsmc.reports.basis import Basis
     from dsmc.reports.commands.log import build_section, render_report, write_junit
 
@@ -129,9 +128,8 @@ def check(
     def run() -> None:
         try:
             with catch_stop() as caught:
-                job = take_only(jobs)
-                basis = Basis(evaluate_configuration(job))
-                checker = LogChecker(job, complete=complete)
+                checker = LogChecker(take_only(jobs), complete=complete)
+                basis = Basis(checker.evaluate_configuration())
                 results.append((checker.check(logs, rules, skew, max_states), basis))
         except Mistakes as mistakes:
             write_junit(junit, jobs[0], mistakes)
