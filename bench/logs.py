@@ -30,6 +30,8 @@ MAX_SAGA_RATIO, MAX_ORDERS_RATIO = 3, 12
 SHOP = ROOT / "tests/data/logs/shop"
 #: The orders of the outbox service, and what the spec with components may cost compared with the flat one.
 ORDERS, MAX_COMPONENTS_RATIO = 2000, 2
+#: The two outbox checks are so short that the ratio of a single pair varies by half.
+_TURNS = 7
 
 
 class Measurement(NamedTuple):
@@ -100,9 +102,14 @@ def write_orders(folder: Path) -> list[Path]:
     return [path]
 
 
-def measure_shop(spec: str) -> Measurement:
-    """Measure one spec of the outbox service."""
-    return measure([str(SHOP / spec), "--skew", "100ms", "--complete"], write_orders)
+def measure_shop() -> tuple[Measurement, Measurement]:
+    """Measure the outbox service without components and with them."""
+    flat, shop = (
+        [str(SHOP / spec), "--skew", "100ms", "--complete"] for spec in ("flat.dsm", "shop.dsm")
+    )
+    turns = [(measure(flat, write_orders), measure(shop, write_orders)) for _ in range(_TURNS)]
+    turns.sort(key=lambda turn: turn[1].seconds / turn[0].seconds)
+    return turns[_TURNS // 2]
 
 
 def measure_etcd(share: float, skew: str) -> Measurement:
@@ -139,7 +146,7 @@ def main() -> None:
     wanted, others = page_parser("bench.logs", "Measure log validation.").parse_args(), Others()
     rows = {skew: (measure_etcd(0.1, skew), measure_etcd(1, skew)) for skew in ("1s", "any")}
     few, many = measure_saga(1), measure_saga(10)
-    flat, shop = measure_shop("flat.dsm"), measure_shop("shop.dsm")
+    flat, shop = measure_shop()
     labelled = {
         **{f"etcd, `--skew {skew}`": pair for skew, pair in rows.items()},
         "saga, `--skew 1s`": (few, many),
@@ -154,8 +161,9 @@ def main() -> None:
         "The first tenth and the whole of a five-minute recording of three etcd members, including"
         " start-up and reading.\nThe saga has 3,000 orders with their amounts, and then ten copies of them."
         f"\nThe outbox has {ORDERS:,} generated orders, and a spec without components and then with them."
+        f" Its row is the pair with the median ratio among {_TURNS}."
     )
-    method = [*heading(None), f"one run of each; {others}"]
+    method = [*heading(None), f"one run of each, except for the outbox; {others}"]
     put(wanted.output, render_section("Log validation", method, body, notes))
     print(f"written: {wanted.output}")
     sys.exit(

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import TypeAlias
 
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import Frozen, cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -87,15 +87,16 @@ def find_observed_channels(system: y.System) -> set[str]:
     return variables_in((system.within, *conditions)).intersection(system.channels)
 
 
-def find_renumbered_channels(system: y.System) -> set[str]:
+@cache_on_node
+def find_renumbered_channels(system: y.System) -> frozenset[str]:
     """The channels whose messages may get another number while they are in flight."""
     loops = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.For))
-    return {
+    return frozenset(
         name
         for loop in loops
         if any(isinstance(st, s.Mark) and st.kind == s.RENUMBER for st in loop.body)
         for name in s.assigned(loop.body)
-    }
+    )
 
 
 def head_of(action: y.Action) -> Iterator[x.Expr]:

@@ -37,10 +37,12 @@ def _count_faults(system: System, steps: Sequence[RawStep]) -> Counter[tuple[str
     down: dict[int, tuple[str, str]] = {}
     for number, labels, marks, _ in steps:
         origin = system.actions[number].origin
-        is_logged = any(mark[0] == s.EMIT for mark in marks)
-        counts.update((mark[0], "") for mark in marks if mark[0] in THROWING)
+        for mark in marks:
+            if mark[0] in THROWING:
+                counts[mark[0], ""] += 1
         if origin.kind not in (Kind.FAULT, Kind.RECOVERY):
             continue
+        is_logged = any(mark[0] == s.EMIT for mark in marks)
         first, label = locate_actor(system.actions[number])
         node = first if label is None else first + labels[label]
         where = f" of {origin.role}" if origin.role and origin.fault in STOPPING else ""

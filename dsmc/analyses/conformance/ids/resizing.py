@@ -127,7 +127,10 @@ def resize(job: Job, of: IdType, size: int) -> Job:
         changed = rewrite(fields)  # an unchanged node keeps what is cached on it
         return node if changed is fields else type(node)(*changed).at(node.span)
 
-    files = [replace(parsed, file=rewrite(parsed.file)) for parsed in job.files]
+    files = [
+        parsed if is_prelude(parsed.source) else replace(parsed, file=rewrite(parsed.file))
+        for parsed in job.files
+    ]
     if of.name == _UNNAMED:
         first = files[0].file
         files[0] = replace(files[0], file=replace(first, items=(*first.items, symbols)))
