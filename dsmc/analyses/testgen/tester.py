@@ -124,10 +124,13 @@ class Tester:
         generated = self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
         runs = [self._restore(saved)] if saved else (run for run, _ in generated)
         doubt, passed = "", list[PassingRun]()
+        first_with: dict[str, PassingRun] = {}  # by the name of an action in the run
         for run in runs:
             cluster, failure = self._replay(run)
             if failure is None:
                 passed[1:] = [run]  # the first and the latest
+                for step in run.steps:
+                    first_with.setdefault(step.action.name, run)
                 self.runs += 1
                 self.calls = adapter.calls
                 self.compared += cluster.compared
@@ -137,6 +140,9 @@ class Tester:
                 doubt = failure.doubt
             else:
                 self.failure = failure
+                # State that survives a reset may show only in the action that has failed.
+                names = (step.action.name for step in failure.run.steps[-1:])
+                passed += [first_with[name] for name in names if name in first_with]
                 self._investigate(failure, passed, 0 if saved else effort.minimise_runs)
                 return
         if doubt:

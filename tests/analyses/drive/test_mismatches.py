@@ -54,6 +54,40 @@ def test_a_mismatch_that_depends_on_more_than_its_run_is_not_confirmed(drive, co
     assert "(not confirmed by a second run)" in result.stdout
 
 
+LEASE = """type Ms = 0..1_000_000_000
+message Ask(now: Ms)
+message Grant
+message Deny
+role Client[2] {
+  on start { pick now in Ms; send Ask(now) to Server }
+  on Grant { skip }
+  on Deny { skip }
+}
+role Server {
+  var since: option<Ms> = none
+  var closed: bool = false
+  on Ask(now) when not closed {
+    if since == none or now - since? > 30_000 { since := some(now); reply Grant } else { reply Deny }
+  }
+  action close when not closed { closed := true }
+}"""
+LEAKING_LEASE = """
+since = None
+def step(r):
+    global since
+    if r["op"] == "deliver":
+        is_free = since is None or r["fields"]["now"] - since > 30_000
+        since = r["fields"]["now"] if is_free else since
+        return {"sent": [{"to": r["from"], "name": "Grant" if is_free else "Deny"}]}
+"""
+
+
+@pytest.mark.parametrize("seed", ["0", "1"])
+def test_a_leak_that_only_the_failing_handler_shows_is_not_confirmed(drive, seed):
+    result = drive(LEASE, LEAKING_LEASE, "--role", "Server", "--runs", "30", "--seed", seed, "--json")
+    assert (result.exit_code, report_of(result)["confirmed"]) == (1, False)
+
+
 def test_an_error_is_confirmed_although_its_text_varies(drive):
     report = report_of(drive(COUNTER, counting(result="{'error': f'at {calls}'}"), "--json"))
     assert (report["confirmed"], report["stopped"]) == (True, "")
