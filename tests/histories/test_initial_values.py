@@ -182,6 +182,9 @@ def test_all_guarantees_are_isolation_levels_unless_the_history_can_be_operation
     output = check(SERIAL, "--initial", "7").output
     assert "strongest that hold: linearizable" in output
     assert "add --object rw-register" in output
+    undecided = check(ANOMALIES["write_skew"], "--initial", "7", "-g", "causal")
+    assert "add --object rw-register" in undecided.output
+    assert "rw-register" not in check(SERIAL, "--initial", "7", "-g", "linearizable").output
 
 
 def test_pictures_show_the_initial_value(check, tmp_path):

@@ -225,8 +225,9 @@ class _Report:
                     self._rows.append(build_row(one, partial(_happened, recorded, name)))
         if name == "all":
             self._tell(history_text.summary(every, recorded.weaker(name)))
-            if recorded.is_multi_register:
-                self._tell("To check isolation levels instead, add --object rw-register.\n")
+        is_open = name == "all" or any(_code(name, one) == LIMIT for one in every)
+        if is_open and recorded.is_multi_register and not recorded.are_asked(name):
+            self._tell("To check isolation levels instead, add --object rw-register.\n")
 
     def _begin(self, recorded: Recorded, name: str) -> None:
         """Report the size of the history, once."""
