@@ -85,10 +85,11 @@ def make_arm(folder: Path) -> Machine:
     script, libraries = folder / "python", tools.EMULATORS / "usr/lib/x86_64-linux-gnu"
     # With `-0`, the script is also `sys.executable`, so child processes need no binfmt entry.
     qemu = [tools.EMULATORS / "usr/bin/qemu-aarch64", "-cpu", "neoverse-n1", "-L", tools.ARM]
-    command = ["env", f"LD_LIBRARY_PATH={libraries}", *qemu, "-0", script]
+    # qemu keeps a record for each page, also of the addresses that the runtime only reserves. `-R` limits
+    # only the guest. Under `ulimit -v`, qemu hangs if a reservation leaves no room for those records.
+    command = ["env", f"LD_LIBRARY_PATH={libraries}", *qemu, "-R", "8G", "-0", script]
     command.append(tools.ARM / f"usr/bin/python{tools.PYTHON}")
-    # qemu keeps a record for each page, also of the addresses that the runtime only reserves.
-    write_script(script, f'ulimit -v 8000000\nexec {shlex.join(map(str, command))} "$@"')
+    write_script(script, f'exec {shlex.join(map(str, command))} "$@"')
     variables = {
         "PYTHONHOME": str(tools.ARM / "usr"),
         "PYTHONPATH": f"{ROOT}:{tools.ARM_SITE}",
