@@ -72,7 +72,7 @@ def examine_rest(
     if found.is_complete:
         return RestReview()
     names = ", ".join(prop.name for prop in properties)
-    note = f"{names}: judged on the runs that come to rest; a sample of the states shows no other"
+    note = f"{names}: judged on the runs that come to rest; a partial search found no endless run"
     return RestReview(notes=(note,))
 
 
