@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -140,6 +140,7 @@ def start_windows(folder: Path, second_drive: Path) -> Iterator[Machine]:
         drive.symlink_to(second_drive)
         yield Machine((wine, str(tools.WINDOWS / "python.exe")), variables)
     finally:
-        run_detached(server, "--kill")
+        with suppress(subprocess.CalledProcessError):  # an idle server has ended by itself
+            run_detached(server, "--kill")
         run_detached(server, "--wait")
         shutil.rmtree(prefix)
