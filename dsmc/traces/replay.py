@@ -7,6 +7,7 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.base.aliases import forward
 from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
@@ -299,7 +300,7 @@ class _Teller:
 
     def _list_emits(self, events: Sequence[Event], lane: int | None) -> tuple[str, ...]:
         found = []
-        for event in (event for event in events if event.kind == EMIT):
+        for event in polled(event for event in events if event.kind == EMIT):
             role = event.types[0]
             assert isinstance(role, t.Role)
             node, *fields = map(Shown, event.types, event.values)
@@ -359,7 +360,7 @@ def _said(
     from dsmc.traces.record.events import list_entries, restore_refusal
 
     found = []
-    for recorded in list_entries([events]):
+    for recorded in polled(list_entries([events])):
         entry = restore_refusal(recorded, action) if action else recorded
         if entry.lane not in others:
             found.append(entry.phrase)

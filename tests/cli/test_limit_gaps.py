@@ -15,6 +15,7 @@ from dsmc.cli import main
 from dsmc.frontend import project
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.formats import files
+from dsmc.traces import replay
 from tests.frontend.test_sizes import CHAINS, COUNTER, chain
 
 SPEC = """
@@ -165,6 +166,15 @@ def test_an_observer_polls_under_the_c_engine(command, write, expire_in):
     result = CliRunner().invoke(main, [*words, "--max-time", "1000"])
     assert result.exit_code == 3, result.output
     assert "violated" not in result.output
+
+
+def test_a_trace_polls_while_it_describes_the_events_of_a_step(write, monkeypatch):
+    polled = []
+    monkeypatch.setattr(replay, "polled", lambda events: (polled.append(e) or e for e in events))
+    role = "role R { var x: bool\n action a { for i in 1..50 { emit e(i) }; x := true } }"
+    (job,) = dsmc.load(write(f"event e(i: 1..50)\n{role}\ninvariant ok {{ not R.1.x }}"))
+    assert dsmc.check(job).result("ok").word == "violated"
+    assert len({event.values for event in polled}) == 50
 
 
 def test_events_of_a_loop_are_collected_in_place(write):
