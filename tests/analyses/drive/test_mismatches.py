@@ -84,7 +84,9 @@ def step(r):
 
 @pytest.mark.parametrize("seed", ["0", "1"])
 def test_a_leak_that_only_the_failing_handler_shows_is_not_confirmed(drive, seed):
-    result = drive(LEASE, LEAKING_LEASE, "--role", "Server", "--runs", "30", "--seed", seed, "--json")
+    result = drive(
+        LEASE, LEAKING_LEASE, "--role", "Server", "--runs", "30", "--seed", seed, "--json"
+    )
     assert (result.exit_code, report_of(result)["confirmed"]) == (1, False)
 
 
