@@ -105,18 +105,9 @@ def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
 @needs_node
 def test_the_order_service_conforms_and_needs_its_lock(tmp_path):
     folder = shutil.copytree(DRIVERS / "order_service", tmp_path / "service")
-    words = [
-        ORDERS,
-        "--role",
-        "Api,Worker",
-        "--minimise-runs",
-        0,
-        "--runs",
-        10,
-        "--",
-        "node",
-        folder / "adapter.js",
-    ]
+    command = find_blocks("services", "sh")[0].split()
+    options = command[command.index("--role") : command.index("--")]
+    words = [ORDERS, *options, "--runs", 10, "--", "node", folder / "adapter.js"]
     code, found = report(*words)
     assert (code, found["not_compared"]["components"]) == (0, [])
     build("order_service/service.js", folder, ("this.db.readForUpdate", "this.db.read"))
