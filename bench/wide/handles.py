@@ -58,6 +58,11 @@ MECHANISMS = (
         lambda: patch("dsmc.search.handles.turns.HEAD_START", float("inf")),
     ),
     Mechanism(
+        "a larger share for Python where it is faster",
+        _FOLDER / "escrow_budget.dsm",
+        lambda: patch("dsmc.search.handles.turns.TurnSpace._is_python_faster", lambda _: False),
+    ),
+    Mechanism(
         "zones",
         _LEASES,
         lambda: patch(

@@ -13,7 +13,7 @@ from dsmc.engine.outcome import PausedSearches, SearchConfig
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.handles import turns
-from tests.support.common import words
+from tests.support.common import ROOT, words
 
 HEAD = "spec wide\nconst TOP = 1000000000\nvar x: 0..TOP = 0\nvar y: 0..TOP = 0\n"
 STEPS = """var n: 0..40 = 0
@@ -90,6 +90,15 @@ def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
     report = run(text)
     assert words(report) == {"skipped": "holds"}
     assert is_compiled(report)
+
+
+def test_python_leads_if_only_unions_of_polyhedra_cover_states(spec, monkeypatch):
+    monkeypatch.setattr(turns, "HEAD_START", 0.001)
+    text = (ROOT / "bench/wide/escrow_budget.dsm").read_text(encoding="utf-8")
+    (job,) = load(spec(text[: text.index("faults {")] + "invariant i { Site.1.spent <= LIMIT }"))
+    report = check(job, Options(threads=1, engine="symbolic", compiler="tcc", **QUICK))
+    assert words(report) == {"i": "holds"}
+    assert not is_compiled(report)
 
 
 def test_the_states_of_a_paused_search_are_freed_with_it(spec, monkeypatch):
