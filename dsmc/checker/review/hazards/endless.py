@@ -72,7 +72,8 @@ def examine_rest(
     if found.is_complete:
         return RestReview()
     names = ", ".join(prop.name for prop in properties)
-    note = f"{names}: judged on the runs that come to rest; a partial search found no endless run"
+    other = "endless fair run" if fair else "endless run"
+    note = f"{names}: judged on the runs that come to rest; a partial search found no {other}"
     return RestReview(notes=(note,))
 
 
