@@ -141,8 +141,10 @@ class Tester:
             else:
                 self.failure = failure
                 # State that survives a reset may show only in the action that has failed.
-                names = (step.action.name for step in failure.run.steps[-1:])
-                passed += [first_with[name] for name in names if name in first_with]
+                steps = failure.run.steps
+                similar = first_with.get(steps[-1].action.name) if steps else None
+                if similar and similar not in passed:
+                    passed.append(similar)
                 self._investigate(failure, passed, 0 if saved else effort.minimise_runs)
                 return
         if doubt:
