@@ -58,9 +58,9 @@ MECHANISMS = (
         lambda: patch("dsmc.search.handles.turns.HEAD_START", float("inf")),
     ),
     Mechanism(
-        "a larger share for Python where it is faster",
+        "a larger share for Python on polyhedra",
         _FOLDER / "escrow_budget.dsm",
-        lambda: patch("dsmc.search.handles.turns.TurnSpace._is_python_faster", lambda _: False),
+        lambda: patch("dsmc.search.handles.turns.TurnSpace._is_mostly_solving", lambda _: False),
     ),
     Mechanism(
         "zones",

@@ -92,13 +92,24 @@ def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
     assert is_compiled(report)
 
 
-def test_python_leads_if_only_unions_of_polyhedra_cover_states(spec, monkeypatch):
+@pytest.mark.parametrize(("states", "verdict"), [(None, "holds"), (200, "unknown")])
+def test_python_overtakes_c_on_polyhedra(spec, monkeypatch, states, verdict):
     monkeypatch.setattr(turns, "HEAD_START", 0.001)
+    monkeypatch.setattr(turns, "_WARM_UP", 0.05)
+    closed, close = [], turns.TurnSpace.close
+
+    def record(space):
+        closed.append((space._compiled.counts().levels, space.counts().levels))
+        close(space)
+
+    monkeypatch.setattr(turns.TurnSpace, "close", record)
     text = (ROOT / "bench/wide/escrow_budget.dsm").read_text(encoding="utf-8")
     (job,) = load(spec(text[: text.index("faults {")] + "invariant i { Site.1.spent <= LIMIT }"))
-    report = check(job, Options(threads=1, engine="symbolic", compiler="tcc", **QUICK))
-    assert words(report) == {"i": "holds"}
+    options = QUICK | {"limits": Limits(states=states), "engine": "symbolic", "compiler": "tcc"}
+    report = check(job, Options(**options))
+    assert words(report)["i"] == verdict
     assert not is_compiled(report)
+    assert 1 < closed[0][0] < closed[0][1]
 
 
 def test_the_states_of_a_paused_search_are_freed_with_it(spec, monkeypatch):

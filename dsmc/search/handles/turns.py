@@ -8,7 +8,6 @@ in every run.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
@@ -33,8 +32,10 @@ HEAD_START = 0.5
 _MANY_REGIONS = 64
 #: Python's share of the work that C does on regions, without that sign and with it.
 _SHARE, _SHARE_IN_LOOP = 0.125, 1.0
-#: Its share while it has needed less work than C to reach the same level.
-_SHARE_IF_FASTER = 8.0
+#: Its share while C saves little, because that work exceeds what Python would need for the steps.
+_SHARE_IF_SOLVING = 4.0
+#: C is not judged before this much work on regions, since none of its first questions has a known answer.
+_WARM_UP = 0.5
 #: Once a loop has filled the store of C, Python gets this much work for each of its states.
 _WORK_PER_STATE = 1e-4
 #: Once Python has given up, C may do this much work on regions, or as much as on all else.
@@ -77,9 +78,6 @@ class TurnSpace(StateSpace):
         self._gave_up: Stopped | Event | None = None
         #: Python's effort in its earlier turns, and that of both when the loop last began.
         self._spent = self._earlier = Effort(0)
-        #: The work after which each engine has reached each level. For C, that is its work on regions.
-        self._python_work: dict[int, float] = {}
-        self._compiled_work: dict[int, float] = {}
 
     def close(self) -> None:
         """Free the states in C."""
@@ -176,19 +174,18 @@ class TurnSpace(StateSpace):
         assert self._compiled
         return self._compiled.search.measure_covering().most >= _MANY_REGIONS
 
-    def _is_python_faster(self) -> bool:
-        """Compare the engines at the deepest level that both have reached. Small levels say too little."""
+    def _is_mostly_solving(self) -> bool:
+        """Return whether regions cost C more than it saves on steps."""
         assert self._compiled
-        level = min(self._python.counts().levels, self._compiled.counts().levels)
-        python = self._python_work.get(level, math.inf)
-        return max(python, HEAD_START) < self._compiled_work.get(level, 0.0)
+        saved = SYMBOLIC_TRANSITION * self._compiled.counts().transitions
+        return self._compiled.measure_region_work() > max(saved, _WARM_UP)
 
     def _find_python_share(self) -> float:
         """Return the work that Python may have done by now."""
         if self._compiled is None:
             return HEAD_START
         usual = _SHARE_IN_LOOP if self._may_loop() else _SHARE
-        share = _SHARE_IF_FASTER if self._is_python_faster() else usual
+        share = _SHARE_IF_SOLVING if self._is_mostly_solving() else usual
         last = _WORK_PER_STATE * self._compiled.counts().states if self._is_full else 0
         return HEAD_START + share * self._compiled.measure_region_work() + last
 
@@ -210,13 +207,8 @@ class TurnSpace(StateSpace):
     def end_batch(self, counts: Counts, note: str = "", unstored: int = 0) -> None:
         """Report the counts of the engine that has got further, and end Python's turn if it is over."""
         is_python, python_levels = self._active is self._python, self._python.counts().levels
-        if is_python:
-            self._python_work.setdefault(python_levels, self._measure_python())
-        else:
-            assert self._compiled
-            self._compiled_work.setdefault(counts.levels, self._compiled.measure_region_work())
         if not is_python and counts.levels > python_levels:
-            self._leading = self._compiled
+            self._leading = self._active
         elif is_python and self._compiled and python_levels > self._compiled.counts().levels:
             self._leading = self._python
         self._control.end_batch(counts if self._active is self._leading else self.counts(), note)
