@@ -22,8 +22,8 @@ let bank
 require('readline').createInterface({ input: process.stdin }).on('line', line => {
   const r = JSON.parse(line), answer = { id: r.id }
   if (r.op === 'hello') Object.assign(answer, { protocol: 1, compare: ['operations', 'guards'] })
-  if (r.op === 'create') bank = { balance: 0, today: 0 }
-  if (r.op === 'action') bank.balance = r.arguments.cents
+  if (r.op === 'create') bank = { balance: 0, today: 0, deposits: 0 }
+  if (r.op === 'action' && !bank.deposits) Object.assign(bank, { balance: r.arguments.cents, deposits: 1 })
   if (r.op === 'deliver') {
     const [outcome, fee] = transfer(bank, r.fields.cents)
     answer.sent = [{ to: r.from, name: 'Result', fields: { outcome, fee } }]
