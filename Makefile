@@ -32,7 +32,7 @@ help:
 	@echo "make test-many       run every test, with many random examples (hours)"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
-	@echo "make bench           run the benchmarks and update bench/RESULTS.md (over an hour)"
+	@echo "make bench           run the benchmarks and update bench/RESULTS.md (several hours)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
