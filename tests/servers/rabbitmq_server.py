@@ -74,9 +74,9 @@ def _kill(process):
 
 def _list_listening(processes):
     """Erlang also opens and at once closes UDP sockets without an address, which serve nothing."""
-    for one in (one for process in processes for one in _list_tree(process)):
-        with suppress(psutil.NoSuchProcess):
-            yield from (c.laddr for c in one.net_connections() if c.status == psutil.CONN_LISTEN)
+    own = {one.pid for process in processes for one in _list_tree(process)}
+    sockets = (one for one in psutil.net_connections() if one.pid in own)
+    return [one.laddr for one in sockets if one.status == psutil.CONN_LISTEN]
 
 
 @contextmanager
