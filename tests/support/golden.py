@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import shutil
 from pathlib import Path
+from typing import NamedTuple
 
 from dsmc.checker.api import Report, check, load
 from dsmc.engine.outcome import Verdict
@@ -51,6 +52,7 @@ GALLERY = {
     "percolator/reads_ignore_locks/snapshot_isolation": "A read passes a lock.",
     "byzantine_vote/vote_once_five/consistent": "Two quorums share only a Byzantine replica.",
     "partition_handler/bridge/one_write": "Both ends of a bridge partition accept writes.",
+    "synchronous_backup/partitioned/available": "A write waits forever for an unreachable backup.",
     "cap_register/merged/linearizable": "An available register returns a stale value.",
     "quorum_store/new_then_old/no_going_back": "A later quorum read returns an older value.",
     "causal_broadcast/delivers_first/causally_ordered": "A reply is delivered before its question.",
@@ -68,11 +70,83 @@ GALLERY = {
     "philosophers/weak/starvation_free": "A philosopher starves under weak fairness.",
 }
 
+
+class Exhibit(NamedTuple):
+    """An entry of the gallery whose picture the index page shows."""
+
+    entry: str
+    title: str
+    explanation: str
+
+
+#: The pictures on the index page, by the heading of their section.
+EXHIBITS = {
+    "CAP": [
+        Exhibit(
+            "quorum_reads/bug/linearizable",
+            "Consistency is lost",
+            "A write completes on two of three replicas. A later read asks for only one answer, "
+            "gets it on the other side of the partition, and returns the old value.",
+        ),
+        Exhibit(
+            "synchronous_backup/partitioned/available",
+            "Availability is lost",
+            "This primary stays consistent, because it answers only when its backup has the value. "
+            "A partition separates the two, so the client never gets an answer.",
+        ),
+    ],
+    "ACID": [
+        Exhibit(
+            "atomic_commit/bug/atomic_commit",
+            "Atomicity: a split decision",
+            "The coordinator of a two-phase commit tells one participant to commit, and crashes. "
+            "It has not logged the decision, so after its restart it tells the other to abort.",
+        ),
+        Exhibit(
+            "write_skew/bug/serializable",
+            "Isolation: write skew",
+            "Under snapshot isolation, each of two doctors sees the other on call, and leaves. "
+            "Each transaction overwrites what the other has read, so no serial order exists.",
+        ),
+        Exhibit(
+            "wal/forgets_to_sync/durable",
+            "Durability: a lost write",
+            "The database answers before it has synced its log. "
+            "A crash erases the commit record, so the acknowledged write is gone after the restart.",
+        ),
+    ],
+    "Ordering": [
+        Exhibit(
+            "causal_chat/bug/causal_order",
+            "Causal broadcast: an answer before its question",
+            "`Member.2` answers a question. The answer (blue) reaches `Member.3` "
+            "while the question (red) is still on its way.",
+        ),
+        Exhibit(
+            "trip_saga/bug/all_or_compensated",
+            "Saga: a compensation before its step",
+            "A booking times out, so the workflow cancels it. The cancellation arrives first and "
+            "finds nothing to undo. The booking then reserves a car for a cancelled trip.",
+        ),
+    ],
+}
+
 _INTRODUCTION = """# Counterexamples
 
-A gallery of bugs in the shipped [models](../models), each as text, a space-time diagram (SVG), a Graphviz
-source (DOT) and JSON. Start with the first nine, which come from the [guide](../docs/guide.md). The text
-traces of all other violations are test data in [tests/golden/](../tests/golden).
+These runs of the shipped [models](../models) violate [CAP](#cap), [ACID](#acid) and [ordering](#ordering)
+guarantees. [The table at the end](#all-counterexamples) adds consensus, locks and more.
+
+In [a diagram](../docs/results.md#reading-a-diagram), time runs down, each node or transaction has a lane,
+and arrows between lanes are messages. dsmc draws these SVG files itself. The DOT file beside each has the
+same run for Graphviz to lay out, as with `dot -Tpng FILE.dot -o run.png`.
+
+Each command finds its run again from the root of the repository. Add `--out out` to draw it.
+"""
+
+_TABLE_HEADER = """## All counterexamples
+
+Start with the first nine, which come from the [guide](../docs/guide.md). The text traces of all other
+violations are test data in [tests/golden/](../tests/golden).
 
 The traces and this page are generated, and the tests compare them with the checker's current output.
 `make golden` regenerates everything; `python -m tests.support.golden raft paxos` regenerates only the
@@ -107,13 +181,31 @@ def list_files(pattern: str) -> list[Path]:
 
 def render_index() -> str:
     """Render the gallery's index page."""
-    rows = []
-    for entry, caption in GALLERY.items():
-        spec, model, name = entry.split("/")
-        links = " ".join(f"[{f}]({entry}.{f})" for f in FORMATS)
-        path = MODELS[spec].relative_to(ROOT / "models").as_posix()
-        rows.append(f"| [{spec}](../specs/{path}) | `{model}` | `{name}` | {caption} | {links} |\n")
-    return _INTRODUCTION + "".join(rows)
+    parts = [_INTRODUCTION]
+    for heading, exhibits in EXHIBITS.items():
+        parts += [f"## {heading}\n", *map(_render_exhibit, exhibits)]
+    return "\n".join([*parts, _TABLE_HEADER + "".join(map(_render_row, GALLERY))])
+
+
+def _render_exhibit(exhibit: Exhibit) -> str:
+    spec, model, _ = exhibit.entry.split("/")
+    return (
+        f"### {exhibit.title}\n\n{exhibit.explanation}\n\n"
+        f"```sh\ndsmc check models/{_locate_spec(spec)} --model {model}\n```\n\n"
+        f"![{GALLERY[exhibit.entry]}]({exhibit.entry}.svg)\n"
+    )
+
+
+def _render_row(entry: str) -> str:
+    spec, model, name = entry.split("/")
+    source = f"[{spec}](../specs/{_locate_spec(spec)})"
+    links = " ".join(f"[{f}]({entry}.{f})" for f in FORMATS)
+    return f"| {source} | `{model}` | `{name}` | {GALLERY[entry]} | {links} |\n"
+
+
+def _locate_spec(spec: str) -> str:
+    """Return the path of a spec's file, which is the same below specs/ and models/."""
+    return MODELS[spec].relative_to(ROOT / "models").as_posix()
 
 
 def regenerate(spec: str) -> None:
