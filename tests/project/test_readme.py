@@ -6,11 +6,13 @@ import re
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 from dsmc.analyses.state_graph import MAX_STATES
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.symbolic.tokens import MOST_TOKENS
 from dsmc.checker.strategies.apart import SCENARIO_STATES as MAX_SCENARIO_STATES
+from dsmc.cli import main
 from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
 from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
 from dsmc.ir.types import MAX_DENSE, MAX_DOMAIN
@@ -21,6 +23,18 @@ from tests.support.manual import read_page
 from tests.support.readme import PICTURE, README, ROOT, SPEC, TUTORIAL
 
 LIMITS = (ROOT / "docs/limits.md").read_text(encoding="utf-8")
+SYSTEM_ROW = re.compile(
+    r"(?m)^\| (?P<system>[^|]+) \|[^|]+\| `dsmc (?P<command>[^`]+)` "
+    r"\| `(?P<property>\w+)` (?P<verdict>[^|]+) \| \[.+\]\((?P<picture>.+)\) \|$"
+)
+#: The rows of the README's table of systems.
+SYSTEMS = list(SYSTEM_ROW.finditer(README.read_text(encoding="utf-8")))
+
+
+def run_command(arguments):
+    result = CliRunner().invoke(main, arguments, catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return result.stdout
 
 
 @pytest.mark.slow
@@ -30,16 +44,45 @@ def test_the_readme_shows_the_spec() -> None:
     assert SPEC.read_text(encoding="utf-8") in text
 
 
-def test_the_readme_shows_a_bug_its_fix_and_a_regression_test() -> None:
+def test_the_readme_shows_a_bug_and_its_fix() -> None:
     """`test_the_readme_shows_the_spec` checks that these outputs are current."""
     text = README.read_text(encoding="utf-8")
-    bug, fix, regression, wide, *_ = re.findall(r"(?ms)^```console\n(.*?)^```$", text)
+    bug, fix = re.findall(r"(?ms)^```console\n(.*?)^```$", text)
     assert bug.splitlines()[0] == fix.splitlines()[0]
     assert "one_leader  violated" in bug
     assert "one_leader  holds" in fix
-    assert "1 model, 0 not as expected" in regression
-    assert "no_loss  violated" in wide
-    assert "Z3 pruned" in wide
+
+
+def test_the_readme_is_short():
+    assert len(README.read_text(encoding="utf-8").split()) <= 1300
+
+
+def test_the_table_has_five_systems_and_one_of_their_pictures_is_shown():
+    shown = re.findall(r"!\[.*\]\((.*)\)", README.read_text(encoding="utf-8"))
+    assert len(SYSTEMS) == 5
+    assert {row["picture"] for row in SYSTEMS} & set(shown)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("row", SYSTEMS, ids=lambda row: row["system"])
+def test_a_command_in_the_table_gives_its_verdict_and_picture(row, tmp_path, monkeypatch):
+    """It runs outside a clone, on a copy of the example. The model `fixed` has no such bug."""
+    monkeypatch.chdir(tmp_path)
+    example = Path(row["command"].split()[1]).stem
+    run_command(f"examples {example}")
+
+    printed = run_command(f"{row['command']} --out out")
+    assert re.search(rf"(?m)^  {row['property']} +{row['verdict']}$", printed)
+    drawn = tmp_path / f"out/bug/{row['property']}.svg"
+    assert drawn.read_text(encoding="utf-8") == (ROOT / row["picture"]).read_text(encoding="utf-8")
+
+    printed = run_command(row["command"].replace("--model bug", "--model fixed"))
+    assert re.search(rf"(?m)^  {row['property']} +holds$", printed)
+
+
+def test_the_manual_has_the_same_install_command():
+    (command,) = re.findall(r"(?m)^.* install git\+.*\n", README.read_text(encoding="utf-8"))
+    assert command in read_page("installation")
 
 
 @pytest.mark.slow
@@ -98,8 +141,6 @@ def test_the_spec_is_short() -> None:
 
 def test_commands() -> None:
     """Apart from its generated reference, the manual shows every command, and no other."""
-    from dsmc.cli import main
-
     pages = [README, *(path for path in ROOT.glob("docs/*.md") if path.stem != "cli")]
     text = "\n".join(path.read_text(encoding="utf-8") for path in pages)
     assert set(re.findall(r"`dsmc (\w+)", text)) == set(main.commands)

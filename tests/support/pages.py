@@ -51,7 +51,7 @@ def run_explorer(*args):
 
 
 def update_screenshot():
-    """Write the picture that the README shows."""
+    """Write the picture of the viewer that the manual shows."""
     with tempfile.TemporaryDirectory() as folder, launch_browser() as browser:
         command = [sys.executable, "-m", "dsmc", "check", "specs/forgetful_commit.dsm"]
         command += ["--faults", "restart Coordinator at most 1", "--html", f"{folder}/page.html"]
