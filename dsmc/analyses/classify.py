@@ -7,7 +7,7 @@ from __future__ import annotations
 from functools import partial
 from itertools import zip_longest
 
-from dsmc.analyses.families import Cell, Family, FamilyChecker, list_families
+from dsmc.analyses.families import Cell, Family, FamilyChecker, list_families, state_guarantee
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
@@ -22,6 +22,7 @@ from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.lower.convergent import ENDS
+from dsmc.frontend.pitfalls import has_partition, warn_of_guarantees
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.objects import kept_keys
@@ -81,6 +82,17 @@ class Matrix(Frozen):
     def results(self) -> tuple[Result, ...]:
         """The results of all cells that were checked."""
         return tuple(cell.result for row in self.rows for cell in row.cells if cell.result)
+
+    def list_warnings(self) -> tuple[Diagnostic, ...]:
+        """Return the warnings about the guarantees that hold, which the spec need not declare."""
+        program = program_of(self.job)
+        histories = {history.name: history for history in program.histories}
+        holding = [
+            state_guarantee(program, histories[row.history], title)
+            for row in self.rows
+            for title in row.strongest
+        ]
+        return tuple(warn_of_guarantees(program, holding, is_partitioned=has_partition(program)))
 
 
 class _Task(Frozen):

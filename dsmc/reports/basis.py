@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 import click
@@ -87,7 +87,12 @@ def get_basis(report: Report) -> Basis:
     return Basis(report.configuration, report.warnings)
 
 
-def find_basis(job: Job, results: Iterable[Result] = (), reports: Iterable[Report] = ()) -> Basis:
+def find_basis(
+    job: Job,
+    results: Iterable[Result] = (),
+    reports: Iterable[Report] = (),
+    list_own_warnings: Callable[[], Iterable[Diagnostic]] = tuple,
+) -> Basis:
     """Return the basis of an analysis that has these `results`, or consists of these `reports`,
     the last of which has the most faults.
 
@@ -98,6 +103,7 @@ def find_basis(job: Job, results: Iterable[Result] = (), reports: Iterable[Repor
     try:
         results = (*results, *(result for report in reports for result in report.results))
         found = find_warnings(job, results, (report.system for report in reports[-1:]))
+        found += tuple(list_own_warnings())
         return Basis(evaluate_configuration(job), tuple(dict.fromkeys((*found, *added))))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)

@@ -8,11 +8,13 @@ from collections.abc import Iterable, Sequence
 from dsmc.analyses.cap.partitions import Faults, Partitions, Scope
 from dsmc.analyses.cap.requirements import Requirement
 from dsmc.analyses.families import Cell, is_vacuous
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
-from dsmc.checker.api import Report
+from dsmc.checker.api import Report, program_of
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.requests import Inference
+from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.project import Job
 from dsmc.histories.declarations import Subject
 from dsmc.ir.history import Promise
@@ -123,6 +125,13 @@ class Table(Frozen):
                 assert row.requirement.promise is not None
                 found.append(Kept(row.requirement.promise, row.partitioned.faults))
         return found
+
+    def list_warnings(self) -> tuple[Diagnostic, ...]:
+        """Return the warnings about the guarantees that hold, which the spec need not declare."""
+        rows = (row for row in self.rows if row.during.verdict is _HOLDS)
+        holding = [row.requirement.promise for row in rows if row.requirement.promise]
+        holding += [kept.promise for kept in self.keeps]
+        return tuple(warn_of_guarantees(program_of(self.job), holding, is_partitioned=True))
 
     @property
     def verdict(self) -> str:

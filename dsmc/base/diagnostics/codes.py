@@ -20,6 +20,15 @@ class Page(Frozen):
 _QUORUM = "message M(v: 0..2)\nrole R[2] { var n: 0..2 = 1\n  on start { send M(n) to R.1 }\n  "
 _VAR = "var x: 0..3 = 0\n"
 _MONEY = "type Money = 0..1000000000\nvar paid: Money = 0\naction pay(m in Money) { paid := m mod 500 }\n"
+_CLIENT = (
+    "history h: register<0..1> = 0\nguarantee read_your_writes(h)\nrole A {\n  var done: bool\n"
+)
+_FOLLOWER = (
+    "history tx: transactions<0..0, bool>\nguarantee available(tx)\nfaults { partition }\nmessage M\n"
+    "role A { on start { send M to B } }\n"
+    "role B {\n  var row: (bool, bool)\n  on M { row := (true, true) }\n"
+    "  process { tx.begin; tx.read(0, row.0); if row.1 { tx.commit } else "
+)
 _DATABASE = 'import "std/database.dsm"\nuse db: Database<0..0, bool>\n'
 _FLAG = "component Flag<T> { var value: T }\n"
 _BOUNDED = "const limit = 1\ncomponent Bounded { var n: 0..1 = limit }\n"
@@ -1321,6 +1330,25 @@ CODES: dict[str, Page] = {
         "role B { process { s[A.1].step(1) } }",
         "history s: saga\nrole A { process idle { skip }\n  process { s[self].end } }\n"
         "role B { process { s[A.1].step(1) } }",
+    ),
+    "D853": Page(
+        "one client has several sessions",
+        "Each thread is a session, and an action, handler or hook that waits has a thread of its own."
+        " A guarantee such as `read_your_writes` or `serializable` orders only the operations of one"
+        " session. To model one client, write its operations in one process. Separate processes are"
+        " separate sessions, and get no warning.",
+        _CLIENT + "  action put { await not done; begin h.write(1); end h.write; done := true }\n"
+        "  action get { await done; begin h.read; end h.read -> 0 }\n}",
+        _CLIENT + "  process { begin h.write(1); end h.write; begin h.read; end h.read -> 0 }\n}",
+    ),
+    "D854": Page(
+        "the reason for an abort is unclear",
+        "`available` takes the abort of a transaction that never waits as a response, if its"
+        " conditions test only variables that it reads. But this one tests a value that no `tx.read`"
+        " has recorded since `tx.begin`, such as another field or key, and a partition may keep that"
+        " value from arriving. Write `tx.cancel` if the abort is a response, and `tx.refuse` if not.",
+        _FOLLOWER + "{ tx.abort } }\n}",
+        _FOLLOWER + "{ tx.refuse } }\n}",
     ),
 }
 

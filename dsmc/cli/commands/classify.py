@@ -35,9 +35,19 @@ def classify(jobs: Sequence[Job], options: Options, traces: bool, as_json: bool)
 
     Runs one search per guarantee and kind of fault. Exits with 0, or with 3 if a result is unknown.
     """
+    from dsmc.analyses.classify import Matrix
     from dsmc.analyses.classify import classify as analyse
-    from dsmc.reports.commands.classify import as_data, build_document, list_unknown
+    from dsmc.reports.commands.classify import (
+        as_data,
+        build_document,
+        find_matrix_basis,
+        list_unknown,
+    )
 
     reporter = Reporter(partial(build_document, traces=traces), as_data, as_json)
     ask = show_progress(lambda job, watch: analyse(job, options, watch))
-    sys.exit(each(jobs, ask, lambda m: LIMIT if any(map(list_unknown, m.rows)) else OK, reporter))
+
+    def choose_code(matrix: Matrix) -> int:
+        return LIMIT if any(map(list_unknown, matrix.rows)) else OK
+
+    sys.exit(each(jobs, ask, choose_code, reporter, find_matrix_basis))

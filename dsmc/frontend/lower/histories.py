@@ -175,7 +175,7 @@ class _Histories:
         checks = () if told else evaluate_for_errors(event.args, self._fresh)
         if event.kind != RECOVERED:
             told += [st for one in self._in_the_end for st in one.event(event, node, thread)]
-        told += [st for flags in self._occurrences for st in flags.event(event, node)]
+        told += [st for flags in self._occurrences for st in flags.event(event, node, thread)]
         name = f"{event.history}.{event.method}" if event.history else ""
         return (*checks, s.Mark(event.kind, about, name).at(event.span), *told)
 

@@ -38,7 +38,10 @@ class OccurrenceFlags:
         if self._need.matches:
             (method,) = (one for one in history.methods if one.name in self._need.methods)
             earlier = t.Option(method.asks[0])
-        #: Whether the event that must come first has occurred, or the argument of one such event.
+        elif self._need.in_session:
+            earlier = clients.each(t.BOOL)
+        #: Whether the event that must come first has occurred, if necessary in each session, or the
+        #: argument of one such event.
         self._earlier = internal(f"{name}.earlier", earlier)
 
     @property
@@ -53,9 +56,16 @@ class OccurrenceFlags:
             return Quiescent(self.promise.property, x.negation(occurred))
         return Reachable(self.promise.property, occurred)
 
-    def event(self, event: s.Event, node: x.Expr) -> s.Block:
+    def event(self, event: s.Event, node: x.Expr, thread: x.Expr) -> s.Block:
         """Return the statements that record an event. It cannot be its own predecessor."""
-        need, earlier = self._need, read(self._earlier)
+        need = self._need
+        if need.in_session and event.kind == "crash" and node.type == self._clients.node:
+            # A restarted client has new sessions.
+            return (assign(self._earlier, default(t.parts(self._earlier.type)[1]), node),)
+        if event.history != self._history.name:
+            return ()
+        session = self._clients.place(node, thread) if need.in_session else ()
+        earlier = read(self._earlier, *session)
         statements: s.Block = ()
         if is_instance(event, need, self._history):
             condition = self._clients.addresses_sender(event, node) if need.is_to_sender else x.TRUE
@@ -64,7 +74,7 @@ class OccurrenceFlags:
             statements += (s.If(condition, (assign(self._occurred, x.TRUE),)),)
         if need.after is None or not is_instance(event, need.after, self._history):
             return statements
-        keep = (assign(self._earlier, self._identify(event)),)
+        keep = (assign(self._earlier, self._identify(event), *session),)
         if not need.matches:
             return statements + keep
         # Guessing which one will match takes one variable, however many values there are.

@@ -6,12 +6,13 @@ the construct may matter. `checker/review/hazards/` confirms or refutes them on 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
+    aborts,
     constants,
     effects,
     faults,
@@ -19,10 +20,13 @@ from dsmc.frontend.pitfalls import (
     quorums,
     sagas,
     scenarios,
+    sessions,
     threads,
     transactions,
 )
 from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
+from dsmc.ir.faults import PARTITION
+from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
 
@@ -34,6 +38,9 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     yield from map(Suspect, constants.check_conditions(inlined))
     yield from map(Suspect, transactions.check_transactions(written))
     yield from map(Suspect, (*threads.check_sessions(inlined), *threads.check_holders(inlined)))
+    yield from sessions.check_clients(inlined, inlined.promises)
+    if has_partition(inlined):
+        yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
     program = map_all(inlined, simplify_block)
@@ -54,3 +61,18 @@ def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
     """Yield the warnings that are likely without a search. Only a search can find a repeat."""
     suspects = list_suspects(program)
     return (s.warning for s in suspects if s.likely and not isinstance(s.situation, Repeat))
+
+
+def has_partition(program: Program) -> bool:
+    """Return whether a partition may occur."""
+    return any(fault.name == PARTITION and fault.limit != 0 for fault in program.faults)
+
+
+def warn_of_guarantees(
+    written: Program, promises: Sequence[Promise], *, is_partitioned: bool
+) -> Iterator[Diagnostic]:
+    """Yield the warnings that qualify some guarantees which an analysis has found to hold."""
+    inlined = procs(written)
+    yield from (suspect.warning for suspect in sessions.check_clients(inlined, promises))
+    if is_partitioned:
+        yield from aborts.check_aborts(inlined, promises)

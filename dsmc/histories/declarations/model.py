@@ -44,6 +44,8 @@ class Need(Frozen):
     methods: tuple[str, ...] = ()
     #: The event must follow this one in its run, provided that this one occurs in any run.
     after: Need | None = None
+    #: The two events must belong to one session.
+    in_session: bool = False
     #: The two events must have the same first argument.
     matches: bool = False
     #: It is the `send` of a message whose destinations include its sender.
@@ -80,6 +82,8 @@ class Declaration(Frozen):
     forbids_refusal: bool = False
     #: It depends on which write each read observed, so it does not apply to custom objects.
     is_for_registers: bool = False
+    #: Its verdict depends on which operations or transactions share a session.
+    uses_sessions: bool = False
     #: It can be checked only on recorded histories.
     is_for_recordings: bool = False
     #: What replaces the progress part on a recorded history, which is finite.

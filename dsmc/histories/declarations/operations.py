@@ -10,14 +10,24 @@ from dsmc.histories.declarations.model import Declaration, Family, Need, Subject
 _INVOCATION = Need("no operation begins", "begin")
 _RESULT = Need("no read ends", "end")
 _WRITE = Need("no write begins", "begin", ("write", "put", "add", "cas"))
-_SECOND_WRITE = replace(_WRITE, missing="no write follows another", after=_WRITE)
-_WRITE_AFTER_READ = replace(_WRITE, missing="no write follows a read", after=_RESULT)
-_SECOND_READ = replace(_RESULT, missing="no read follows another", after=_RESULT)
-_READ_AFTER_WRITE = replace(_RESULT, missing="no read follows a write", after=_WRITE)
+_in_session = partial(replace, in_session=True)
+_SECOND_OPERATION = _in_session(
+    _INVOCATION, missing="no session has two operations", after=_INVOCATION
+)
+_SECOND_WRITE = _in_session(_WRITE, missing="no write follows another in a session", after=_WRITE)
+_WRITE_AFTER_READ = _in_session(
+    _WRITE, missing="no write follows a read in a session", after=_RESULT
+)
+_SECOND_READ = _in_session(_RESULT, missing="no read follows another in a session", after=_RESULT)
+_READ_AFTER_WRITE = _in_session(
+    _RESULT, missing="no read follows a write in a session", after=_WRITE
+)
 _RECURRING_READS = Need("no fair run keeps reading after its last update", "end", recurs=True)
 
 _consistency = partial(Declaration, Subject.OPERATIONS, Family.CONSISTENCY, needs=(_RESULT,))
-_register = partial(_consistency, is_for_registers=True)
+_session_order = partial(_consistency, uses_sessions=True, partly_needs=(_SECOND_OPERATION,))
+_register = partial(_session_order, is_for_registers=True)
+_session_guarantee = partial(_register, partly_needs=())
 _availability = partial(
     Declaration,
     Subject.OPERATIONS,
@@ -40,7 +50,7 @@ DECLARATIONS = (
         "Herlihy and Wing 1990",
         ("sequential",),
     ),
-    _consistency(
+    _session_order(
         "sequential",
         "All operations have one legal order that respects session order",
         "Lamport 1979",
@@ -70,25 +80,25 @@ DECLARATIONS = (
         "Lipton and Sandberg 1988",
         _PRAM,
     ),
-    _register(
+    _session_guarantee(
         "read_your_writes",
         "A read returns the session's last write or a newer one",
         _TERRY,
         needs=(_RESULT, _WRITE, _READ_AFTER_WRITE),
     ),
-    _register(
+    _session_guarantee(
         "monotonic_reads",
         "A session never reads an older value after a newer one",
         _TERRY,
         needs=(_RESULT, _WRITE, _SECOND_READ),
     ),
-    _register(
+    _session_guarantee(
         "monotonic_writes",
         "The writes of a session are observed in the order in which it issued them",
         _TERRY,
         needs=(_RESULT, _WRITE, _SECOND_WRITE),
     ),
-    _register(
+    _session_guarantee(
         "writes_follow_reads",
         "A write is observed only after the writes that its session had read",
         _TERRY,

@@ -22,6 +22,7 @@ _level = partial(
     needs=(_COMMIT, _ACCESS, _COMMITTED_ACCESS),
     partly_needs=(_READ,),
 )
+_session_level = partial(_level, uses_sessions=True)
 _further_level = partial(_level, is_for_recordings=True)
 _anomaly = partial(
     Declaration, Subject.TRANSACTIONS, Family.ANOMALY, needs=(_COMMIT, _READ, _WRITE)
@@ -52,7 +53,7 @@ DECLARATIONS = (
         ("serializable", "strong_snapshot_isolation"),
         synonyms=("strong_serializable", "pl_ss"),
     ),
-    _level(
+    _session_level(
         "serializable",
         "A serial order that respects session order explains all reads",
         "Papadimitriou 1979",
@@ -72,7 +73,7 @@ DECLARATIONS = (
         _CROOKS,
         ("snapshot_isolation",),
     ),
-    _level(
+    _session_level(
         "snapshot_isolation",
         "Each transaction reads from a snapshot that includes its session's earlier commits, and"
         " concurrent transactions write disjoint keys",
@@ -87,14 +88,14 @@ DECLARATIONS = (
         ("read_committed",),
         synonyms=("gsi", "pl_si"),
     ),
-    _level(
+    _session_level(
         "parallel_snapshot_isolation",
         "Causal consistency in which, of any two writers of a key, one observes the other",
         _SOVRAN,
         ("causal",),
         synonyms=("psi",),
     ),
-    _level(
+    _session_level(
         "prefix_consistency",
         "Each transaction reads from a prefix of one commit order",
         _CERONE,
@@ -108,21 +109,21 @@ DECLARATIONS = (
         ("read_committed",),
         synonyms=("repeatable_reads", "pl_2_99", "rr"),
     ),
-    _level(
+    _session_level(
         "causal",
         "Each transaction observes its entire causal past",
         _BISWAS,
         ("read_atomic",),
         synonyms=("causal_consistency", "tcc", "cc", "causal_cerone"),
     ),
-    _level(
+    _session_level(
         "read_atomic",
         "A transaction sees all writes of another, or none of them",
         _BISWAS,
         ("read_committed_monotonic",),
         synonyms=("ra",),
     ),
-    _level(
+    _session_level(
         "read_committed_monotonic",
         "Read committed as defined by Biswas and Enea: reads within a transaction are monotonic",
         _BISWAS,

@@ -123,7 +123,7 @@ def find_cap_basis(table: cap.Table) -> Basis:
 
     If each split of the servers is a check of its own, prefer one that costs availability.
     """
-    basis = find_basis(table.job, reports=table.reports)
+    basis = find_basis(table.job, reports=table.reports, list_own_warnings=table.list_warnings)
     lost = [row for row in table.rows if row.availability and row.during.trace]
     first = next(table.partitions.list_faults(heals=False))
     faults = (lost[0].partitioned.faults[0] if lost else first).lines

@@ -12,6 +12,7 @@ from dsmc.analyses import families
 from dsmc.analyses.classify import Matrix, Row
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
+from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Cell, Document, Table, build_cell, title
 from dsmc.reports.json import of_job
 from dsmc.traces.render.json import as_data as trace_data
@@ -29,6 +30,11 @@ def build_document(matrix: Matrix, *, traces: bool) -> Document:
         details="".join(f"{line}\n" for line in (*_open(matrix.rows), *_list_vacuous(matrix.rows))),
         page_table=_tabulate_guarantees(matrix),
     )
+
+
+def find_matrix_basis(matrix: Matrix) -> Basis:
+    """Return the basis, with the warnings about the guarantees that hold."""
+    return find_basis(matrix.job, matrix.results, list_own_warnings=matrix.list_warnings)
 
 
 def _tabulate_guarantees(matrix: Matrix) -> Table:
@@ -49,8 +55,12 @@ def list_unknown(row: Row) -> list[families.Cell]:
 
 def _strongest(row: Row) -> str:
     if row.strongest:
-        vacuous = {cell.guarantee for cell in row.cells if cell.is_vacuous}
-        names = [f"{name} (vacuously)" if name in vacuous else name for name in row.strongest]
+        vacuous = {
+            cell.guarantee: " (vacuously)" if cell.is_vacuous else " (in part vacuously)"
+            for cell in row.cells
+            if cell.is_vacuous or (cell.result and cell.result.vacuity)
+        }
+        names = [name + vacuous.get(name, "") for name in row.strongest]
         return click.style(", ".join(names), fg="yellow" if vacuous else "green")
     return (
         click.style("unknown", fg="yellow")

@@ -14,13 +14,12 @@ from dsmc.base.source import Span
 from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.procs import procs
-from dsmc.frontend.lower.requests.aborts import is_abort, mark_aborts
+from dsmc.frontend.lower.requests.aborts import is_abort, is_settled, mark_aborts
 from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.lower.requests.updates import list_gossip, mark_requests
 from dsmc.frontend.lower.routines import Sending
 from dsmc.frontend.lower.topology import find_topology
 from dsmc.histories.declarations import Subject
-from dsmc.ir import stmt as s
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import History, Promise
 from dsmc.ir.protocol import Majority, Program
@@ -66,7 +65,7 @@ def list_inferences(program: Program, promises: Iterable[Promise]) -> tuple[Infe
         for statement in (one for block in code_of(marked) for one in list_reached(block)):
             if isinstance(statement, Sending) and history.name in statement.requests:
                 sends.append(statement.span)
-            elif is_abort(statement, history.name) and not _is_settled(statement):
+            elif is_abort(statement, history.name) and not is_settled(statement):
                 aborts.append(statement.span)
         if sends or aborts or gossip:
             found.append(Inference(history.name, _sort(sends), _sort(aborts), _sort(gossip)))
@@ -77,10 +76,6 @@ def _select_histories(program: Program, promises: Iterable[Promise]) -> list[His
     """Return the histories of transactions and of replicas whose availability is guaranteed."""
     names = {promise.history for promise in promises if promise.guarantee == "available"}
     return [one for one in program.histories if one.name in names and find_subject(one) in _MARKERS]
-
-
-def _is_settled(abort: s.Event) -> bool:
-    return abort.is_voluntary or abort.is_refusal
 
 
 def _sort(spans: Iterable[Span]) -> tuple[Span, ...]:

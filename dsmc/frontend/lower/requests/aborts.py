@@ -18,7 +18,8 @@ from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.requests.blocking import Readiness, build_test
 from dsmc.frontend.lower.requests.context import Context, find_handler_context
 from dsmc.frontend.lower.requests.local import can_time_out, is_event, is_local
-from dsmc.frontend.lower.requests.paths import Paths, is_injected
+from dsmc.frontend.lower.requests.paths import Paths, is_injected, list_reached
+from dsmc.frontend.lower.requests.tested_data import find_test_of_unread
 from dsmc.frontend.lower.routines import Sending, is_periodic
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -46,7 +47,7 @@ def is_abort(statement: s.Statement, history: str) -> TypeGuard[s.Event]:
 
 
 def mark_aborts(program: Program, history: str) -> Program:
-    """Mark the aborts of a history that no partition can force."""
+    """Mark the aborts of a history that count as responses during a partition."""
 
     def mark_all(block: s.Block) -> s.Block:
         inner = (s.map_parts(statement, lambda e: e, mark_all) for statement in block)
@@ -66,6 +67,32 @@ def mark_aborts(program: Program, history: str) -> Program:
     if not can_time_out(program):
         program = replace(program, codes=tuple(map(mark_role, program.codes)))
     return _Choices(program, history).mark_program()
+
+
+def list_unclear_aborts(program: Program, history: str) -> Iterator[tuple[s.Event, s.Statement]]:
+    """Yield the aborts that are voluntary only as part of a local transaction which tests a value that
+    it has not read. Each comes with that test.
+    """
+    if not _uses_messages(program) or can_time_out(program):
+        return
+    chosen = _Choices(program, history).mark_program()
+    for routine, marked in zip(_list_routines(program), _list_routines(chosen), strict=True):
+        if not is_local(routine, program, history):
+            continue
+        if test := find_test_of_unread(routine.body, program, history):
+            aborts = (one for one in list_reached(marked.body) if is_abort(one, history))
+            yield from ((one, test) for one in aborts if not is_settled(one))
+
+
+def is_settled(abort: s.Event) -> bool:
+    """Return whether an abort is a response, or a refusal, whether or not there is a partition."""
+    return abort.is_voluntary or abort.is_refusal
+
+
+def _list_routines(program: Program) -> Iterator[Process | RoleAction]:
+    for code in program.codes:
+        yield from code.actions
+        yield from code.processes
 
 
 def _make_voluntary(abort: s.Event) -> s.Event:

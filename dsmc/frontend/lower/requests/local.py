@@ -1,6 +1,7 @@
-"""Finds the code whose transactions are local: they wait for nothing, and only their data decides them.
+"""Finds the code whose transactions are local: they wait for nothing, and test the variables they read.
 
-No partition can force the abort of such a transaction. Code that is not understood here is not local.
+Their aborts count as responses. The rule compares whole variables in the order of the text, so
+`tested_data.py` finds the cases in which a partition may force such an abort after all.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from dsmc.ir.protocol import NetworkKind, Process, Program, RoleAction
 from dsmc.ir.system import Purpose
 
 _WAITS = (s.Await, s.Require, s.Receive, s.Lock, s.Try, s.Interruptible)
-_DECISIONS = (s.If, s.While, s.For, s.Pick)
+DECISIONS = (s.If, s.While, s.For, s.Pick)
 
 
 def can_time_out(program: Program) -> bool:
@@ -58,23 +59,28 @@ def is_local(routine: Process | RoleAction, program: Program, history: str) -> b
     if any(isinstance(one, _WAITS) for one in statements):
         return False
 
-    others = (block for block in code_of(program) if block is not routine.body)
-    foreign = {one.name for one in program.variables if one.purpose is not Purpose.DECLARED}
-    foreign = foreign.union(*map(s.assigned, others))
+    foreign = find_foreign(routine.body, program)
 
-    def find_sources(expressions: Iterable[x.Expr]) -> set[str]:
-        return _find_sources(expressions, statements, program)
+    def trace(expressions: Iterable[x.Expr]) -> set[str]:
+        return find_sources(expressions, statements, program)
 
     if isinstance(routine, RoleAction):
         domains = (e for param in routine.params for e in (param.domain, param.where))
-        if foreign & find_sources([routine.when, *domains]):
+        if foreign & trace([routine.when, *domains]):
             return False
     for one in statements:
         if is_event(one, history, "read"):
-            foreign -= find_sources(one.args)
-        elif isinstance(one, _DECISIONS) and foreign & find_sources(s.exprs_of(one)):
+            foreign -= trace(one.args)
+        elif isinstance(one, DECISIONS) and foreign & trace(s.exprs_of(one)):
             return False
     return True
+
+
+def find_foreign(body: s.Block, program: Program) -> set[str]:
+    """Return the variables that something other than the body of one routine may change."""
+    others = (block for block in code_of(program) if block is not body)
+    generated = {one.name for one in program.variables if one.purpose is not Purpose.DECLARED}
+    return generated.union(*map(s.assigned, others))
 
 
 def is_event(statement: s.Statement, history: str, method: str) -> TypeGuard[s.Event]:
@@ -84,7 +90,7 @@ def is_event(statement: s.Statement, history: str, method: str) -> TypeGuard[s.E
     return (statement.history, statement.method) == (history, method)
 
 
-def _find_sources(
+def find_sources(
     expressions: Iterable[x.Expr], statements: Iterable[s.Statement], program: Program
 ) -> set[str]:
     """Return the variables and locals from which some statements compute the values of expressions."""

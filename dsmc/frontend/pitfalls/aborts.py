@@ -1,0 +1,31 @@
+"""Finds the aborts that `available` takes as responses, although a partition may force them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from dsmc.base.diagnostics import Diagnostic, Note
+from dsmc.frontend.guarantees import find_history, find_subject
+from dsmc.frontend.lower.requests.aborts import list_unclear_aborts
+from dsmc.histories.declarations import Subject
+from dsmc.ir.history import Promise
+from dsmc.ir.protocol import Program
+
+
+def check_aborts(program: Program, promises: Iterable[Promise]) -> Iterator[Diagnostic]:
+    """Warn of unclear aborts, given the guarantees to check under a partition. Needs: no procedures."""
+    available = (one for one in promises if one.guarantee == "available")
+    histories = {one.history: find_history(program, one) for one in available}
+    for name, history in histories.items():
+        if find_subject(history) is not Subject.TRANSACTIONS:
+            continue
+        for abort, test in list_unclear_aborts(program, name):
+            notes = (Note(test.span, "this tests more than the transaction has read"),)
+            yield Diagnostic(
+                "D854",
+                "`available` takes this abort as a response, but a partition may force it",
+                abort.span,
+                "its reason is not stated",
+                f"write `{name}.cancel` if the data decides it, or `{name}.refuse` if the node gives up",
+                notes if test.span.source.name else (),
+            )
