@@ -14,11 +14,15 @@ import pytest
 
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.required
+
 #: These start many processes or compile C.
 SLOW = re.compile(
     r"client|driver|pytest_plugin|flags|examples|queue|remote_calls|topic|joined_tables|without"
     r"|smaller_traces|.*_keys|(checkpoint|database|itf|drive|wide)_.*"
     r"|watch|manual|nested_patterns|request_cancel_refuse|inferred_json"
+    r"|notation.*|punctual|alternatives|integers_64|products|long_delays|prove_learnt|stored_mismatch"
+    r"|abandoned_requests|history_initial|manual_and_codes"
 )
 
 
