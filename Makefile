@@ -16,13 +16,15 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow test-changed test-map check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
+.PHONY: help demo test test-slow test-all test-ci test-changed test-map check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
 	@echo "make test            run the quick tests (about two minutes)"
 	@echo "make test-slow       run the other tests and models"
-	@echo "make test-changed    run the tests that your change can affect [BASE=commit]"
+	@echo "make test-all        run both (over an hour on two cores)"
+	@echo "make test-ci         run what CI runs after the quick tests [SHARE=n]"
+	@echo "make test-changed    run the tests nearest to your change, for ten CPU minutes [BASE=commit]"
 	@echo "make test-map        record what each test reaches, and choose the quick tests [TESTS=paths]"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
@@ -67,6 +69,12 @@ test: $(DEV)
 
 test-slow: $(DEV)
 	$(PYTEST) --tier slow
+
+test-all: $(DEV)
+	$(PYTEST) --tier all
+
+test-ci: $(DEV)
+	$(PYTEST) --tier ci $(SHARE:%=--share %)
 
 test-changed: $(DEV)
 	$(PYTEST) --tier changed $(BASE:%=--base %)

@@ -22,6 +22,8 @@ from dsmc.cli import main, options
 from tests.support.common import ROOT
 from tests.support.released_names import list_names
 
+pytestmark = pytest.mark.required
+
 GRID = ("grid.dsm", "-D", "N=5")
 #: Internal modules of release 84564059, which ran parts of a check in a forked process.
 REMOVED_MODULES = {"dsmc.base.background", "dsmc.checker.review.foresight"}

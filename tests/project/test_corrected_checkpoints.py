@@ -16,6 +16,8 @@ from dsmc.released.checkpoints.corrections import Scope, list_corrections
 from tests.project.test_reduced_checkpoints import has_note
 from tests.support.common import ROOT, system_of, words
 
+pytestmark = pytest.mark.required
+
 DATA = ROOT / "tests/data/release_c78c0539/corrected"
 OPTIONS = Options(
     engine="c",

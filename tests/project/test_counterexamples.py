@@ -13,6 +13,8 @@ from tests.support.geometry import find_collisions
 from tests.support.laws.causes import confirm_report
 from tests.support.pictures.facts import find_falsehoods
 
+pytestmark = pytest.mark.required
+
 
 @pytest.mark.parametrize("job", small_jobs(of=golden.may_be_violated))
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:

@@ -17,6 +17,8 @@ from dsmc.released.checkpoints import corrections
 from dsmc.released.checkpoints.corrections import Scope, list_corrections
 from tests.support.common import ROOT, system_of, words
 
+pytestmark = pytest.mark.required
+
 DATA = ROOT / "tests/data/reduced_checkpoints"
 RELEASED = at_once(Reductions(partial_order=False, dead_steps=False, nonblocking=True))
 OPTIONS = Options(

@@ -17,6 +17,8 @@ from tests.checker.test_resume import read_files, summarise
 from tests.project.test_reduced_checkpoints import restore_monotonic_reads
 from tests.support.common import ROOT, words
 
+pytestmark = pytest.mark.required
+
 WRITTEN = Reductions(after=0, partial_order=False, dead_steps=False)
 OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN, handler_coverage=False)
 

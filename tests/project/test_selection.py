@@ -14,10 +14,11 @@ from bench.planted.planting import edit_source
 from tests.support.common import ROOT
 from tests.support.selection import repository, testmap
 from tests.support.selection.changed import select_tests
+from tests.support.selection.nearness import rank_tests, take_within_budget
 from tests.support.selection.quick import choose_quick
 from tests.support.selection.repository import Change
 from tests.support.selection.source import Source
-from tests.support.selection.testmap import Entry
+from tests.support.selection.testmap import Entry, Map
 
 SHOP = {
     "dsmc/__init__.py": "",
@@ -188,7 +189,8 @@ def test_each_planted_fault_selects_the_test_that_catches_it():
             # The repair of a fault changes the same functions as planting it does.
             changes.append(Change(Path(path).relative_to(ROOT).as_posix(), faulty))
         known = {test for test in recorded.tests if test.startswith(fault.test)}
-        if known and not known & select_tests(recorded, source, changes):
+        nearest = take_within_budget(recorded, select_tests(recorded, source, changes))
+        if known and known.isdisjoint(nearest):
             missed.append(name)
     assert not missed
 
@@ -206,3 +208,12 @@ def test_the_quick_tier_takes_what_adds_most_for_its_time():
     functions = [0b1, 0b10, 0b1, 0b11100, 0b100, 0b100000, 0b1000000]
     chosen = choose_quick(entries, dict(zip(entries, functions, strict=True)), budget=10)
     assert chosen == {"smoke", "wide", "cheap"}
+
+
+def test_the_nearest_tests_come_first_until_the_budget_is_spent():
+    seconds = {"broad": 250, "of the file": 250, "of the function": 250, "cheap": 1, "other": 1}
+    reach = {"a.py::hot": 0b01111, "a.py::rare": 0b00100, "a.py::same": 0b10010, "b.py::f": 0b00001}
+    recorded = Map({test: Entry(time, "") for test, time in seconds.items()}, reach, {}, {})
+    ranked = rank_tests(recorded, [reach["a.py::hot"], reach["a.py::rare"]], ["a.py"])
+    assert ranked == ["cheap", "of the function", "of the file", "broad"]
+    assert take_within_budget(recorded, ranked) == ranked[:3]

@@ -14,6 +14,8 @@ from dsmc.reduce.plan import at_once
 from tests.project.test_reduced_checkpoints import OPTIONS, has_note
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.required
+
 DATA = ROOT / "tests/data/upgrades"
 FOLDERS = sorted(str(path.relative_to(DATA)) for path in DATA.glob("*/*-*"))
 

@@ -12,6 +12,7 @@ from functools import reduce
 from operator import or_
 from pathlib import PurePosixPath
 
+from tests.support.selection.nearness import rank_tests
 from tests.support.selection.probes import UNRECORDED
 from tests.support.selection.repository import is_code
 from tests.support.selection.source import split_module
@@ -22,33 +23,40 @@ _LISTING_CALLS = {".glob", ".rglob", ".iterdir", ".listdir", ".scandir", ".walk"
 
 
 def select_tests(recorded, source, changes):
-    """Return the node ids of the recorded tests that some changes of the source can affect."""
-    if any(change.path in _SETTINGS for change in changes):
-        return set(recorded.tests)
+    """Return the node ids of the recorded tests that some changes can affect, nearest first."""
+    every_test = (1 << len(recorded.tests)) - 1
     try:
-        bits = reduce(or_, (_follow_change(recorded, source, change) for change in changes), 0)
+        effects = [bits for change in changes for bits in _follow_change(recorded, source, change)]
     except SyntaxError:  # pytest reports it
-        return set(recorded.tests)
-    if not any(is_code(change.path) or change.path.startswith("dsmc/") for change in changes):
-        return set(recorded.list_tests(bits))
-    smoke = {test for test, entry in recorded.tests.items() if entry.mark == "smoke"}
-    return smoke.union(recorded.list_tests(bits | recorded.reach.get(UNRECORDED, 0)))
+        effects = [every_test]
+    paths = [change.path for change in changes]
+    if any(path in _SETTINGS for path in paths):
+        effects.append(every_test)
+    if any(is_code(path) or path.startswith("dsmc/") for path in paths):
+        marks = [entry.mark for entry in recorded.tests.values()]
+        smoke = sum(1 << number for number, mark in enumerate(marks) if mark == "smoke")
+        effects.append(smoke | recorded.reach.get(UNRECORDED, 0))
+    return rank_tests(recorded, effects, paths)
 
 
 def _follow_change(recorded, source, change):
+    """Yield the tests that a changed file affects, and those that each of its changed parts does."""
     path = change.path
     folders = [str(folder) for folder in PurePosixPath(path).parents][:-1]
     names = [path, *folders]  # a program may be given a whole folder
     if change.is_added_or_removed:
         names += [f"{folder}/" for folder in folders[:1]]
-    bits = _follow(recorded, source, names, [])
+    readers = _follow(recorded, source, names, [])
     if not is_code(path):
-        return bits or _select_nearest(recorded, path)
-    for part in set(split_module(path, change.old_text)) ^ set(source.list_parts(path)):
+        yield readers or _select_nearest(recorded, path)
+        return
+    yield readers
+    changed = set(split_module(path, change.old_text)) ^ set(source.list_parts(path))
+    # The order of a set differs between workers, and would round their scores differently.
+    for part in sorted(changed, key=lambda part: (part.names, part.checksum, part.imported)):
         found = _follow(recorded, source, [], [part])
         # An import that nothing uses has no effect.
-        bits |= found if found or part.imported else _select_nearest(recorded, path)
-    return bits
+        yield found if found or part.imported else _select_nearest(recorded, path)
 
 
 def _follow(recorded, source, names, parts):

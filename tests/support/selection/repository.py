@@ -42,6 +42,13 @@ def choose_base(root):
     return base if list_changes(root, base) else "HEAD~1"
 
 
+def number_commit(root):
+    """Return a number that grows by one with each commit. A shallow clone gives the commit's hash."""
+    if _run_git(root, "rev-parse", "--is-shallow-repository").strip() == "true":
+        return int(_run_git(root, "rev-parse", "HEAD"), 16)
+    return int(_run_git(root, "rev-list", "--count", "HEAD"))
+
+
 def list_changes(root, base):
     """Return the files that differ from a commit, untracked ones too. Raises `CalledProcessError`."""
     options = "-z", "--name-status", "--no-renames"
