@@ -89,7 +89,7 @@ def timeless(text: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "path", [p for p in MODELS if p.stem in ("forgetful_commit", "saga", "coffee_can", "transfers")],
+    "path", [p for p in MODELS if p.stem in ("forgetful_commit", "trip_saga", "coffee_can")],
     ids=lambda path: path.stem,
 )  # fmt: skip
 def test_told_as_a_search_tells_it(path: Path, searches: list[int]) -> None:

@@ -26,6 +26,8 @@ faults {{ {faults} }}
 """
 STAYS = "invariant stays { Store.expired implies Store.ttl == 0 }"
 ONE, TWO = "send Renew to Store", "send Renew to Store; send Beat to Store"
+#: Minimising and finding unused handlers would take most of the time, and are tested elsewhere.
+BRIEF = {"threads": 1, "minimise": False, "handler_coverage": False}
 
 
 @pytest.fixture
@@ -33,7 +35,7 @@ def decide(spec):
     def run(properties, faults="partition at most 1", states=None, **parts):
         parts = {"network": "fifo", "sends": ONE, "ttl": 4, **parts}
         text = RENEWALS.format(faults=faults, **parts) + properties
-        return check(*load(spec(text)), Options(limits=Limits(states=states), threads=1))
+        return check(*load(spec(text)), Options(limits=Limits(states=states), **BRIEF))
 
     return run
 
@@ -112,7 +114,7 @@ FAR = {
 def check_late(spec):
     def run(rest, properties=(), states=20_000, **parts):
         parts = {"kind": "timeout", "ttl": 30, "renew": "skip", "added": "1", **parts}
-        options = Options(properties=properties, limits=Limits(states=states), threads=1)
+        options = Options(properties=properties, limits=Limits(states=states), **BRIEF)
         return check(*load(spec(LATE.format(**parts) + rest)), options)
 
     return run

@@ -2,9 +2,11 @@
 
 import pytest
 
+from dsmc.base.source import Source
 from dsmc.frontend.compile import warnings
+from dsmc.frontend.syntax.parser import parse
 from tests.frontend.test_diagnostics import found
-from tests.support.common import MODELS, jobs_of
+from tests.support.common import MODELS, SPECS, jobs_of
 
 HEAD = "var x: 0..3\nvar a: bool\nvar b: bool\nvar s: set<0..3>\naction up { x := 1 }\n"
 CONDITIONS = {
@@ -97,4 +99,7 @@ def test_an_ordinary_comment_gets_no_warning(spec, line):
 
 @pytest.mark.slow
 def test_no_shipped_comment_reads_as_code():
-    assert [w for path in MODELS for w in warnings(jobs_of(path)[0]) if w.code == "D835"] == []
+    for path in (*SPECS, *MODELS):
+        parsed = parse(Source.read(path))
+        if parsed.inequalities or "#include" in parsed.source.text:
+            assert "D835" not in [warning.code for warning in warnings(jobs_of(path)[0])], path

@@ -49,7 +49,7 @@ def test_a_wide_parameter_is_found_by_a_machine_that_samples():
         var n: 0..2 = 0
         action put(v in 0..1000000) when n < 2 { x := v; n += 1 }
         invariant p { not (n == 2 and x == 777) }"""
-    trace = check(load_text(text), Options(("p",))).result("p").trace
+    trace = check(load_text(text), Options(("p",), engine="symbolic")).result("p").trace
     machine = build_machine(compile_job(load_text(text)))
     assert machine.is_sampled
     assert machine.decode(retrace(machine, 0, trace).states[-1])["x"] == 777
