@@ -504,7 +504,7 @@ role D {
 
 def test_who_waits_for_which_message(traced: Traced) -> None:
     assert reasons(traced, MESSAGES, "no_deadlock") == [
-        "A waits at `receive Ping` (line 9): no `Ping` is in flight",
+        "A waits at `receive Ping` (line 9): no `Ping` is in flight to A, only to B",
         "B waits in `worker` at `receive Ping` or `receive Vote` (line 14):"
         " `Ping` is in flight, but cannot be received; no `Vote` is in flight",
         "D waits at `receive Vote` (line 21): no `Vote` is in flight (1 collected so far)",
@@ -547,7 +547,7 @@ def test_an_action_whose_guard_holds_is_not_said_to_change_nothing(traced: Trace
     timeout retry { x := 1; require x == 2 } }
     no deadlock"""
     assert reasons(traced, spec, "no_deadlock") == [
-        "R: `retry` (line 3): its body blocks, or would not change the state",
+        "R: `retry` (line 3): `x == 2` is false: `x` is 1",
         "R: `ask` (line 2): it never has to run",
     ]
 
@@ -608,7 +608,7 @@ def test_what_a_step_that_is_not_possible_waits_for(traced: Traced) -> None:
     assert told == [
         " 6): no `M` is in flight; `timeout` would not change the state",
         " 7): `x == 1` is false: `x` is 0",
-        " 8): its body blocks on `s != {}`",
+        " 8): `s != {}` is false: `s` is {}",
         " 9): `pick y in s` has no value to choose",
         " 10): `x == 1` is false: `x` is 0; `s != {}` is false: `s` is {}",
     ]

@@ -105,7 +105,7 @@ def _explain_action(
         explained = (explain_conjunct(system, origin, part, world, names) for part in parts)
         conjuncts = [one for one in explained if one is not None]
         if all(one["value"] for one in conjuncts) and not _lacks_values(action, names):
-            why = impossible(world, action, names)
+            why = impossible(system, world, action, names)
             conjuncts.append(_conjunct("needs its body to complete", False, why))
         elif not any(one["value"] is False for one in conjuncts) and _lacks_values(action, names):
             conjuncts.append(_conjunct("needs a value for each parameter", False))

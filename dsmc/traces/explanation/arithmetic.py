@@ -33,6 +33,7 @@ from dsmc.traces.record.data import Change, Execution, Step, TraceData
 from dsmc.traces.record.failures import FailureTracer
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Name, Phrase, equate, join
+from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.terms import Shown
 
 _LOSSY = (Op.DIV, Op.MOD, Op.LEAST, Op.GREATEST)
@@ -71,7 +72,8 @@ def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, 
     if has_failed:
         tracer, last = FailureTracer(run.system, run.steps[-1]), trace.length
         failing = tracer.list_until_error(trace.states[last - 1], run.get_picked(last))
-        accesses[last] = failing or accesses[last]
+        origin = run.steps[-1].action.origin
+        accesses[last] = [*name_receivers(run.system, origin, failing or ())] or accesses[last]
     flow, recorder = Dataflow(trace, prop), Recorder(run.system)
     for step in reversed(trace.recorded):
         needed = flow.select(number := step.number, accesses[number])

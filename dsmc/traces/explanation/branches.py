@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
+from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
 from dsmc.base.source import Source, Span
@@ -80,8 +81,8 @@ def is_idle(step: Step) -> bool:
 
 
 class Outcomes:
-    """Goes through a run once. `by_step` has the outcomes that decide something, and `last` all that
-    the last step computes.
+    """Goes through a run once. `by_step` has the outcomes that decide something, each with the
+    synchronous receiver that evaluates it, if any. `last` has all that the last step computes.
     """
 
     def __init__(self, trace: TraceData) -> None:
@@ -93,13 +94,17 @@ class Outcomes:
         #: The `while` loops whose last test was true, each with its thread.
         self._entered: set[object] = set()
         self.recorder = Recorder(system)
-        self.by_step: dict[int, list[Outcome]] = {}
+        self.by_step: dict[int, list[tuple[str, Outcome]]] = {}
         self.last: list[tuple[Access, Computation]] = []
         accesses = self._run.accesses or list_accesses(trace)
         for step in trace.recorded[1:]:
             if not counts_down(self._run.steps[(n := step.number) - 1]):
                 self.last = list(self.recorder.record(n, trace.states[n - 1], accesses[n]))
-                self.by_step[n] = self._select(step, self.last)
+                self.by_step[n] = [
+                    (receiver, outcome)
+                    for receiver, own in groupby(self.last, lambda pair: pair[1].receiver)
+                    for outcome in self._select(step, own)
+                ]
 
     def _get_origin(self, step: Step) -> Origin:
         return self._run.steps[step.number - 1].action.origin

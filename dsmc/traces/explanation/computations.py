@@ -49,6 +49,8 @@ class _Point(NamedTuple):
     definitions: Mapping[Location, Computation]
     #: The value of each variable at the start of the step, apart from the local ones.
     start: Values
+    #: The node that evaluates it, unless that is the step's own.
+    receiver: str
     #: The elements for which the enclosing quantifiers evaluate the expression.
     elements: tuple[Argument, ...] = ()
     #: The number of enclosing calls.
@@ -88,6 +90,7 @@ class Computation:
     def __init__(self, expr: x.Expr, point: _Point, used_in: Values) -> None:
         self.expr, self._point, self._used_in = expr, point, used_in
         self.span, self.step, self.elements = expr.span, point.step, point.elements
+        self.receiver = point.receiver
 
     @cached_property
     def value(self) -> Shown | None:
@@ -313,11 +316,14 @@ class Computation:
     def find_definition(self, *, must_hold_now: bool = False) -> Computation | None:
         """Return the code of the spec that has computed a local name or a call, if this is one.
 
-        Copies are followed to their source. With `must_hold_now`, outdated code is not.
+        Copies are followed to their source. With `must_hold_now`, outdated code is not. Nor is the
+        code of a synchronous sender, whose names mean other variables.
         """
         found, last = None, self
         while (one := last._look_up()) and not (must_hold_now and one.is_outdated):
             if is_quotable(one.span) and not isinstance(one.expr, x.Lit):
+                if one.step == self.step and one.receiver != self.receiver:
+                    break
                 found = one
             if not (isinstance(one.expr, x.Local) or _is_variable(one.expr)):
                 break
@@ -423,7 +429,8 @@ class Recorder:
             if at is None:
                 continue
             world = make_step_world(self._functions, at.state)
-            one = Computation(at.expr, _Point(step, world, at.names, definitions, start), at.state)
+            point = _Point(step, world, at.names, definitions, start, at.receiver)
+            one = Computation(at.expr, point, at.state)
             if target and not target.variable:
                 bound[target] = one
             elif target and target.variable in self._locals and access.replaces:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from itertools import permutations
+from itertools import compress, permutations
 from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.base.frozen import Node, replace
@@ -117,9 +117,10 @@ class Decisions:
         if is_closed and is_written(e.span) and isinstance(known := simplify(e), x.Lit):
             holds = known.value == is_positive
             overruled = tuple((o.operand, o.value) for o in others[::-1] if o.result != holds)
-            constants = tuple(used.items())
+            deciding = dict(filter(None, map(self._find_constant, _list_deciding(e))))
+            constants = tuple(deciding.items())
             switch = Switch(e, bool(known.value), constants, whole, owner, holds, overruled)
-            return self._mark(e, switch)
+            return self._mark(e, switch) if constants else e
         if not (used and isinstance(e, x.Apply) and e.op in _CONNECTIVES):
             return self._visit(e)  # type: ignore[no-any-return]
         is_positive ^= e.op is Op.NOT
@@ -181,6 +182,21 @@ class Decisions:
             inputs = tuple(pair for part in inside for pair in part.list_inputs())
             overruled.append(Overruled(e.span, value, inputs))
         return replace(reversal, switch=switch, overruled=tuple(overruled), elements=site.elements)
+
+
+def _list_deciding(e: x.Expr) -> Iterator[x.Lit]:
+    """Yield the literals on which the value of a constant expression rests."""
+    parts = list(x.children(e))
+    match e, list(map(simplify, parts)):
+        case x.Lit(), _:
+            yield e
+        case x.Apply(Op.AND | Op.OR | Op.IMPLIES as op), [x.Lit(left), x.Lit(right)]:
+            decides = left == (op is Op.OR), right == (op is not Op.AND)
+            parts = list(compress(parts, decides)) or parts
+        case x.Cond(test, yes, no), [x.Lit(holds), _, _]:
+            parts = [test, yes if holds else no]
+    for part in parts:
+        yield from _list_deciding(part)
 
 
 def reverse_in(system: System, number: int) -> System:

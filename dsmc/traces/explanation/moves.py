@@ -7,8 +7,10 @@ has found, an earlier scan may find another row, and the update is then not the 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from dsmc.ir.system import Purpose, Storage, Variable
+from dsmc.traces.explanation.conflicts import Conflict
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.record.accesses import Location, Tracer
 from dsmc.traces.record.changes import Values
@@ -17,14 +19,33 @@ from dsmc.traces.record.following import Path
 from dsmc.traces.record.locations import read_entry
 
 
-def list_moved_accesses(
-    trace: TraceData, replays: Replays, moved: list[int], path: Path
-) -> set[Location]:
-    """Return the locations that the last of the `moved` steps uses in a run that begins with them.
+class MovedStep(NamedTuple):
+    """The locations that a moved step `uses` and `writes`, and the variables that it finds `changed`."""
 
-    Return none if that step, or another one with an effect outside its thread, reads other values of
-    local names. Leave out those of components if it reads other values of the user's variables, which
-    may be the arguments of its operation.
+    uses: set[Location]
+    writes: set[Location]
+    changed: set[str]
+
+    def has_conflict(self, conflict: Conflict, written: set[str]) -> bool:
+        """Does it still conflict with the step that it has passed, which has `written` some variables?
+
+        If it no longer writes the location, the reason must be what it finds there and in those variables.
+        """
+        location = conflict.location
+        if conflict.late_reads or any(map(location.overlaps, self.writes)):
+            return any(map(location.overlaps, self.uses))
+        is_explained = location.variable in self.changed and self.changed <= written
+        return is_explained and any(map(location.overlaps, self.uses))
+
+
+def follow_moved_step(
+    trace: TraceData, replays: Replays, moved: list[int], path: Path
+) -> MovedStep | None:
+    """Return what the last of the `moved` steps does in a run that begins with them.
+
+    Return None if that step, or another one with an effect outside its thread, reads other values of
+    local names. Leave out the locations of components if it reads other values of the user's variables,
+    which may be the arguments of its operation.
     """
     assert trace.execution is not None
     system, late = trace.execution.system, moved[-1]
@@ -33,13 +54,15 @@ def list_moved_accesses(
         is_operation = number == late or _has_outside_effect(trace.steps[number])
         changed = _list_changed_inputs(trace, number, before)
         if is_operation and any(variable.storage is Storage.LOCAL for variable in changed):
-            return set()
+            return None
     before, after = states[-2:]
     accesses = Tracer(system).list_accesses(path.list_steps()[len(moved) - 1], before, after)
     used = {one for a in accesses for one in (*a.sources, a.target) if one and one.variable}
-    if any(map(_is_users, _list_changed_inputs(trace, late, before))):
-        return {one for one in used if not system.variable(one.variable).is_in_component}
-    return used
+    inputs = list(_list_changed_inputs(trace, late, before))
+    if any(map(_is_users, inputs)):
+        used = {one for one in used if not system.variable(one.variable).is_in_component}
+    visible = {v.name for v in inputs if _is_users(v) or (v.is_in_component and not v.is_hidden)}
+    return MovedStep(used, {one.target for one in accesses if one.target}, visible)
 
 
 def _has_outside_effect(step: Step) -> bool:

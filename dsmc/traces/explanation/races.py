@@ -8,7 +8,7 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from dsmc.traces.explanation.conflicts import Conflict, Footprints
-from dsmc.traces.explanation.moves import list_moved_accesses
+from dsmc.traces.explanation.moves import follow_moved_step
 from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.components import list_failures
@@ -157,18 +157,23 @@ class _Search:
         """Replay the run with the late step, and those that lead to it, before the early one.
 
         They must stay the same operations, and the late one must still use the place of the conflict.
+        Two equal steps have no other order.
         """
         trace, replays, start = self._trace, self._replays, pair.early.number
         moved = self._list_leading(pair.late.number, start)
         if start in moved or not replays.is_enabled(moved[0], start):
             return None
+        assert trace.execution is not None
+        if trace.execution.steps[moved[0] - 1].key == trace.execution.steps[start - 1].key:
+            return None
         rest = (n for n in range(start, trace.length + 1) if n not in moved)
         outcome = replays.run(start, moved, rest)
         if outcome is None or not outcome.is_harmless:
             return None
-        used = list_moved_accesses(trace, replays, moved, outcome.paths[0])
+        step = follow_moved_step(trace, replays, moved, outcome.paths[0])
+        written = {one.variable for one in self._prints.writes[start]}
         conflicts = self._list_explaining(pair, moved)
-        conflicts = [one for one in conflicts if any(map(one.location.overlaps, used))]
+        conflicts = [one for one in conflicts if step and step.has_conflict(one, written)]
         conflict = self._choose_conflict(pair, conflicts)
         return conflict and _Swap(pair, moved, conflict, outcome)
 

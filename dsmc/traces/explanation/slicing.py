@@ -23,6 +23,7 @@ from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import is_inside
 from dsmc.traces.record.data import Change, Step, Thread, TraceData
 from dsmc.traces.record.locations import describe_location, describe_value, locate
+from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.threads import find_node
 
 #: The statements that can neither wait, send nor jump, unless they call something that does.
@@ -370,9 +371,9 @@ def list_accesses(trace: TraceData) -> list[list[Access]]:
     tracer, states = Tracer(run.system), (*trace.states, None)
     found: dict[int, list[Access]] = {0: []}
     for n in (step.number for step in trace.recorded[1:]):
-        found[n] = tracer.list_accesses(
-            run.steps[n - 1], trace.states[n - 1], states[n], run.get_picked(n)
-        )
+        step = run.steps[n - 1]
+        accesses = tracer.list_accesses(step, trace.states[n - 1], states[n], run.get_picked(n))
+        found[n] = list(name_receivers(run.system, step.action.origin, accesses))
     return [found[step.number] for step in trace.steps]
 
 

@@ -57,6 +57,8 @@ class Evaluation(NamedTuple):
     statement: Reading | None = None
     decides: bool = False
     controls: bool = False
+    #: The node that evaluates it, if that is the receiver of a synchronous message of the step.
+    receiver: str = ""
 
 
 class Access(NamedTuple):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from dsmc.base.frozen import Node
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.lower.flow.titles import LONG_BLOCK
 from dsmc.frontend.prelude.library import is_prelude
@@ -15,7 +16,7 @@ from dsmc.ir.system import Construct, Kind, Origin
 from dsmc.traces.record.phrases import Code, Part, Phrase, fill, join, list_parts, quote, select
 
 #: The steps whose titles say what a statement does, instead of quoting it.
-_OUTCOMES = (Construct.LOOP_END, Construct.WAIT, Construct.WAKE)
+_OUTCOMES = (Construct.LOOP_END, Construct.WAKE)
 #: A sentence abbreviates longer code.
 _LONGEST = 70
 
@@ -70,10 +71,28 @@ def quote_statements(block: Block, condition: Span = NOWHERE) -> str:
 def write_expression(e: x.Expr, code: str = "") -> str:
     """Return the `code` of an expression, by default all of it, with the `old( )` that is around it."""
     code = code or write_span(e.span)
-    if not (code and reads_old_state(e)):
+    reads = [part.old for part in x.walk(e) if isinstance(part, x.Global)]
+    if not (code and reads and all(reads)):
         return code
-    has_old = any(isinstance(node, ast.OldValue) for node in list_syntax(e.span))
-    return code if has_old else fill("old({})", code)
+    is_wrapped = any(isinstance(one, ast.OldValue) for one in list_enclosing(e.span))
+    return code if not is_wrapped and _says_old(e.span) else fill("old({})", code)
+
+
+def _says_old(span: Span) -> bool:
+    """Does some code contain `old`, or a name that a `let` has defined by it?"""
+    blocks = (one for one in list_enclosing(span) if isinstance(one, ast.ValueWithLocals))
+    lets = (let for one in blocks for let in one.locals if let.value.span.end <= span.start)
+    past = {let.name.text for let in lets if _says_old(let.value.span)}
+    return any(
+        isinstance(one, ast.OldValue) or (isinstance(one, ast.Name) and one.span.text in past)
+        for one in list_syntax(span)
+    )
+
+
+def list_enclosing(span: Span) -> list[Node]:
+    """Return the syntax that contains a span and is longer, the outermost first."""
+    nodes = list_syntax(span._replace(start=0, end=len(span.source.text)))
+    return [one for one in nodes if is_inside(span, one.span) and one.span != span]
 
 
 def reads_old_state(e: x.Expr) -> bool:
@@ -94,6 +113,8 @@ def write_code(origin: Origin) -> Code:
 
 def write_statement(origin: Origin) -> str:
     """Return the title of a step that is not taken: a test or timed wait without its outcome."""
+    if origin.construct is Construct.WAIT:
+        return write_title(origin, "receive")
     if origin.is_false_edge or origin.construct in _OUTCOMES:
         return write_title(origin, write_span(find_head(origin.span)))
     return write_title(origin)

@@ -86,7 +86,7 @@ class Unfinished(Frozen):
 
 
 class Switch(Frozen):
-    """An `operand` of a `condition` that has a fixed `value`, because it reads only `constants`.
+    """An `operand` of a `condition` that has a fixed `value`, because of some `constants`.
 
     Where it decides, it makes the condition of the `owner`, such as an `if`, equal to `holds`. It then
     overrules the other operands in `overruled`, which are given with their values.

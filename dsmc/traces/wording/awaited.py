@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 
-from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.faults import SLOW
@@ -13,7 +13,8 @@ from dsmc.ir.system import Action, System
 from dsmc.traces.explanation.queues import Queue, list_queues
 from dsmc.traces.explanation.why import Names
 from dsmc.traces.record.changes import list_quorum_counts, read_status
-from dsmc.traces.record.phrases import fill, join, quote
+from dsmc.traces.record.phrases import fill, join, join_with_and, quote
+from dsmc.traces.record.terms import Shown
 
 
 def awaited(system: System, world: World, action: Action, role: t.Role, names: Names) -> str:
@@ -24,9 +25,13 @@ def awaited(system: System, world: World, action: Action, role: t.Role, names: N
     places = [
         _locate(kind, q, outcome) for q in list_queues(system, world, lane) if kind in q.kinds
     ]
-    if lane in _list_receivers(world, action):
-        return f"`{kind}` is in flight, but {outcome}"
-    return join("; ", places) or f"no `{kind}` is in flight"
+    receivers = sorted(set(_list_receivers(system, world, kind)))
+    if lane in receivers:
+        return join("; ", places) or f"`{kind}` is in flight, but {outcome}"
+    own, *others = (Shown(t.NodeId(system.roles), one) for one in (lane, *receivers))
+    if others:
+        return fill("no `{}` is in flight to {}, only to {}", kind, own, join_with_and(others))
+    return f"no `{kind}` is in flight"
 
 
 def _locate(kind: str, queue: Queue, outcome: str) -> str:
@@ -36,15 +41,16 @@ def _locate(kind: str, queue: Queue, outcome: str) -> str:
     return fill("`{}` is stuck behind {}, the head of the queue from {}", kind, head, sender)
 
 
-def _list_receivers(world: World, action: Action) -> list[int]:
-    """Return the lanes to which the bag that an action takes from has messages."""
-    bag = next((p for p in action.params if isinstance(p.type, t.Record)), None)
-    if bag is None or not isinstance(bag.domain, x.Global):
-        return []
-    assert isinstance(bag.type, t.Record)
-    to = t.field_types(bag.type, 0)[1]
-    first = to.first if isinstance(to, t.Role) else 0
-    return [first + one[2] for one in members(bag.domain.type, world.state[bag.domain.name])]
+def _list_receivers(system: System, world: World, kind: str) -> Iterator[int]:
+    """Yield the lanes to which a message of a kind is in flight."""
+    for bag in map(system.variable, system.channels):
+        if bag.subject == kind and isinstance(bag.type, t.Bag):
+            assert isinstance(bag.type.of, t.Record)
+            to = t.field_types(bag.type.of, 0)[1]
+            first = to.first if isinstance(to, t.Role) else 0
+            yield from (first + one[2] for one in members(bag.type, world.state[bag.name]))
+    for lane in range(sum(role.size for role in system.roles)):
+        yield from (lane for queue in list_queues(system, world, lane) if kind in queue.kinds)
 
 
 def count_collected(system: System, world: World, action: Action, names: Names) -> int | None:

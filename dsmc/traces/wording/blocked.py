@@ -26,7 +26,8 @@ from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, equate, join, quote
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import describe_inline
+from dsmc.traces.wording.conditions import describe_inline, join_clauses
+from dsmc.traces.wording.impossible import list_obstacles
 from dsmc.traces.wording.titles import place
 
 #: So many sentences are told; how many more there are is told as well.
@@ -118,7 +119,7 @@ def _explain(system: System, world: World, action: Action) -> Iterator[_Blocked]
                 optional, reason = "", describe_inline(Why(world).explain(wrong[0], names))
             else:
                 optional = explain_optional(system, world, action, names)
-                reason = optional or _explain_enabled(action, names)
+                reason = optional or _explain_enabled(system, world, action, names)
             if not reason:
                 continue  # it waits for nothing that was written: a message that is not there
             node = Phrase(Shown(role, names[origin.node])) if role and origin.node in names else ""
@@ -128,14 +129,14 @@ def _explain(system: System, world: World, action: Action) -> Iterator[_Blocked]
             yield _Blocked(node, join(": ", [node, what]), reason, bool(optional))
 
 
-def _explain_enabled(action: Action, names: Names) -> str:
+def _explain_enabled(system: System, world: World, action: Action, names: Names) -> str:
     """Why an action whose guard holds does not count as a further step."""
     if action.origin.kind is Kind.REQUEST and Variant.SLOW not in action.origin.variants:
         return "it never has to run"
     if wide := [quote(written(p.name)) for p in action.params if p.name not in names]:
         return Phrase("no value of ", join(", ", wide), " lets it run and change the state")
     if any(isinstance(st, s.Require | s.Pick) for st in s.walk(action.body)):
-        return "its body blocks, or would not change the state"
+        return join_clauses(list_obstacles(system, world, action, names))
     return "it would not change the state"
 
 

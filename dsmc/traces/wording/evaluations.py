@@ -48,6 +48,7 @@ _SIGNS = {
     Op.GE: (">=", "<"),
     Op.IN: ("in", "not in"),
 }
+_MAY_BLOCK = ast.AwaitStatement | ast.Require | ast.Pick | ast.Receive | ast.Lock
 _LONGEST_VALUES = 72  # longer values are left out
 _LONGEST_BLOCK = 44  # of a longer block only one statement is quoted
 _LONGEST_SENTENCE = 120  # a longer one gets an ellipsis in place of further clauses
@@ -61,17 +62,23 @@ def add_outcomes(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     outcomes, writer = branches.Outcomes(trace), _Writer()
     lines = defaultdict[int, list[str]](list)
     for number, found in outcomes.by_step.items():
-        lines[number] += map(writer.describe_outcome, found)
+        lines[number] += (_attribute(node, writer.describe_outcome(one)) for node, one in found)
     if isinstance(prop, y.Assertion):
         trace = _add_failure(trace, prop, outcomes, writer)
     for _ in range(DEPTH):
         earlier, writer.earlier = writer.earlier, []
         for name, one in earlier:
-            lines[one.step].append(writer.describe_earlier(name, one, _is_title(trace, one)))
+            line = writer.describe_earlier(name, one, _is_title(trace, one))
+            lines[one.step].append(_attribute(one.receiver, line))
     return trace.with_steps(
         replace(trace.steps[n], branches=tuple(dict.fromkeys(filter(None, found))))
         for n, found in lines.items()
     )
+
+
+def _attribute(receiver: str, line: str) -> str:
+    """Return a line about code, with the node that runs it if that is not the step's own."""
+    return fill("at {}: {}", receiver, line) if receiver and line else line
 
 
 def add_arithmetic(trace: AnyTrace, prop: y.Property) -> AnyTrace:
@@ -97,7 +104,8 @@ def _describe_calculations(
         given = [abbreviate(equate(Name(one.name), one.value)) for one in formula.elements]
         changed = (written(split_qualified(one)[1]) for one in formula.list_changed_variables())
         given += (Phrase("the new ", quote(Name(one))) for one in changed)
-        lines[fill("{} (with {})", text, join(", ", given)) if given else text] = None
+        text = fill("{} (with {})", text, join(", ", given)) if given else text
+        lines[_attribute(formula.receiver, text)] = None
     if (rest := len(lines) - _MOST_CALCULATIONS) > 1:
         return *list(lines)[:_MOST_CALCULATIONS], f"… and {rest} more calculations"
     return tuple(lines)
@@ -196,8 +204,8 @@ class _Writer:
                 )
             case branches.TimedWait(arm, ticks):
                 head = quote(Phrase("timeout after ", write_span(ticks.span)))
-                due = fill("after {} ticks of this wait, {} can run", ticks.value or "", head)
-                return join(" ", [due, _quote_block(arm.body) if arm.body.items else ""])
+                effect = _describe_timeout(arm)
+                return fill("after {} ticks of this wait, {} {}", ticks.value or "", head, effect)
 
     def describe_earlier(self, name: Span, definition: Computation, is_title: bool) -> str:
         """Return how a step has computed a local name that a later one reads."""
@@ -386,6 +394,14 @@ def _describe_if(syntax: ast.IfStatement, holds: bool) -> str:
         return Phrase("goes on to ", _quote_block(syntax.then))
     skipped = branches.find_skipped(syntax, holds)
     return _skip(skipped) if skipped else ""
+
+
+def _describe_timeout(arm: ast.TimeoutArm) -> str:
+    """Say what a timeout does once it is due. A guard, or code that may block, can keep it from running."""
+    guard = fill(" if {} is then true", quote(write_span(arm.when.span))) if arm.when else ""
+    if any(isinstance(one, _MAY_BLOCK) for one in list_syntax(arm.body.span)):
+        return Phrase("is due", guard)
+    return Phrase(join(" ", ["can run", _quote_block(arm.body) if arm.body.items else ""]), guard)
 
 
 def _skip(block: ast.Block) -> str:

@@ -226,9 +226,9 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
     if any(takes_message(step, message) for step in _possible(machine, told.run)):
         instead = "always takes another step" if _acts(told, receiver) else "is not required to"
         return fill("{} could receive it, but {}", receiver.name, instead)
-    return untaken(
-        machine.system, make_world(machine.system, round_[-1]), message, sender.name, receiver.name
-    )
+    worlds = (make_world(machine.system, state) for state in round_)
+    places = dict(zip(_places(told.run), worlds, strict=True))
+    return untaken(machine.system, places, message, sender.name)
 
 
 def _are_apart(message: Message, state: dict[str, Value]) -> bool:

@@ -2,70 +2,95 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Iterator
+from contextlib import suppress
+
+from dsmc.base.source import Span
 from dsmc.ir import stmt as s
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.access import looked_at
+from dsmc.ir.evaluate import World
+from dsmc.ir.execute import Ends
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Action
+from dsmc.ir.system import Action, System
 from dsmc.traces.explanation.why import Fact, Names, Why
-from dsmc.traces.record.code import write_span, write_statement
+from dsmc.traces.record.accesses import Access, Evaluation, Path, Tracer, make_step_world
+from dsmc.traces.record.code import is_quotable, write_span, write_statement
 from dsmc.traces.record.domains import list_domain
-from dsmc.traces.record.phrases import Phrase, join, quote
+from dsmc.traces.record.phrases import Phrase, fill, quote
+from dsmc.traces.record.receivers import name_receivers
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import describe_fact, flatten, join_clauses
 
 
-def impossible(world: World, action: Action, names: Names) -> list[str]:
+class _Blocks(Tracer):
+    """Follows the code of a step. `found` has the paths that end at each `require` or `pick`."""
+
+    def __init__(self, system: System) -> None:
+        super().__init__(system)
+        self.found = defaultdict[tuple[s.Require | s.Pick, Span], list[Path]](list)
+
+    def execute(self, statement: s.Statement, at: Path) -> Ends[Path]:
+        """Also record where a path blocks."""
+        ends = super().execute(statement, at)
+        if isinstance(statement, s.Require | s.Pick):
+            if not (passed := list(ends)):
+                self.found[statement, statement.span].append(at)
+            return iter(passed)
+        return ends
+
+
+def impossible(system: System, world: World, action: Action, names: Names) -> list[str]:
     """Return a sentence for each obstacle of an action."""
-    return list(map(describe_fact, list_obstacles(world, action, names)))
+    return list(map(describe_fact, list_obstacles(system, world, action, names)))
 
 
-def list_obstacles(world: World, action: Action, names: Names) -> list[Fact | str]:
-    """What the code waits for; that it would change nothing, if it waits for nothing."""
-    waits = [st for st in s.walk(action.body) if isinstance(st, s.Require | s.Pick)]
-    if not waits:
-        return [Phrase(quote(write_statement(action.origin)), " would not change the state")]
-    try:
-        found = _first(world, action.body, dict(names))
-    except (RangeError, KeyError):
-        found = []
-    return found or [_somewhere(waits)]
+def list_obstacles(system: System, world: World, action: Action, names: Names) -> list[Fact | str]:
+    """Return where the body of a disabled action blocks, or else that it would change nothing."""
+    blocks, found = _Blocks(system), dict[str, list[Fact | str]]()
+    with suppress(RangeError, KeyError):  # the second: a wide parameter has no value
+        if any(blocks.run(action.body, Path(world.state, names))):
+            return [Phrase(quote(write_statement(action.origin)), " would not change the state")]
+        for (statement, _), paths in blocks.found.items():
+            reasons = [*_explain_block(system, world, action, statement, paths)]
+            found[join_clauses(reasons)] = reasons
+    return [one for reasons in found.values() for one in reasons] or ["its body cannot complete"]
 
 
-def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
-    """What is false before the code has changed anything; nothing if that is not known."""
-    for statement in block:
-        found: list[Fact | str] = []
-        match statement:
-            case s.Let(name, value):
-                names[name] = evaluate(value, world, names)
-                continue
-            case s.Require(condition) if not evaluate(condition, world, names):
-                found = list(flatten(Why(world).explain(condition, names)))
-            case s.Mark() | s.Require():
-                continue
-            case s.Pick() if statement.span.text and _has_no_value(world, statement, names):
-                found = [Phrase(quote(write_span(statement.span)), " has no value to choose")]
-            case s.Choose(branches):
-                each = [_first(world, branch, dict(names)) for branch in branches]
-                distinct = {join_clauses(one): one for one in each}.values()
-                found = [reason for one in distinct for reason in one] if all(each) else []
-            case s.Scoped(_, body):
-                found = _first(world, body, names)
-        return found
-    return []
+def _explain_block(
+    system: System, world: World, action: Action, statement: s.Require | s.Pick, paths: list[Path]
+) -> Iterator[Fact | str]:
+    """Give values only if they are those of the state, and the same on all paths to the statement."""
+    at, is_pick = paths[0], isinstance(statement, s.Pick)
+    tested = s.exprs_of(statement)
+    span = statement.span if is_pick else tested[0].span
+    last = Access(frozenset(), evaluation=Evaluation(tested[0], at.state, at.names))
+    *_, last = name_receivers(system, action.origin, (*at.accesses, last))
+    is_code = bool(span.text) if is_pick else is_quotable(span)
+    assert last.evaluation is not None
+    if last.evaluation.receiver or not is_code:
+        yield from _describe_refusal(at, last.evaluation.receiver)
+    if not is_code:
+        return
+    read = looked_at(tested, system.functions_by_name)
+    is_current = not paths[1:] and all(at.state[name] == world.state[name] for name in read)
+    there = make_step_world(system.functions_by_name, at.state)
+    if is_current and not is_pick:
+        yield from flatten(Why(there).explain(tested[0], {**at.names}))
+    elif is_current and list_domain(tested[0], there, at.names) is not None:
+        yield Phrase(quote(write_span(span)), " has no value to choose")
+    else:
+        yield Phrase("its body blocks on ", quote(write_span(span)))
 
 
-def _has_no_value(world: World, pick: s.Pick, names: Names) -> bool:
-    """Is it certain that a `pick` blocks? The values of a wide one are not tried."""
-    values = list_domain(pick.domain, world, names)
-    return values is not None and not any(
-        evaluate(pick.where, world, {**names, pick.name: value}) for value in values
-    )
-
-
-def _somewhere(waits: list[s.Require | s.Pick]) -> str:
-    """What may be false further on, when the code has changed something."""
-    spans = (st.condition.span if isinstance(st, s.Require) else st.span for st in waits)
-    texts = list(dict.fromkeys(quote(write_span(span)) for span in spans if span.text))
-    if not texts:
-        return "its body cannot complete"
-    return Phrase("its body blocks on ", "one of " if len(texts) > 1 else "", join(", ", texts))
+def _describe_refusal(at: Path, receiver: str) -> Iterator[str]:
+    """Yield the synchronous message at whose receiver a path blocks, if there is one."""
+    sends = [one for one in at.events if one.kind == "send"]
+    for event in reversed(at.events):
+        if event.kind == "receive" and any(one.values == event.values for one in sends):
+            name, message = (
+                Shown(event.types[n], event.values[n], is_named=n == 2) for n in (1, 2)
+            )
+            if receiver == str(name) or (not receiver and event is at.events[-1]):
+                yield fill("{} does not accept the synchronous {}", name, message)
+                return

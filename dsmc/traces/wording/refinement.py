@@ -27,11 +27,12 @@ from dsmc.traces.record.phrases import Contrast, Phrase, StepRef, equate, fill, 
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import (
     describe_binding,
+    describe_fact,
     describe_facts,
     flatten,
     join_clauses,
 )
-from dsmc.traces.wording.impossible import impossible, list_obstacles
+from dsmc.traces.wording.impossible import list_obstacles
 from dsmc.traces.wording.titles import place
 
 #: The number of abstract states that are compared to find the one with the best explanation.
@@ -268,8 +269,8 @@ class _Explainer:
             facts = Why(world).explain(attempt.untested[0], names)
             lines, obstacles = describe_facts(facts), list(flatten(facts))
         else:
-            lines = impossible(world, step.action, names)
-            obstacles = list_obstacles(world, step.action, names)
+            obstacles = list_obstacles(self._system, world, step.action, names)
+            lines = list(map(describe_fact, obstacles))
         name = fill("{} ({})", quote(self._name(step)), where)
         enabled = self._machine.steps_from(self._machine.encode(values)) if further else ()
         if any((one.action.name, one.labels) == (step.action.name, step.labels) for one in enabled):

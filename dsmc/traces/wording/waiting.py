@@ -132,7 +132,7 @@ def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) ->
         holders = join(" and ", dict.fromkeys(list_holders(world, action.body, names)))
         return [Phrase("the lock is held by ", holders)] if holders else []
     if not attempt.false:
-        return [join_clauses(list_obstacles(world, action, names))]
+        return [join_clauses(list_obstacles(system, world, action, names))]
     reasons: list[str] = []
     for condition in attempt.false:
         if (lock := find_lock(condition)) is None:

@@ -14,7 +14,7 @@ from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Operations
 from dsmc.histories.naming.operations import name_anomaly
 from dsmc.histories.verdict import Violated
-from dsmc.ir.system import Observer
+from dsmc.ir.system import Observer, Purpose, Storage
 from dsmc.traces.record.causality import find_between, find_chain, find_future
 from dsmc.traces.record.data import AnyTrace, Bar, Diagnosis, Message, TraceData
 from dsmc.traces.record.events import Story
@@ -74,8 +74,8 @@ def _find_round_trips(trace: TraceData, bar: Bar) -> list[Message]:
 
 
 def _explain_gap(trace: TraceData, update: Bar, read: Bar) -> tuple[tuple[str, ...], list[Message]]:
-    """Where an update went and where a later operation looked, and the messages that would have
-    connected them.
+    """Who can know of an update and where a later operation looked, and the messages that would have
+    connected them. A message need not carry the update, so nothing is said about its content.
     """
     if update.lane is None or read.lane is None or not trace.messages:
         return (), []
@@ -89,12 +89,25 @@ def _explain_gap(trace: TraceData, update: Bar, read: Bar) -> tuple[tuple[str, .
     reached = {m.receiver for m in received if m.receiver != update.lane or m.source == m.receiver}
     if read.lane in {*reached, update.lane} or reached & asked or not (reached or asked or missed):
         return (), missed
+    if _uses_shared_state(trace, update.begun):
+        return (), missed
     writer, reader = trace.lanes[update.lane].name, trace.lanes[read.lane].name
-    went = Phrase("only ", _list_nodes(trace, reached)) if reached else "no other node"
+    informed = reached - {update.lane}
+    went = Phrase("only ", _list_nodes(trace, informed)) if informed else "no other node"
+    is_relayed = not informed <= {m.receiver for m in received if m.source == update.lane}
+    heard = Phrase(went, " heard from ", writer, ", directly or not" * is_relayed)
     looked = Phrase("only ", _list_nodes(trace, asked)) if asked else "no other node"
-    return (
-        fill("{}'s update reached {}, and {} consulted {}.", writer, went, reader, looked),
-    ), missed
+    template = "After {} began its update, {}, and {} consulted {}."
+    return (fill(template, writer, heard, reader, looked),), missed
+
+
+def _uses_shared_state(trace: TraceData, start: int) -> bool:
+    """May news have spread without messages from some step on?"""
+    assert trace.execution is not None
+    variables = Purpose.DECLARED.select(trace.execution.system.variables).values()
+    shared = [v.name for v in variables if v.storage is Storage.SHARED]
+    first, *later = trace.states[max(0, start - 1) :]
+    return any(state[name] != first[name] for state in later for name in shared)
 
 
 def _list_nodes(trace: TraceData, lanes: Iterable[int]) -> str:
