@@ -27,8 +27,8 @@ def conj(*parts: x.Expr) -> x.Expr:
 
 
 def disj(*parts: x.Expr) -> x.Expr:
-    """One of the conditions, of which there is one at least."""
-    return functools.reduce(lambda one, other: apply(Op.OR, one, other), parts)
+    """At least one of the conditions; false if there are none."""
+    return functools.reduce(lambda one, other: apply(Op.OR, one, other), parts or (x.FALSE,))
 
 
 def exists(name: x.Local, domain: x.Expr, body: x.Expr) -> x.Expr:

@@ -109,6 +109,24 @@ def test_a_line_fixes_a_wide_value(spec, name):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("cents", "verdict"), [(500, "possible"), (501, "impossible")])
+def test_a_copy_is_sought_among_several_kinds_of_message(spec, cents, verdict):
+    text = f"""message Pay(cents: 1..1_000_000_000)
+    message Paid
+    role Shop {{
+      var sent: bool = false
+      action sell(cents in 1..1_000_000_000) when not sent {{ sent := true; send Pay(cents) to Bank }}
+      on Paid {{ skip }}
+    }}
+    role Bank {{ on Pay(_) {{ reply Paid }} }}
+    faults {{ duplicate }}
+    scenario s {{
+      Shop.sell(500); duplicate Pay({cents}) from Shop to Bank; Bank on Pay(_); Bank on Pay(_)
+    }}"""
+    assert words(check(load(spec(text))[0], Options(properties=("s",))))["s"] == verdict
+
+
+@pytest.mark.slow
 def test_open_lines_do_not_multiply_the_runs(spec, monkeypatch):
     original = _Play._may_go_on
 
