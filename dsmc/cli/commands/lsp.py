@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import sys
-
 import click
 
 from dsmc.cli.options import or_mistakes
@@ -19,12 +16,11 @@ def serve_lsp() -> None:
     """
     or_mistakes(_require_pygls)
     from dsmc.base.interpreter import raise_interpreter_limits
+    from dsmc.cli.lsp.connection import serve
     from dsmc.cli.lsp.server import server
 
     raise_interpreter_limits()
-    with os.fdopen(os.dup(sys.stdout.fileno()), "wb") as output:  # pygls closes it at `exit`
-        server.start_io(stdout=output)
-    sys.exit(0 if server.is_shut_down else 1)  # as the protocol prescribes
+    serve(server)
 
 
 def _require_pygls() -> None:
