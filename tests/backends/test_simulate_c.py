@@ -19,6 +19,7 @@ from dsmc.analyses.simulation import simulate as simulate_job
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.limits import enforce
 from dsmc.checker.api import compile_job, load
@@ -29,6 +30,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import Law, Scenario, System
 from dsmc.search import api
 from dsmc.search.native import simulation as in_c
+from dsmc.traces.runs.validate import validate
 from tests.support import random_specs, random_systems
 from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of
 from tests.support.processes import heed_interrupts, until, worked
@@ -318,3 +320,21 @@ def test_no_start(spec: Callable[[str], Path]) -> None:
     (job,) = load(spec("spec s\nvar n: 0..1\ninit { require n == 1 }\n"))
     with pytest.raises(Mistakes):
         simulate_job(job, Plan(), engine="c")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "var x: 0..5000 = 0\naction put when x == 0 { pick v in 1..5000; x := v }",
+        "var x: 0..5000 = 0\naction put(v in 1..5000) when x == 0 { x := v }",
+        "var x: 0..5000 in 0..5000",
+    ],
+    ids=["pick", "parameter", "initial value"],
+)
+def test_a_machine_that_samples_wide_choices_gets_the_same_runs(text):
+    text += "\nvar n: 0..2 = 0\naction up when x > 0 and n < 2 { n += 1 }\ninvariant low { n < 2 }"
+    sampled, wanted, plan = build_machine(system_of(text)), frozenset({0}), Plan(runs=1)
+    assert sampled.is_sampled
+    found, expected = in_c.simulate(sampled, wanted, plan), simulate(sampled.exact, wanted, plan)
+    assert (found.decided, found.initial) == (expected.decided, expected.initial)
+    validate(sampled, 0, found.decided[0])

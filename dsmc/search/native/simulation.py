@@ -73,9 +73,11 @@ class _Simulation:
     def __init__(
         self, machine: PythonMachine, wanted: frozenset[int], plan: Plan, watch: Watcher | None
     ) -> None:
-        self._machine, self._wanted, self._plan, self._watch = machine, wanted, plan, watch
+        #: C numbers all initial states and all steps. A machine that samples wide choices has fewer.
+        self._machine = machine.exact
+        self._wanted, self._plan, self._watch = wanted, plan, watch
         self._bounds = Bounds(plan)
-        self._evaluator = Lookout(machine, wanted)
+        self._evaluator = Lookout(self._machine, wanted)
         self._initial: list[State] = []
         #: Both are missing if the simulation stops before the model is compiled.
         self._code: NativeCode | None = None
