@@ -182,6 +182,8 @@ def test_format(text, formatted):
         ("((x << 2) | n)", "D109", "`+`"),
         ("x|4", "D102", "`+`"),
         ("x << 4 + n << 2", "D108", "`(x << 4) + (n << 2)`"),
+        ("x << 1 + x << 2 + x << 3 and x >> 4 - 1 > 0", "D108", "`(x << 1) + (x << 2)` or"),
+        ("x + min(1, x << 2 + 1) << 3", "D108", "`(x << 2) + 1` or"),
         ("10 000", "D102", "`10_000`"),
         ("pow(2, n)", "D201", "`a ** n`"),
         ("x ^ n", "D102", "`**`"),
@@ -208,3 +210,9 @@ def test_a_sign_that_cannot_mislead_gets_no_warning(spec, expression):
 def test_a_power_of_constants_may_be_out_of_range_in_dead_code(spec):
     assert found(spec(HEAD + "action grow { if SIZE < 8 { x := 2 ** SIZE } }")) == ()
     assert [one.code for one in found(spec(HEAD + "action grow { x := 2 ** 8 }"))] == ["D302"]
+
+
+def test_each_expression_reports_its_first_ambiguous_shift():
+    text = f"const A = {' + '.join(['1 << 2'] * 50)}\nconst B = 3 >> 1 - 1"
+    problems = parse(Source("t", text)).problems
+    assert [one.span.text for one in problems] == ["1 << 2 + 1 << 2", "3 >> 1 - 1"]

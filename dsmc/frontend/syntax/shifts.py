@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeGuard
 
 from lark import Token
 
@@ -55,38 +56,59 @@ def _completes_shift(tokens: Sequence[Token], place: int, open_types: int) -> bo
 
 
 def find_ambiguous_shifts(tree: Tree, source: Source) -> Iterator[Diagnostic]:
-    """Yield an error for each shift that C and Go would group differently.
+    """Yield an error for the first shift in each expression that C and Go would group differently.
 
     The grammar groups as Go does, where a shift binds like `*`. In C it binds more loosely than `+`.
     """
+    for expression in filter(_is_binary, _walk(tree, stops_at=_is_binary)):
+        if ambiguous := list(filter(_is_ambiguous, _walk(expression))):
+            first = min(ambiguous, key=lambda node: (node.end, -node.start))
+            yield _report_ambiguity(first, source)
+
+
+def _walk(tree: Tree, stops_at: Callable[[Tree], bool] = lambda _: False) -> Iterator[Tree]:
+    """Yield the nodes of a tree, except those below a node that it `stops_at`."""
+    waiting = [tree]
+    while waiting:
+        yield (node := waiting.pop())
+        if not stops_at(node):
+            waiting += (child for child in node.children if isinstance(child, Tree))
+
+
+def _is_binary(node: Tree) -> bool:
+    return node.rule.startswith("binary")
+
+
+def _is_shift(part: Part) -> TypeGuard[Tree]:
+    return isinstance(part, Tree) and _find_sign(part) in ("<<", ">>")
+
+
+def _is_ambiguous(node: Tree) -> bool:
+    return _find_sign(node) in ("+", "-", "*", "div", "mod") and any(map(_is_shift, node.children))
+
+
+def _report_ambiguity(node: Tree, source: Source) -> Diagnostic:
+    """Return the error for an operator with a shift as an operand, which shows both groupings."""
 
     def quote(first: Part, last: Part) -> str:
         assert isinstance(first, Tree)
         assert isinstance(last, Tree)
         return " ".join(source.text[first.outer_start : last.outer_end].split())
 
-    waiting = [tree]
-    while waiting:
-        node = waiting.pop()
-        waiting += (child for child in node.children if isinstance(child, Tree))
-        if (sign := _find_sign(node)) not in ("+", "-", "*", "div", "mod"):
-            continue
-        left, _, right = node.children
-        if isinstance(left, Tree) and (shift := _find_sign(left)) in ("<<", ">>"):
-            value, _, count = left.children
-            rest = quote(right, right)
-            is_shifted = isinstance(right, Tree) and _find_sign(right) in ("<<", ">>")
-            shift_first = f"({quote(left, left)}) {sign} {f'({rest})' if is_shifted else rest}"
-            shift_last = f"{quote(value, value)} {shift} ({quote(count, right)})"
-        elif isinstance(right, Tree) and (shift := _find_sign(right)) in ("<<", ">>"):
-            value, _, count = right.children
-            shift_first = f"{quote(left, left)} {sign} ({quote(right, right)})"
-            shift_last = f"({quote(left, value)}) {shift} {quote(count, count)}"
-        else:
-            continue
-        message = f"`{shift}` next to `{sign}` needs parentheses"
-        help = f"write `{shift_first}` or `{shift_last}`"
-        yield Diagnostic("D108", message, Span(source, node.start, node.end), help=help)
+    (left, _, right), sign = node.children, _find_sign(node)
+    if _is_shift(left):
+        (value, _, count), shift = left.children, _find_sign(left)
+        rest = quote(right, right)
+        shift_first = f"({quote(left, left)}) {sign} {f'({rest})' if _is_shift(right) else rest}"
+        shift_last = f"{quote(value, value)} {shift} ({quote(count, right)})"
+    else:
+        assert _is_shift(right)
+        (value, _, count), shift = right.children, _find_sign(right)
+        shift_first = f"{quote(left, left)} {sign} ({quote(right, right)})"
+        shift_last = f"({quote(left, value)}) {shift} {quote(count, count)}"
+    message = f"`{shift}` next to `{sign}` needs parentheses"
+    help = f"write `{shift_first}` or `{shift_last}`"
+    return Diagnostic("D108", message, Span(source, node.start, node.end), help=help)
 
 
 def _find_sign(node: Tree) -> str:
