@@ -9,6 +9,7 @@ from dsmc.checker.api import load
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.users import Index
 from dsmc.frontend.syntax.format import format_source
+from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
 from tests.frontend.test_nested_patterns import TYPES, assert_agrees, list_problems
 from tests.support.common import words
 from tests.support.engines import PROVERS, run_engine
@@ -103,6 +104,27 @@ def test_too_many_combinations_are_an_error(tmp_path):
 
     assert list_codes(6) == []
     assert list_codes(40) == ["D419"]
+
+
+MEMBERS = [f"m{number}" for number in range(MAX_COMBINATIONS)]
+MANY = " | ".join(MEMBERS)
+
+
+@pytest.mark.parametrize(
+    ("of", "arms", "problems"),
+    [
+        ("E", f"{MANY} => 0, last => 1", []),
+        ("E", f"{MANY} => 0", [("D313", "the match does not cover `last`")]),
+        ("E", f"{MANY} => 0, m1000 => 1, else => 2", [("D314", "an earlier arm already covers this case")]),
+        ("E", " | ".join(f"E.{one}" for one in MEMBERS) + " => 0, last => 1", []),
+        ("option<E>", f"some({MANY}) => 0, none => 1", [("D313", "the match does not cover `some(last)`")]),
+        ("(bool, E)", f"(true, {MANY}) => 0, (_, {MANY}) => 1, (_, last) => 2", []),
+    ],
+    ids=["complete", "missing", "unreachable", "qualified", "nested", "two arms"],
+)  # fmt: skip
+def test_an_arm_may_have_as_many_members_as_the_limit_says(tmp_path, of, arms, problems):
+    text = f"enum E {{ {', '.join(MEMBERS)}, last }}\nfun f(e: {of}) = match e {{ {arms} }}"
+    assert [(one.code, one.message) for one in list_problems(tmp_path, text)] == problems
 
 
 SENDER = f"""{REPLIES}message M(r: option<Reply>, n: 0..3) OPTION

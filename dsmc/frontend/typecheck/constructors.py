@@ -6,7 +6,8 @@ a constructor is an ordinary value unless it contains `_`, `|` or a name that bi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from functools import lru_cache
 from typing import Any, TypeAlias
 
 from dsmc.base.diagnostics import did_you_mean
@@ -58,19 +59,29 @@ class Leaf(Frozen):
 
 def list_cases(of: Type) -> list[Case]:
     """Return the cases that a pattern can name. Most types have none."""
+    return [Case(name, list_fields(of, n)) for n, name in enumerate(list_case_names(of))]
+
+
+def list_case_names(of: Type) -> Sequence[str]:
+    """Return the names of the cases. For a large enum, this is much cheaper than `list_cases`."""
     match of:
         case t.Enum(_, names):
-            return [Case(name) for name in names]
+            return names
         case t.Record() if not t.element_of(of):  # a large set is stored as a record
-            return [Case(of.generic or of.name, of.fields)]
+            return [of.generic or of.name]
         case t.Option() | t.Tuple() | t.Message():
-            return [Case(name, fields) for name, fields in t.cases(of)]
+            return [name for name, _ in t.cases(of)]
     return []
+
+
+def list_fields(of: Type, case: int) -> tuple[tuple[str, Type], ...]:
+    """Return the names and types of the fields of one case."""
+    return t.cases(of)[case][1] if isinstance(of, t.VARIANTS) else ()
 
 
 def find_case(name: str, of: Type) -> int | None:
     """Return the number of the case with a name, which may be qualified by its enum."""
-    names = [case.name for case in list_cases(of)]
+    names = list_case_names(of)
     qualifier, _, member = name.rpartition(".")
     enum = of.name if isinstance(of, t.Enum | t.Message) else ""
     if name not in names and enum and drop_qualifier(qualifier) == drop_qualifier(enum):
@@ -78,6 +89,7 @@ def find_case(name: str, of: Type) -> int | None:
     return names.index(name) if name in names else None
 
 
+@lru_cache(4096)  # each qualified name in a pattern is compared with every member of its enum
 def drop_qualifier(name: str) -> str:
     """Return a name without the import, instance or enum before it."""
     return written(name).rpartition(".")[2]
@@ -92,7 +104,7 @@ def check(scope: Scope, found: Constructor, of: Type) -> tuple[int, list[Node]] 
     if number is None:
         _report_wrong_case(scope, found, of)
         return None
-    fields = [name for name, _ in list_cases(of)[number].fields]
+    fields = [name for name, _ in list_fields(of, number)]
     given = _order(found, fields)
     if given is None:
         _report_wrong_fields(scope, found, fields, of)
@@ -120,7 +132,7 @@ def _name_arguments(found: Constructor, fields: list[str]) -> dict[str, Node]:
 
 
 def _report_wrong_case(scope: Scope, found: Constructor, of: Type) -> None:
-    name, known = found.name, [case.name for case in list_cases(of)]
+    name, known = found.name, list_case_names(of)
     if isinstance(of, t.Unknown):
         return
     if isinstance(of, t.Message) and name not in (TUPLE, "some", "none"):
@@ -199,7 +211,7 @@ def list_arguments(
     found = _read_expression(scope, value, of, env)
     if found is None or (case := find_case(found.name, of)) is None:
         return None
-    fields = [name for name, _ in list_cases(of)[case].fields]
+    fields = [name for name, _ in list_fields(of, case)]
     given: dict[str, Any] = _name_arguments(found, fields)
     return case, [given.get(field) for field in fields]
 
@@ -231,7 +243,7 @@ def _resembles_case(name: str, of: Type) -> bool:
 def _pair(found: Constructor, of: Type) -> list[tuple[ast.Expr, Type]]:
     """Return each argument with the type of its field, which is unknown if they do not fit."""
     number = find_case(found.name, of)
-    fields = () if number is None else list_cases(of)[number].fields
+    fields = () if number is None else list_fields(of, number)
     given: list[Any] | None = _order(found, [name for name, _ in fields])
     if given is None:
         given = [a.value if isinstance(a, ast.NamedArgument) else a for a in found.arguments]

@@ -12,7 +12,6 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     alternatives,
     constructors,
-    exhaustiveness,
     expressions,
     names,
     operators,
@@ -20,7 +19,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.constructors import Constructor
 from dsmc.frontend.typecheck.conversion import POISON, convert
-from dsmc.frontend.typecheck.exhaustiveness import Shape
+from dsmc.frontend.typecheck.exhaustiveness import Coverage, Shape
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -80,14 +79,14 @@ def arms_of(
     scope: Scope, written: Sequence[ast.Arm | ast.StatementArm], it: x.Local, env: Env, span: Span
 ) -> list[MatchArm]:
     """The arms of a `match` on `it`; missing and repeated cases are reported."""
-    if not constructors.list_cases(it.type):
+    if not constructors.list_case_names(it.type):
         message = "`match` takes an option, an enum, a message, a tuple or a record"
         message += f", not `{t.show(it.type)}`"
         scope.problems.add("D313", span, message, help="use `if` instead")
         return []
     # Released specs follow `some(yes)` and `some(no)` with an `else`, which they once needed.
     is_flat = all(_is_flat(one.pattern) for one in written)
-    found, covered, excluded = [], list[Shape | None](), list[Shape | None]()
+    found, covered, excluded = [], Coverage(it.type), Coverage(it.type)
     help = _COMPLETE
     for number, one in enumerate(written):
         code = one.value if isinstance(one, ast.Arm) else one.body
@@ -100,17 +99,17 @@ def arms_of(
         if checkers[1:] and any(value is POISON for _, _, value in made.bindings):
             continue
         for arm, shape, choice in zip(checkers, shapes, plain, strict=True):
-            if not exhaustiveness.is_covered(shape, excluded, it.type):
+            if not excluded.includes(shape):
                 reachable.append(choice)
             if arm.compares_values:
                 help = f"{_COMPLETE}; {_UNCOUNTED}"
             if arm.is_exact:
-                covered.append(shape)
+                covered.add(shape)
                 if not (is_flat and shape and any(shape.fields)):
-                    excluded.append(shape)
+                    excluded.add(shape)
         _report_unreachable(scope, one.pattern, plain, reachable)
         found.append(made)
-    if len(found) == len(written) and (missing := exhaustiveness.list_missing(covered, it.type)):
+    if len(found) == len(written) and (missing := covered.list_missing()):
         message = f"the match does not cover {', '.join(f'`{case}`' for case in missing)}"
         scope.problems.add("D313", span, message, help=help)
     return found
@@ -218,7 +217,7 @@ class _ArmChecker:
             return None
         case, parts = checked
         self._test_case(value, case)
-        fields, shapes = constructors.list_cases(value.type)[case].fields, []
+        fields, shapes = constructors.list_fields(value.type, case), []
         for index, part in enumerate(parts):
             field = x.Field(value, case, index, fields[index][1])
             # Traces quote an expression by its place, so only a name may lend its place to a field.
@@ -294,4 +293,4 @@ def _find_member(written: ast.Expr, of: Type) -> int | None:
             case = constructors.find_case(f"{enum.text}.{member}", of)
         case _:
             return None
-    return None if case is None or constructors.list_cases(of)[case].fields else case
+    return None if case is None or constructors.list_fields(of, case) else case
