@@ -127,6 +127,20 @@ def test_a_copy_is_sought_among_several_kinds_of_message(spec, cents, verdict):
 
 
 @pytest.mark.slow
+def test_the_line_that_no_run_takes_is_named(spec):
+    text = """role A { var n: 0..1 = 0; on M { skip } }
+    role B {
+      var n: 0..1_000_000_000 = 0
+      action put(v in 1..1_000_000_000) when n == 0 { n := v; send M to A }
+    }
+    message M
+    faults { lose at most 1; crash B at most 1 }
+    scenario s { ...; fault A; expect A.1.n > 0 }"""
+    (result,) = check(load(spec(text))[0], Options(properties=("s",))).results
+    assert "cannot continue with `expect A.1.n > 0`" in result.trace.reasons[0]
+
+
+@pytest.mark.slow
 def test_open_lines_do_not_multiply_the_runs(spec, monkeypatch):
     original = _Play._may_go_on
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.enumeration import may_enumerate
@@ -34,11 +34,16 @@ from dsmc.traces.scenarios.matching import (
     list_beginning_actions,
 )
 
+if TYPE_CHECKING:
+    from dsmc.traces.scenarios.guide import Guidance
+
 CUT_SHORT = "a range error ends some runs that might follow the scenario"
 #: The most states that one `...` adds if wide choices are sampled.
 _SAMPLED_STATES = 1_000
 #: With a route, a line is followed from its states and from so many others.
 _OFF_ROUTE = 100
+#: The most states in which to look for a longer prefix of a script that is proved impossible.
+_UNGUIDED_STATES = 10_000
 
 
 class Enacted(Frozen):
@@ -135,15 +140,29 @@ def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int]
 
     machine = _offer_arguments(system, scenario)
     guidance = find_guidance(machine, scenario)
-    found = _Play(machine, within, guidance.states).enact(scenario)
-    if found.stuck is not None and guidance.doubt:
-        found = _Play(machine, within).enact(scenario)
+    found = _follow_guidance(machine, scenario, guidance, within)
     if found.stuck is None or not guidance.doubt:
         return found
     if may_enumerate(system):
         with suppress(TooManyChoices):
             return _Play(machine.exact, within).enact(scenario)
     return replace(found, complete=False, doubt=guidance.doubt)
+
+
+def _follow_guidance(
+    machine: PythonMachine, scenario: y.Scenario, guidance: Guidance, within: Callable[[int], bool]
+) -> Enacted:
+    """Follow a script along the suggested run, and without it if that run does not fit the lines."""
+    found = _Play(machine, within, guidance.states).enact(scenario)
+    if found.stuck is None:
+        return found
+    if guidance.doubt:
+        return _Play(machine, within).enact(scenario)
+    if found.stuck < guidance.most_lines:  # it is impossible, but perhaps only at a later line
+        other = _Play(machine, lambda n: n <= _UNGUIDED_STATES and within(n)).enact(scenario)
+        if other.stuck is None or other.stuck > found.stuck:
+            return replace(found, first=other.first, steps=other.steps, stuck=other.stuck)
+    return found
 
 
 def _offer_arguments(system: y.System, scenario: y.Scenario) -> PythonMachine:

@@ -48,11 +48,12 @@ _FINAL = (Cause.INTERRUPTED, Cause.TIME_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_
 class Guidance(NamedTuple):
     """The `states` of a run that takes as many lines as possible, without its observers.
 
-    If the script is not proved impossible, `doubt` says why.
+    If the script is not proved impossible, `doubt` says why. Otherwise no run takes more than `most_lines`.
     """
 
     states: list[dict[str, Value]]
     doubt: str
+    most_lines: int = 0
 
 
 def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
@@ -78,7 +79,7 @@ def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
         doubt = "a range error ends some runs that might follow the scenario"
     else:
         doubt = ""
-    return Guidance(states, f"{doubt}")  # as plain text: it is no stop of the check
+    return Guidance(states, f"{doubt}", furthest)  # as plain text: it is no stop of the check
 
 
 def _search(scripted: PythonMachine, goal: Goal) -> SearchResult:
