@@ -1,8 +1,9 @@
-"""Accepts the counts that release 0.4.0 gave, where they differ from today's.
+"""Accepts the counts that earlier releases gave, where they differ from today's.
 
-In that release, a process took a step to test a constant condition with a function, a set or a quantifier.
-An `expect` line may therefore state more states or steps than a check finds now. Such a line is compared
-with a second check, which lowers the spec in the earlier way. Verdicts never come from that check.
+Release 0.6.0 missed some behaviours, and in release 0.4.0 a process took a step to test a constant condition
+with a function, a set or a quantifier. An `expect` line may therefore state other numbers of states or steps
+than a check finds now. Such a line is compared with a further check, which lowers the spec in the earlier
+way. Verdicts never come from that check.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.project import Job
-from dsmc.frontend.variants import derive
+from dsmc.frontend.variants import Rewrite, derive
 
 
 class Comparison(NamedTuple):
@@ -34,15 +35,55 @@ class Comparison(NamedTuple):
     interrupted: bool = False
 
 
+class _Release(NamedTuple):
+    """A release, how it differed from the releases after it, and how to lower a spec as it did."""
+
+    version: str
+    difference: str
+    rewrite: Rewrite
+
+
+#: The newest first.
+_RELEASES = (
+    _Release(
+        "0.6.0",
+        "missed some behaviours of this spec",
+        lambda program: replace(program, keeps_earlier_states=True),
+    ),
+    _Release(
+        "0.4.0",
+        "took a step to test a constant condition",
+        lambda program: replace(program, keeps_earlier_states=True, folds_conditions=False),
+    ),
+)
+
+
 def accept_earlier_counts(job: Job, surprises: Sequence[Surprise], options: Options) -> Comparison:
-    """Remove the surprises about counts that release 0.4.0 gave. A limit makes them unknown."""
+    """Remove the surprises about counts that an earlier release gave. A limit makes them unknown."""
+    found = Comparison(tuple(surprises))
+    later: Rewrite | None = None
+    for release in _RELEASES:
+        if not found.interrupted:
+            step = _accept(job, found.surprises, options, release, later)
+            found, later = step._replace(notes=(*found.notes, *step.notes)), release.rewrite
+    return found
+
+
+def _accept(
+    job: Job,
+    surprises: Sequence[Surprise],
+    options: Options,
+    release: _Release,
+    later: Rewrite | None,
+) -> Comparison:
+    """Do that for one release. `later` gives the lowering with which the counts were last compared."""
     counts = set(map(describe_count, job.expectations))
     miscounts = [one for one in surprises if one.expected in counts and not one.unknown]
     if not miscounts:
         return Comparison(tuple(surprises))
     earlier: Sequence[Surprise] = miscounts
     with catch_stop() as caught, enforce_limits(options.limits), suppress(Mistakes):
-        earlier = _compare_earlier(job, miscounts, options)
+        earlier = _compare_earlier(job, miscounts, options, release.rewrite, later)
     if caught.reason:
         earlier = [replace(one, unknown=True) for one in miscounts]
     unmet, notes = [], []
@@ -51,12 +92,13 @@ def accept_earlier_counts(job: Job, surprises: Sequence[Surprise], options: Opti
         if one not in miscounts or not all(other.unknown for other in against):
             unmet.append(one)
         elif against:
-            found = f"{one.found}, and a limit stopped the comparison with the count of dsmc 0.4.0"
+            stopped = f"a limit stopped the comparison with the count of dsmc {release.version}"
+            found = f"{one.found}, and {stopped}"
             unmet.append(replace(one, found=found, unknown=True))
         else:
             notes.append(
-                f"`expect {one.expected}` is met as dsmc 0.4.0 counted, which took a step to test a"
-                f" constant condition; the result is now {one.found}"
+                f"`expect {one.expected}` is met as dsmc {release.version} counted, which"
+                f" {release.difference}; the result is now {one.found}"
             )
     return Comparison(tuple(unmet), tuple(notes), caught.is_interrupt)
 
@@ -67,12 +109,14 @@ def _is_same_subject(miscount: Surprise, other: Surprise) -> bool:
     return other.expected == miscount.expected or is_of_verdict
 
 
-def _compare_earlier(job: Job, miscounts: list[Surprise], options: Options) -> Sequence[Surprise]:
+def _compare_earlier(
+    job: Job, miscounts: list[Surprise], options: Options, earlier: Rewrite, later: Rewrite | None
+) -> Sequence[Surprise]:
     """Return the surprises of the earlier lowering. It needs no search if it gives the same system."""
     names = tuple(one.property for one in miscounts)
     selected = names if all(names) else options.properties or None
-    variant = derive(job, properties=selected, rewrite=lambda p: replace(p, folds_conditions=False))
-    if variant.system == derive(job, properties=selected).system:
+    variant = derive(job, properties=selected, rewrite=earlier)
+    if variant.system == derive(job, properties=selected, rewrite=later).system:
         return miscounts
     # The expectations stay, because a search gives exact counts only if the job asks for them.
     compiled = ProgramVariant.compile(variant)._replace(job=job)

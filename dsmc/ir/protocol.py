@@ -107,6 +107,8 @@ class RoleAction(Node):
     fairness: Fairness
     timeout: bool
     doc: str = ""
+    #: The node takes it for the server of a component.
+    is_shared: bool = False
 
 
 class Hook(Node):
@@ -244,6 +246,8 @@ class Step(Node):
     doc: str = ""
     key: tuple[str, ...] = ()
     owed: str = ""
+    #: The node takes it for the server of a component, even while it is paused or slow.
+    is_shared: bool = False
 
 
 class Channel(Frozen):
@@ -302,6 +306,14 @@ class Majority(Frozen):
 
     property: str
     servers: tuple[Role, ...]
+
+
+class Recorder(Frozen):
+    """The code has an event of a history for the nodes of a type, whether or not that code can run."""
+
+    history: str
+    method: str
+    nodes: Type
 
 
 class Unselected(Frozen):
@@ -382,6 +394,9 @@ class Program(Frozen):
     handled_messages: tuple[HandledMessage, ...] = ()
     #: False to treat conditions over constants as release 0.4.0 did, whose counts `expect` lines may state.
     folds_conditions: bool = True
+    #: True to leave out the behaviours that release 0.6.0 missed, for the same reason.
+    keeps_earlier_states: bool = False
+    recorders: frozenset[Recorder] = frozenset()
 
     @property
     def error_name(self) -> str:

@@ -1,5 +1,7 @@
 """Faults of nodes, messages, links and statements (faults.md). Time is in `timing.py`."""
 
+from itertools import product
+
 from dsmc.frontend.syntax import ast
 from dsmc.ir import faults as table
 from dsmc.ir.ops import RangeError
@@ -25,7 +27,7 @@ from tests.reference.state import (
     make_fault_step,
     put,
 )
-from tests.reference.values import Seq, as_node, as_nodes, list_elements
+from tests.reference.values import Bag, Map, Seq, Variant, as_node, as_nodes, list_elements
 
 MODIFIERS = ("between steps", "asymmetric", "heals", "forging", "replaying", "from start")
 
@@ -203,14 +205,46 @@ def is_volatile(variable):
     return variable.storage not in ("stable", "buffered", "ghost")  # "var" or "volatile"
 
 
+def list_sequences(value, path=()):
+    """Yield each sequence in a value that no collection holds as an element, with its position."""
+    if isinstance(value, Seq):
+        yield path, value
+    else:
+        for position, part in list_parts(value):
+            yield from list_sequences(part, (*path, position))
+
+
+def list_parts(value):
+    """Return the entries of a map or the fields of a value. A field's position includes its case."""
+    if isinstance(value, Map):
+        return list(value)
+    if not isinstance(value, tuple) or isinstance(value, Bag):
+        return []
+    case = value[0] if isinstance(value, Variant) else None
+    return [((case, index), part) for index, part in enumerate(value)]
+
+
+def put_sequences(value, sequences, path=()):
+    """Return a value with other sequences at the positions that `list_sequences` gives."""
+    if path in sequences:
+        return sequences[path]
+    parts = [(at, put_sequences(part, sequences, (*path, at))) for at, part in list_parts(value)]
+    if not parts:
+        return value
+    return Map(parts) if isinstance(value, Map) else type(value)(part for _, part in parts)
+
+
 def write(state, variable, node, value):
-    """Assign a variable. For a buffered one, keep the values that a crash may leave."""
-    if variable.storage == "buffered" and isinstance(value, Seq):
+    """Assign a variable. For a buffered one, keep the sequences that a crash may leave."""
+    if variable.storage == "buffered":
         slot = variable.durable_slots[node]
         synced, survivors = state.values[slot]
-        if value[: len(synced)] == synced:
-            prefixes = {Seq(value[:end]) for end in range(len(synced), len(value) + 1)}
-            state = state.store(slot, (synced, survivors | prefixes))
+        durable = dict(list_sequences(synced))
+        for path, now in list_sequences(value):
+            if path in durable and now[: len(durable[path])] == durable[path]:
+                ends = range(len(durable[path]), len(now) + 1)
+                survivors |= {(path, Seq(now[:end])) for end in ends}
+        state = state.store(slot, (synced, survivors))
     return state.store(variable.find_slot(node), value)
 
 
@@ -218,7 +252,13 @@ def sync(state, variable, node):
     if variable.storage != "buffered":
         return state
     value = state.values[variable.find_slot(node)]
-    return state.store(variable.durable_slots[node], (value, frozenset([value])))
+    return state.store(variable.durable_slots[node], (value, frozenset(list_sequences(value))))
+
+
+def list_survivors(synced, survivors):
+    """Return the values that a crash may leave of a buffered variable. Its sequences are independent."""
+    each = ([one for one in survivors if one[0] == path] for path, _ in list_sequences(synced))
+    return [put_sequences(synced, dict(chosen)) for chosen in product(*each)]
 
 
 def lose_memory(state, node):
@@ -227,7 +267,7 @@ def lose_memory(state, node):
     for variable in node.group.variables:
         slot = variable.slots[node]
         if variable.storage == "buffered":
-            _, survivors = state.values[variable.durable_slots[node]]
+            survivors = list_survivors(*state.values[variable.durable_slots[node]])
             states = [sync(s.store(slot, v), variable, node) for s in states for v in survivors]
         elif is_volatile(variable):
             states = [one.store(slot, UNSET) for one in states]

@@ -74,6 +74,8 @@ class Run:
         self.letter = None
         self.has_acted = self.has_begun = self.has_failed = False
         self.is_initial = self.throws = self.emits_fault = self.has_left_atomic = False
+        #: Whether the node takes this step for a component.
+        self.is_shared = False
         #: Whether time waits for this step, and whether it involves a slow receiver.
         self.is_urgent = self.is_unfair = False
         #: Whether it is a step of a punctual thread, and not a plain timeout or an interrupt.
@@ -151,7 +153,8 @@ class Run:
         return self
 
     def make_step(self):
-        is_slow = self.is_unfair or (self.node and self.state.of(self.node).is_slow)
+        node = None if self.is_shared else self.node
+        is_slow = self.is_unfair or (node and self.state.of(node).is_slow)
         return Step(
             None if self.has_failed else self.state,
             REQUEST if is_slow and self.kind == WORK else self.kind,

@@ -211,7 +211,7 @@ def list_action_runs(run, action):
         return
     for context in choices:
         arguments = expressions.list_bound(node.binders, context)
-        one = run.fork().note(Event("action", run.node, action, arguments))
+        one = run.fork(is_shared=node.is_shared).note(Event("action", run.node, action, arguments))
         if isinstance(node, ast.Timeout):
             one.oblige(Fairness(run.node, action))
         elif node.fairness in ("fair", "strong fair"):
@@ -230,6 +230,9 @@ def list_action_runs(run, action):
 def list_node_runs(spec, state, node):
     """Yield the complete runs of every step that a node can take."""
     run, role, own = Run(spec, state, node), node.group, state.of(node)
+    if own.status == "up" and own.has_started and own.is_paused:
+        for action in list_shared(role):
+            yield from list_action_runs(run, action)
     if not own.is_running:
         return
     if not own.has_started:
@@ -259,6 +262,30 @@ def list_node_runs(spec, state, node):
             yield from resume(one.oblige(Fairness(node, thread)), thread)
 
 
+def list_shared(role):
+    return [one for one in role.list_routines(ast.Action, ast.Timeout) if one.node.is_shared]
+
+
+def list_unattended_runs(spec, state):
+    """Yield the runs of the shared steps that no node is there to take (design/components.md)."""
+    hosts = defaultdict(list)
+    for node in spec.nodes:
+        for action in list_shared(node.group):
+            hosts[action.name].append((node, action))
+    for pairs in hosts.values():
+        node, action = pairs[0]
+        own = {"self", "others", *(one.node.name.text for one in node.group.variables)}
+        names = {
+            p.ident.text for p in (*walk(action.node), *action.parts) if isinstance(p, ast.Name)
+        }
+        states = [state.of(host) for host, _ in pairs]
+        is_attended = any(one.status == "up" and one.has_started for one in states)
+        if names.isdisjoint(own) and not is_attended and any(one.status != "up" for one in states):
+            yield from (
+                run.fork(cuts=()) for run in list_action_runs(Run(spec, state, node), action)
+            )
+
+
 def list_outcomes(runs):
     """Yield the step of each complete run, and the steps in which a crash interrupts it."""
     for run in runs:
@@ -272,6 +299,7 @@ def list_steps(spec, state):
     runs = [run for node in spec.nodes for run in list_node_runs(spec, state, node)]
     for action in spec.actions:
         runs += list_action_runs(Run(spec, state), action)
+    runs += list_unattended_runs(spec, state)
     steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
     steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
     return list(dict.fromkeys(histories.record_fault(spec, step).classify() for step in steps))

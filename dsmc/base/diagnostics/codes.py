@@ -637,6 +637,12 @@ CODES: dict[str, Page] = {
         _DATABASE + "ghost g: bool\nrole R { process { on commit { g := true } } }",
         _DATABASE + "ghost g: bool\nrole R { process { db.begin(); on commit { g := true } } }",
     ),
+    "D546": Page(
+        "a shared step that waits",
+        "A `shared` action or timeout of a component belongs to its server, which has no threads.",
+        "component C { shared var x: bool\n shared action a { await x } }\nrole R { use c: C }",
+        "component C { shared var x: bool\n shared action a when x { x := false } }\nrole R { use c: C }",
+    ),
     "D530": Page(
         "nothing to replay",
         "A Byzantine node with `replaying` repeats `signed` messages. With `forging`, it can send"

@@ -15,7 +15,7 @@ from dsmc.backends.c.codegen.support import list_expressions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
-from dsmc.checker.run import overflows
+from dsmc.checker.run import overflows, spellings
 from dsmc.checker.run.failed_calls import may_miscount_calls
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
@@ -471,6 +471,31 @@ CORRECTIONS: tuple[Correction, ...] = (
         "after many range errors in the functions of a condition, the C engine let every call fail",
         may_miscount_calls,
         is_in_system=False,
+    ),
+    Correction(
+        "rebound-alternative",
+        "a name that the alternatives of a message pattern bind could change its value",
+        spellings.compares_in_alternatives,
+    ),
+    Correction(
+        "dropped-member",
+        "a false constant could remove a role from the group of a history",
+        spellings.has_idle_member,
+    ),
+    Correction(
+        "nested-log",
+        "unsynced appends never survived in a sequence inside a buffered variable",
+        spellings.has_nested_log,
+    ),
+    Correction(
+        "stalled-server",
+        "a database, queue or topic did nothing while its clients were down or paused",
+        spellings.may_stall_server,
+    ),
+    Correction(
+        "atomic-repetition",
+        "a client that repeats history operations in `atomic` counted as deadlocked",
+        spellings.repeats_atomic_events,
     ),
 )
 

@@ -37,12 +37,14 @@ from dsmc.frontend.lower.network.capping import cap_copies, limit_load
 from dsmc.frontend.lower.processes import processes
 from dsmc.frontend.lower.procs import jumps, procs
 from dsmc.frontend.lower.quorums import quorums
+from dsmc.frontend.lower.recorders import note_recorders
 from dsmc.frontend.lower.refinements import replace_placeholders
 from dsmc.frontend.lower.requests import requests
 from dsmc.frontend.lower.roles import roles
 from dsmc.frontend.lower.scheduling import schedule
 from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.selection import lower_selection
+from dsmc.frontend.lower.shared_steps import detach_shared_steps
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
 from dsmc.frontend.lower.standstill import detect_standstill
@@ -66,8 +68,9 @@ def refinements(program: Program) -> Program:
 
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
-    infer_punctuality,
-    fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes, schedule,
+    infer_punctuality, note_recorders,
+    fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes,
+    detach_shared_steps, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
     in_flight, scratch, enabled, unforce_faults, share_fairness, detect_standstill, cap_copies, limit_load,

@@ -5,10 +5,12 @@ from __future__ import annotations
 from dsmc.base.source import Source, Span
 from dsmc.frontend.guarantees import is_update_request
 from dsmc.frontend.lower.build import node_type
+from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply
+from dsmc.ir.history import REQUEST
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 
@@ -25,6 +27,7 @@ class Clients:
             st for block in _code(program) for st in s.walk(block)
             if isinstance(st, s.Event) and st.history == history
         ]  # fmt: skip
+        self._recorders = list_recorders(program, history)
         requesting = set()
         for block in _code(program):
             for st in s.walk(block):
@@ -41,7 +44,9 @@ class Clients:
     def list_remote(self) -> list[t.Role]:
         """Return the roles that request updates of replicas, but are no replicas themselves."""
         others = [event for event in self.events if not is_update_request(event)]
-        return [role for role in self.roles if not any(_is_by(event, role) for event in others)]
+        written = {one.nodes for one in self._recorders if one.method != REQUEST}
+        roles = (role for role in self.roles if role not in written)
+        return [role for role in roles if not any(_is_by(event, role) for event in others)]
 
     def addresses_sender(self, send: s.Event, node: x.Expr) -> x.Expr:
         """Return the condition that a node is a destination of its own message to a broadcast history."""
@@ -49,11 +54,9 @@ class Clients:
             nodes = t.Set(self.node)
             named = send.args[1] if send.args[1].type == nodes else x.Convert(send.args[1], nodes)
             return apply(Op.IN, node, named)
-        deliveries = [event for event in self.events if event.method == "deliver"]
-        for role in self.roles:
-            if _is_by(send, role) and any(_is_by(event, role) for event in deliveries):
-                return x.TRUE
-        return x.FALSE
+        group = {one.nodes for one in self._recorders if one.method == "deliver"}
+        is_member = any(role in group and _is_by(send, role) for role in self.roles)
+        return x.TRUE if is_member else x.FALSE
 
     def renewing(self) -> list[s.Event]:
         """The events that answer a request in a step that may then begin another one."""

@@ -14,6 +14,7 @@ from dsmc.frontend.lower.build import as_node, evaluate_for_errors
 from dsmc.frontend.lower.clients import Clients
 from dsmc.frontend.lower.convergent import Convergence
 from dsmc.frontend.lower.occurrences import Occurrence, OccurrenceFlags
+from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -44,7 +45,6 @@ class _Histories:
         self._histories = {h.name: h for h in program.histories}
         self._observing: dict[str, list[tuple[Promise, Variable]]] = {}
         self._occasions: dict[str, list[Occasion]] = {}
-        self._taking_part: dict[str, set[t.Role]] = {}
         self._in_the_end: list[Availability | Convergence] = []
         self._occurrences: list[OccurrenceFlags] = []
         for promise in program.promises:
@@ -103,7 +103,10 @@ class _Histories:
     def _members(self, history: str) -> tuple[str, ...]:
         """The nodes that take part: of the role that commits, or of those with events."""
         of = self._histories[history].of
-        roles = self._taking_part.get(history, set()) if of is None else {of}
+        recorders = list_recorders(self._program, history)
+        roles = (
+            {one.nodes for one in recorders if one.method in _BY_MEMBERS} if of is None else {of}
+        )
         nodes = (
             node_name(role, n) for role in self._program.roles if role in roles
             for n in range(role.size)
@@ -160,8 +163,6 @@ class _Histories:
         assert isinstance(event.client, x.Make)
         node, thread = event.client.args
         if isinstance(node.type, t.Role):
-            if event.method in _BY_MEMBERS:
-                self._taking_part.setdefault(event.history, set()).add(node.type)
             node = as_node(self._program, node)
         about = (node, thread, *event.args)
         of_nodes = [name for name, history in self._histories.items() if not history.delegated]

@@ -64,6 +64,8 @@ class OccurrenceFlags:
             return (assign(self._earlier, default(t.parts(self._earlier.type)[1]), node),)
         if event.history != self._history.name:
             return ()
+        if node.type != self._clients.node:  # a top-level action
+            node = default(self._clients.node)
         session = self._clients.place(node, thread) if need.in_session else ()
         earlier = read(self._earlier, *session)
         statements: s.Block = ()

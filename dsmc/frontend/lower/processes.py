@@ -15,6 +15,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Graph, Point
+from dsmc.frontend.lower.flow.repetition import build_recording_test
 from dsmc.frontend.lower.flow.spins import Spins
 from dsmc.frontend.lower.procs import map_all, redirect_returns
 from dsmc.ir import expr as x
@@ -304,11 +305,17 @@ class _Lowered:
         return x.Fold(quantifier, tuple(binders), condition, t.BOOL)
 
     def _asking(self) -> Iterator[x.Expr]:
-        """Where a thread can go round and only tell histories: nothing changes, but it does not wait."""
+        """Yield the conditions under which a thread can repeat a step that records history events."""
         for number, point in enumerate(self._graph.points):
             for edge in self._graph.edges(number):
-                if edge.target == number and _only_tells(edge.body):
-                    yield conj(*self._guards(number, point, edge))
+                if edge.target != number:
+                    continue
+                guards = self._guards(number, point, edge)
+                if _only_tells(edge.body):
+                    yield conj(*guards)
+                elif number != self._idle and _records_unprompted(edge):
+                    reads = {name: self._stores[name].value for name in point.live}
+                    yield conj(*guards, build_recording_test(self._body(edge, point, reads, ())))
 
     def _running(self) -> tuple[x.Expr, ...]:
         """Is the node up, if it may be down? The processes of one that is down are nowhere."""
@@ -459,6 +466,12 @@ def _start_action(step: Step, action: RoleAction) -> Step:
 def _only_tells(body: s.Block) -> bool:
     rest = [statement for statement in body if not s.is_emit(statement)]
     return bool(rest) and all(isinstance(statement, s.Event) for statement in rest)
+
+
+def _records_unprompted(edge: Edge) -> bool:
+    """May a step that needs neither a message nor a fault record a history event?"""
+    has_event = any(isinstance(statement, s.Event) for statement in s.walk(edge.body))
+    return has_event and not (edge.receive or edge.fault)
 
 
 def _threads(program: Program) -> int:

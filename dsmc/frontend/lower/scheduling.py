@@ -38,15 +38,19 @@ def starting_of(role: t.Role) -> Variable:
     return status_of(role, "starting", x.TRUE)
 
 
+def has_start(program: Program, role: t.Role) -> bool:
+    """Return whether a role has a step for `on start`."""
+    return any(step.name == f"{role.name}.{ON_START}" for step in program.steps)
+
+
 def _start_first(program: Program, role: t.Role) -> Program:
     """Run `on start` once, before the node's other steps.
 
     Synchronous handlers do not wait for it, or nodes that greet each other could never start.
     """
-    name = f"{role.name}.{ON_START}"
-    if all(step.name != name for step in program.steps):
+    if not has_start(program, role):
         return program
-    starting = starting_of(role)
+    name, starting = f"{role.name}.{ON_START}", starting_of(role)
     pending = read(starting, me(role))
 
     def constrain(step: Step) -> Step:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.lower.faults.disk import has_log
 from dsmc.frontend.pitfalls.traffic import blocks
 from dsmc.frontend.typecheck.ineffective import report_ineffective
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import LabelTest, Program, RoleCode
@@ -24,8 +24,7 @@ def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]
     lost = {
         v.name: v.storage.value
         for v in program.variables
-        if v.storage is Storage.VOLATILE
-        or (v.storage is Storage.BUFFERED and not isinstance(t.parts(v.type)[1], t.Seq))
+        if v.storage is Storage.VOLATILE or (v.storage is Storage.BUFFERED and not has_log(v.type))
     }
     functions = {function.name: function for function in program.functions}
     others = (*code.start, *blocks(code), *(hook.body for hook in code.on_restart))

@@ -797,6 +797,8 @@ class Action(Node):
     when: Expr | None
     body: Block
     punctuality: tuple[Punctuality, ...] = ()
+    #: Whether it is a `shared` step of a component.
+    is_shared: bool = False
 
 
 class StartCode(Node):
@@ -810,6 +812,8 @@ class Timeout(Node):
     binders: tuple[Binder, ...] = ()
     threads: Expr | None = None
     punctuality: tuple[Punctuality, ...] = ()
+    #: Whether it is a `shared` step of a component.
+    is_shared: bool = False
 
 
 class Deadline(Timeout):

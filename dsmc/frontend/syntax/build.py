@@ -239,6 +239,7 @@ _MAKERS: dict[str, Maker] = {
     ),
     "side": lambda role, *members: ast.Side(role, _many(*members)),
     "shared_member": ast.Shared,
+    "shared_step": lambda step: replace(step, is_shared=True),
     "fault_handler": ast.FaultHandler,
     "assumption": lambda text, when: ast.Assumption(_describe(None, text).at(text.span), when),
     "callback": lambda name, parameters, *rest: ast.Callback(name, parameters or (), *rest),

@@ -18,6 +18,7 @@ from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 
@@ -55,15 +56,26 @@ def merge(scope: Scope, matches: Sequence[Match]) -> Match:
     """Return the match that takes its names from the first of several that fits."""
     names = dict.fromkeys(name for match in matches for name in match.bindings)
     bindings = {name: _merge_name(scope, name, matches) for name in names}
-    return Match(_join([match.condition for match in matches]), bindings)
+    return Match(join([match.condition for match in matches]), bindings)
 
 
-def _join(conditions: Sequence[x.Expr]) -> x.Expr:
+def number(name: str, matches: Sequence[Match]) -> tuple[s.Let, list[Match]]:
+    """Return a `let` of the position of the first match that fits, and the matches in terms of it."""
+    position = x.Local(name, t.Int(0, len(matches) - 1))
+    literals = [x.Lit(n, position.type) for n in range(len(matches))]
+    value: x.Expr = literals[-1]
+    for match, literal in reversed(list(zip(matches[:-1], literals, strict=False))):
+        value = x.Cond(match.condition, literal, value, position.type)
+    pairs = zip(matches, literals, strict=True)
+    return s.Let(name, value), [Match(x.equal(position, n), one.bindings) for one, n in pairs]
+
+
+def join(conditions: Sequence[x.Expr]) -> x.Expr:
     """Return the disjunction as a balanced tree, so that a long one is not deep."""
     if len(conditions) == 1:
         return conditions[0]
     half = (len(conditions) + 1) // 2
-    return x.Apply(Op.OR, (_join(conditions[:half]), _join(conditions[half:])), t.BOOL)
+    return x.Apply(Op.OR, (join(conditions[:half]), join(conditions[half:])), t.BOOL)
 
 
 def _merge_name(scope: Scope, name: str, matches: Sequence[Match]) -> Binding:

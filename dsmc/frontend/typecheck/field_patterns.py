@@ -15,6 +15,7 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
 from dsmc.ir.build import compare
 from dsmc.ir.names import own
 from dsmc.ir.selections import Selection, has_cases, select_part
@@ -48,6 +49,9 @@ class FieldChecker:
         self.fields: list[Part] = []
         self.nested: dict[s.NestedPart, Part] = {}
         self.tests: tuple[x.Expr, ...] = ()
+        #: If the alternatives compare values that can change, this binds the number of the one that fits.
+        #: The names from alternatives then depend on it.
+        self.selection: s.Let | None = None
         self._choices: list[tuple[x.Local, ast.Expr]] = []
 
     def check(self, arguments: Sequence[ast.Expr | None], kind: t.MessageKind) -> None:
@@ -102,11 +106,18 @@ class FieldChecker:
         whole = x.Make(t.Tuple(tuple(part.type for part in parts)), parts)
         pattern = ast.TupleValue(written).at(written[0].span)
         plain = expand(self._scope, pattern, whole.type, self.env, self._is_open)
-        merged = alternatives.merge(self._scope, [self._match(one, parts) for one in plain])
-        self.tests = (merged.condition,)
+        matches = [self._match(one, parts) for one in plain]
+        self.tests = (alternatives.join([match.condition for match in matches]),)
+        if any(match.bindings for match in matches) and self._can_change(self.tests[0]):
+            self.selection, matches = alternatives.number(self._scope.fresh(own("fits")), matches)
+        merged = alternatives.merge(self._scope, matches)
         for name, binding in merged.bindings.items():
             self.env = self.env.bind(name, binding.value)
             self.from_alternatives.append(binding.name)
+
+    def _can_change(self, e: x.Expr) -> bool:
+        mutable = (self._outer.names.get(name, x.TRUE) for name in self._outer.mutable)
+        return reads_state(e) or any(x.free_names(e) & x.free_names(one) for one in mutable)
 
     def _match(
         self, leaves: Sequence[constructors.Leaf], parts: Sequence[x.Expr]

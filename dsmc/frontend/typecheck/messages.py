@@ -122,6 +122,17 @@ class Matched:
         self.env = fields.env
         self.bound = [*sender, *fields.bound]
         self.from_alternatives = fields.from_alternatives
+        self._selection = fields.selection
+
+    def on_arrival(self, e: x.Expr) -> x.Expr:
+        """Complete an expression in the pattern's scope that is evaluated as the message is taken."""
+        let = self._selection
+        return x.substitute(e, {let.name: let.value}) if let else e
+
+    def enclose(self, body: s.Block) -> s.Block:
+        """Complete the code in the pattern's scope, so that its names keep the values that they had."""
+        let = self._selection
+        return (let, *body) if let and let.name in s.find_block_usage(body).free else body
 
     @property
     def sender(self) -> x.Expr:
@@ -300,8 +311,9 @@ def _arm(scope: Scope, arm: ast.MessageArm, frame: Frame) -> s.Arm | None:
     if found is None:
         return None
     inner = replace(frame, env=found.env, sender=found.sender)
-    when = roles.guard(scope, arm.when, found.env)
-    return s.Arm(found.pattern, when, statements.block(scope, arm.body, inner)).at(arm.span)
+    when = found.on_arrival(roles.guard(scope, arm.when, found.env))
+    body = found.enclose(statements.block(scope, arm.body, inner))
+    return s.Arm(found.pattern, when, body).at(arm.span)
 
 
 class Collected:
@@ -310,7 +322,7 @@ class Collected:
     def __init__(self, count: x.Expr, found: Matched, element: x.Expr, name: str, of: Type) -> None:
         self.count = count
         self.pattern = found.pattern
-        self.element = element
+        self.element = found.on_arrival(element)
         self.name = name
         self.type = of
 

@@ -178,8 +178,8 @@ def _handler(scope: Scope, member: ast.Handler, frame: Frame) -> Handler | None:
     if found is None:
         return None
     inner = replace(frame, env=found.env, sender=found.sender)
-    when = guard(scope, member.when, found.env)
-    body = statements.block(scope, member.body, inner)
+    when = found.on_arrival(guard(scope, member.when, found.env))
+    body = found.enclose(statements.block(scope, member.body, inner))
     return Handler(found.pattern, when, body).at(_head(member.span, member.pattern.span))
 
 
@@ -205,7 +205,7 @@ def _action(scope: Scope, member: ast.Action | ast.Timeout, frame: Frame, doc: s
         body = statements.block(scope, member.body, replace(frame, env=env))
         when, fairness = guard(scope, member.when, env), Fairness(member.fairness)
         made = RoleAction(member.name.text, params, when, body, fairness, False, doc)
-    return made.at(_head(member.span, member.name.span))
+    return replace(made, is_shared=member.is_shared).at(_head(member.span, member.name.span))
 
 
 def parameters(
@@ -240,6 +240,10 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
         written = ast.Receive((arm.at(_head(member.span, trigger.pattern.span)),)).at(member.span)
         body, action = statements.statement(scope, written, frame)[0], None
     else:
+        if trigger.is_shared:
+            message = "a `shared` action or timeout must be one step"
+            help = "remove its thread count, and the statements and calls that wait"
+            scope.problems.add("D546", trigger.name.span, message, help=help)
         action = _action(scope, trigger, frame, doc)
         body = _run_action(scope, action, trigger, member.body, frame)
     due = guard(scope, member.is_due, env) if member.is_due else x.FALSE

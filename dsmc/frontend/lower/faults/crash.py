@@ -117,7 +117,7 @@ class _Crashing:
         self._up = up_of(role)
         self._tried = Tried(role, program.variables)
         self._gone = status_of(role, "gone")
-        self._disk = Disk(role, program.variables, self._fresh)
+        self._disk = Disk(role, program, self._fresh)
 
     # ------------------------------------------------------------ the program
 

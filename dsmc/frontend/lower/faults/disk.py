@@ -2,29 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, read
+from dsmc.ir.build import apply, assign, conj, get, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, Start, Storage, Variable
 
-#: The kind of the mark after an assignment to a buffered sequence.
+#: The kind of the mark after an assignment to a sequence in a buffered variable.
 _OVERWRITTEN = own("overwritten")
 
 
 class Disk:
     """The buffered variables of a role, and for each what would be left of it: `x.synced`."""
 
-    def __init__(self, role: t.Role, variables: Sequence[Variable], fresh: Fresh) -> None:
+    def __init__(self, role: t.Role, program: Program, fresh: Fresh) -> None:
         self._role = role
         self._fresh = fresh
-        mine = [v for v in variables if v.owner == role and v.storage is Storage.BUFFERED]
+        self._has_nested_logs = not program.keeps_earlier_states
+        mine = [v for v in program.variables if v.owner == role and v.storage is Storage.BUFFERED]
         self._buffered = {v.name: (v, _synced(v)) for v in mine}
 
     @property
@@ -42,10 +44,59 @@ class Disk:
         """A buffered variable keeps what was synced; a sequence perhaps some of what was appended."""
         now, kept = read(variable, node), read(synced, node)
         if not isinstance(now.type, t.Seq):
-            return (assign(variable, kept, node),)
+            appended = self._keep_appended(_place(synced, node), now, None)
+            return (*appended, assign(variable, kept, node))
         is_longer, choice, cut = self._pick_written(now, kept)
         keep = (choice, assign(variable, cut, node), assign(synced, cut, node))
         return (s.If(is_longer, keep, (assign(variable, kept, node),)),)
+
+    def _may_keep_appends(self, of: t.Type) -> bool:
+        return has_log(of) if self._has_nested_logs else isinstance(of, t.Seq)
+
+    def _keep_appended(self, disk: s.Place, written: x.Expr, after: x.Expr | None) -> s.Block:
+        """Choose for each sequence on the disk how many of its appended entries have reached it.
+
+        `after` is the value that has replaced `written`, if any. A sequence that it extends needs no
+        choice yet.
+        """
+        if not self._may_keep_appends(of := disk.type):
+            return ()
+        if isinstance(of, t.Seq):
+            is_longer, choice, cut = self._pick_written(written, disk.value)
+            is_removed = x.TRUE if after is None else x.negation(_extends(after, written))
+            return (s.If(conj(is_longer, is_removed), (choice, s.Assign(disk, cut))),)
+        if isinstance(of, t.Map):
+            key = x.Local(f"key{self._fresh.suffix()}", of.key)
+            entry = replace(disk, path=(*disk.path, s.Key(key)))
+            each = self._keep_appended(entry, get(written, key), after and get(after, key))
+            return (s.For(key.name, of.key, x.whole(of.key), each),)
+        return tuple(self._keep_in_cases(disk, written, after))
+
+    def _keep_in_cases(
+        self, disk: s.Place, written: x.Expr, after: x.Expr | None
+    ) -> Iterator[s.Statement]:
+        """Do the same for the fields of a variant. Only a case that is on the disk can grow there."""
+        of = disk.type
+        assert isinstance(of, t.VARIANTS)
+
+        def keep_fields(case: int, later: x.Expr | None) -> s.Block:
+            made: s.Block = ()
+            for index, field in enumerate(t.field_types(of, case)):
+                part = replace(disk, path=(*disk.path, s.Part(index, case)))
+                value = x.Field(written, case, index, field)
+                made += self._keep_appended(
+                    part, value, later and x.Field(later, case, index, field)
+                )
+            return made
+
+        if isinstance(of, t.Tuple | t.Record):
+            yield from keep_fields(0, after)
+            return
+        for case in range(len(t.cases(of))):
+            if body := keep_fields(case, None):
+                if after is not None:
+                    body = (s.If(x.IsCase(after, case), keep_fields(case, after), body),)
+                yield s.If(conj(x.IsCase(disk.value, case), x.IsCase(written, case)), body)
 
     def _pick_written(self, now: x.Expr, kept: x.Expr) -> tuple[x.Expr, s.Pick, x.Expr]:
         """Return whether a sequence extends `kept`, the choice of a prefix in between, and that prefix."""
@@ -67,7 +118,8 @@ class Disk:
             ):
                 return s.map_parts(statement, lambda e: e, self.mark_overwrites)
             whole = replace(statement.place, path=statement.place.path[:1])
-            if not isinstance(whole.type, t.Seq) or _appends(statement.value, whole.value):
+            has_sequence = all(self._may_keep_appends(one.type) for one in (whole, statement.place))
+            if not has_sequence or _appends(statement.value, statement.place.value):
                 return statement
             old, (node,) = x.Local(f"old{self._fresh.suffix()}", whole.type), whole.path
             assert isinstance(node, s.Key)
@@ -76,12 +128,10 @@ class Disk:
 
         return tuple(map(visit, block))
 
-    def _flush(self, name: str, node: x.Expr, old: x.Expr) -> s.Statement:
+    def _flush(self, name: str, node: x.Expr, old: x.Expr) -> s.Block:
         """Appended entries may have reached the disk before they are removed. Choose now how many did."""
         variable, synced = self._buffered[name]
-        is_longer, choice, cut = self._pick_written(old, read(synced, node))
-        is_removed = x.negation(_extends(read(variable, node), old))
-        return s.If(conj(is_longer, is_removed), (choice, assign(synced, cut, node)))
+        return self._keep_appended(_place(synced, node), old, read(variable, node))
 
     def syncing(self, block: s.Block) -> s.Block:
         """The block with `Sync` of this role's variables, and their marked overwrites, carried out."""
@@ -93,10 +143,21 @@ class Disk:
                     now = read(variable, statement.node)
                     found.append(assign(synced, now, statement.node))
             elif isinstance(statement, s.Mark) and statement.kind == _OVERWRITTEN:
-                found.append(self._flush(statement.text, *statement.args))
+                found += self._flush(statement.text, *statement.args)
             else:
                 found.append(s.map_parts(statement, lambda e: e, self.syncing))
         return tuple(found)
+
+
+def has_log(of: t.Type) -> bool:
+    """Return whether a type is a sequence, or has one in a field or under a key, at any depth."""
+    if isinstance(of, t.Map):
+        return has_log(of.value)
+    return isinstance(of, t.Seq) or (isinstance(of, t.VARIANTS) and any(map(has_log, t.parts(of))))
+
+
+def _place(variable: Variable, node: x.Expr) -> s.Place:
+    return s.Place(x.Global(variable.name, variable.type), (s.Key(node),))
 
 
 def _synced(variable: Variable) -> Variable:

@@ -30,7 +30,7 @@ def _pause_role(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     is_paused, nodes = read(paused, me(role)), (all_nodes(role),)
     steps = tuple(
         restrict(st, x.negation(is_paused), program)
-        if st.origin.role == role.name and st.origin.fault != MISCONFIGURE
+        if st.origin.role == role.name and st.origin.fault != MISCONFIGURE and not st.is_shared
         else st
         for st in program.steps
     )

@@ -51,7 +51,7 @@ def _of(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     steps: list[Step] = []
     for step in program.steps:
         network = step.receive and program.message(step.receive.kind).network
-        if (step.origin.role, step.origin.node) != (role.name, SELF):
+        if (step.origin.role, step.origin.node) != (role.name, SELF) or step.is_shared:
             steps.append(step)
         elif network is NetworkKind.SYNCHRONOUS:
             record = s.If(is_slow, (assign(_WAITED, x.TRUE),))

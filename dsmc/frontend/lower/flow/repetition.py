@@ -1,0 +1,53 @@
+"""Finds when a thread that loops on one step records history events there, and so is not deadlocked."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from itertools import count
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.source import NOWHERE
+from dsmc.frontend.lower.enabled import Precondition, block_faults
+from dsmc.frontend.lower.procs import append_to_exits
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import default
+from dsmc.ir.names import own
+
+_RECORDED = x.Global(own("recorded"), t.BOOL)
+
+
+def build_recording_test(body: s.Block) -> x.Expr:
+    """Return the condition that a step can record an event and end, without a fault or a send.
+
+    It is false if that depends on a loop which `Precondition` cannot analyse.
+    """
+    writes = (one for one in s.walk(body) if isinstance(one, s.SetLocal))
+    # `Precondition` follows the assignments of variables only, so these stand in for mutable locals.
+    stand_ins = {one.name: x.Global(own(f"local {one.name}"), one.type) for one in writes}
+
+    def translate(block: s.Block) -> s.Block:
+        return tuple(made for statement in block for made in translate_statement(statement))
+
+    def translate_statement(statement: s.Statement) -> s.Block:
+        match statement:
+            case s.Atomic(inner):
+                return translate(inner)
+            case s.Event():
+                return (s.Assign(s.Place(_RECORDED), x.TRUE),)
+            case s.SetLocal(name, _, value):
+                return (s.Assign(s.Place(stand_ins[name]), value),)
+            case s.Send() | s.Broadcast():
+                return (s.Require(x.FALSE),)
+        return (s.map_parts(statement, lambda e: e, translate),)
+
+    def initialise(e: x.Expr) -> x.Expr:
+        is_added = e == _RECORDED or e in stand_ins.values()
+        return default(e.type) if is_added else x.map_children(initialise, e)
+
+    code = s.substitute_in(translate(block_faults(body)), stand_ins)
+    with suppress(Mistakes):
+        code = append_to_exits(code, (s.Require(_RECORDED),))
+        return initialise(Precondition(NOWHERE, count(1)).of_body(code))
+    return x.FALSE
