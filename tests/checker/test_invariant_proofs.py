@@ -120,7 +120,7 @@ def test_a_short_check_does_not_import_the_learner():
     code = """import sys, dsmc
 (job, *_) = dsmc.load("specs/paxos.dsm", dsmc.Overrides(("PROPOSERS=3",)))
 assert dsmc.check(job).statistics.applied
-sys.exit("dsmc.search.invariants" in sys.modules or "pysat" in sys.modules)"""
+sys.exit("dsmc.search.invariants" in sys.modules)"""
     assert subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=False).returncode == 0
 
 

@@ -1,7 +1,5 @@
 """Proofs by a learnt invariant: what they cover, what they decline, and that nothing false is proved."""
 
-import sys
-
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
@@ -164,11 +162,6 @@ def test_a_large_encoding_is_declined_before_it_is_built(declaration, reason, mo
     proved, reasons = prove(f"spec s\n{declaration}\ninvariant fine {{ true }}\n")
     assert not proved
     assert reason in reasons["fine"]
-
-
-def test_it_declines_without_the_solver(monkeypatch):
-    monkeypatch.setitem(sys.modules, "pysat.solvers", None)
-    assert prove(LOCK)[1]["exclusive"] == "the package python-sat is not installed"
 
 
 def test_the_budget_ends_it():

@@ -167,7 +167,7 @@ class _Attempt:
         vocabulary = Vocabulary(system.variables, longest)
         renamings = list_generators(vocabulary, prepared.group)
         sampler = Sampler(stepper, vocabulary)
-        with closing(Circuit(len(vocabulary.atoms))) as circuit:
+        with closing(Circuit(len(vocabulary.atoms), sampler.initial[0].row)) as circuit:
             with _require_within(self._work, _NO_INVARIANT):
                 learner = Learner(encoding, vocabulary, circuit, sampler, renamings)
             self._learn(learner, encoding, sampler)

@@ -69,8 +69,6 @@ class Learner:
         self.refuted = 0
         #: Whether all samples are known to be reachable.
         self._is_exact = True
-        first = sampler.initial[0]
-        circuit.prefer(n if first.row >> n & 1 else -n for n in vocabulary.atoms)
 
     @property
     def tried(self) -> int:
