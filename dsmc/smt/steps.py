@@ -120,11 +120,16 @@ class Steps:
     # ------------------------------------------------------------ statements
 
     def _block(self, block: s.Block, ways: list[Way]) -> list[Way]:
+        bound: dict[str, Type] = {}
         for statement in block:
+            if isinstance(statement, s.Let):
+                bound[statement.name] = statement.value.type
+            elif isinstance(statement, s.Pick):
+                bound[statement.name] = statement.type
             going = [way for way in ways if way.leaving is None]
             left = [way for way in ways if way.leaving is not None]
             found = [after for way in going for after in self._statement(statement, way)]
-            ways = self._joined(_matter((*left, *found)))
+            ways = self._joined(_matter((*left, *found)), bound)
         return ways
 
     def _scoped(self, block: s.Block, way: Way) -> list[Way]:
@@ -250,22 +255,26 @@ class Steps:
 
     # ------------------------------------------------------------ where ways meet
 
-    def _joined(self, ways: list[Way]) -> list[Way]:
-        """Ways that only differ in conditions as one."""
+    def _joined(self, ways: list[Way], bound: Mapping[str, Type] = {}) -> list[Way]:
+        """Join the ways that only differ in conditions. `bound` has the names on which they may differ."""
         found: dict[tuple[object, ...], Way] = {}
         for way in ways:
             key = (way.choices, way.leaving, way.picks)
-            found[key] = self._either(found[key], way) if key in found else way
+            found[key] = self._either(found[key], way, bound) if key in found else way
             if len(found) > _MOST_WAYS:
                 raise Unsupported(f"a step with more than {_MOST_WAYS} combinations of choices")
         return list(found.values())
 
-    def _either(self, a: Way, b: Way) -> Way:
+    def _either(self, a: Way, b: Way, bound: Mapping[str, Type]) -> Way:
         state = {
             name: v.chosen(self._types[name], a.path, ours, b.state[name])
             for name, ours in a.state.items()
         }
         names = {name: ours for name, ours in a.names.items() if b.names.get(name) is ours}
+        if a.leaving is None:  # otherwise it may have skipped a binding, and uses no name again
+            for name, of in bound.items():
+                if name in a.names and name in b.names:  # `HavocSteps` forgets some
+                    names[name] = v.chosen(of, a.path, a.names[name], b.names[name])
         path, error = sc.either((a.path, b.path)), sc.either((a.error, b.error))
         failed, picked = _both(a.failed, b.failed), _both(a.picked, b.picked)
         return Way(state, names, path, a.choices, a.picks, a.leaving, error, failed, picked)

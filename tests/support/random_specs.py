@@ -249,7 +249,7 @@ class Drawing:
         return "{ " + "; ".join(lines) + " }"
 
     def statement(self, variables: dict[str, str], depth: int) -> str:
-        form = self.draw(st.integers(0, 11 if depth > 0 else 4))
+        form = self.draw(st.integers(0, 12 if depth > 0 else 4))
         name = self.draw(st.sampled_from(sorted(variables)))
         kind = variables[name]
         match form:
@@ -272,8 +272,24 @@ class Drawing:
                 return self.let(depth)
             case 10:
                 return f"assert {self.expr('bool', 1)}"
+            case 11:
+                return self.between_choices(variables, name)
             case _:
                 return "return" if self.draw(st.booleans()) else "skip"
+
+    def between_choices(self, variables: dict[str, str], target: str) -> str:
+        """Bind a name between two choices that only some states reach, and use it afterwards."""
+        kind, name = variables[target], self.fresh()
+
+        def choose_if() -> str:
+            first, second = (f"{target} := {self.expr(kind, 0)}" for _ in range(2))
+            either = f"either {{ {first} }} or {{ {second} }}"
+            pick = f"pick {self.fresh()} in 0..1; {first}"
+            varying = self.pick(*variables)
+            test = f"{varying} {self.pick('==', '!=')} {self.literal(variables[varying])}"
+            return f"if {test} {{ {self.pick(either, pick)} }}"
+
+        return f"{choose_if()}; let {name} = {target}; {choose_if()}; {target} := {name}"
 
     def part(self, name: str, kind: str) -> str:
         match kind:
