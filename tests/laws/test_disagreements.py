@@ -34,7 +34,7 @@ CASES = [
     ("unused-variant", "some_arms"),
     ("unused-message", "overloaded"),
     ("unused-variable", "overloaded"),
-    ("idle-role", "overloaded"),
+    ("respelling", "overloaded"),
     ("named-import", "overloaded"),
     ("order", "mutate_pin"),
     ("match", "variant_false_alarm"),

@@ -14,12 +14,14 @@ from dsmc.frontend.syntax.parser import parse
 from tests.support import generator
 from tests.support.common import MODELS, ROOT
 from tests.support.generator.shapes.amounts import write_spec
+from tests.support.generator.shapes.designs import write_design
 from tests.support.laws.extras import add_extras
 from tests.support.laws.subject import Spec, count_states
 from tests.support.meaning import tiny
 
 SIZES = Path(__file__).with_name("sizes.txt")
 _STORED = ROOT / "tests" / "data" / "laws"
+ORIGINS = ("shipped", "stored", "generated")
 _WITH_EXTRAS = 0.7
 _GENERATED_STATES = 300
 #: The shapes for laws that hardly ever apply to other specs, by the last two digits of a seed.
@@ -84,6 +86,13 @@ def list_files():
     return shipped | {str(path.relative_to(_STORED).with_suffix("")): path for path in stored}
 
 
+def find_origin(spec):
+    """Return which of the `ORIGINS` a spec has. A file that the command is given counts as stored."""
+    if spec.name.startswith("seed "):
+        return "generated"
+    return "shipped" if spec.name.startswith("models/") else "stored"
+
+
 def list_small_specs(name):
     """Return the models of a file of the corpus at small sizes. Those that become equal count once."""
     sizes, specs = read_sizes(), {}
@@ -121,11 +130,14 @@ def _name_setting(item):
 
 
 def generate(seed):
-    """Return the spec of a seed: of ten, one is a protocol, one has amounts, and the others are tiny.
+    """Return the spec of a seed: of ten, one is a protocol, one has amounts, and seven are tiny.
 
-    A few have a rare shape instead. Most get extras. Invalid or large drafts are drawn again.
+    The tenth is one of the `designs`, which is complete as it is. Of the others, a few have a rare shape
+    instead, and most get extras. Invalid or large drafts are drawn again.
     """
     rng = Random(f"laws {seed}")
+    if seed % 10 == 7:
+        return Spec(f"seed {seed}", write_design(rng))
     while True:
         text = _write_draft(seed, rng)
         if "std/" not in text and rng.random() < _WITH_EXTRAS:  # components are slow to compile

@@ -17,12 +17,17 @@ class Law:
     An exception counts as a difference. A run fails if the law skips more than the share `max_skipped`
     of its comparisons. `rate` is the chance that a sampled run tries it on a tiny spec. A larger spec
     divides the chance by its cost, so a rate above 1 favours a law that seldom applies.
+
+    `rules` are the parts of the law that its outcomes name. A run counts the specs for each. If no law
+    of a run `reads_traces`, its checks record none.
     """
 
     name: str
     apply: Callable
     max_skipped: float = 0.2
     rate: float = 1.0
+    rules: tuple[str, ...] = ()
+    reads_traces: bool = True
 
 
 def differ(kind, detail):

@@ -17,7 +17,7 @@ from tests.support.meaning.outcome import describe_rejection
 _SEVERITY = ("holds", "unknown", "violated")
 
 
-def _join_assertions(verdicts):
+def join_assertions(verdicts):
     """Assertions are named after their lines, which a rewrite moves."""
     joined = {}
     for name, verdict in verdicts.items():
@@ -46,12 +46,12 @@ def keep_verdicts(rewrite, *, may_reject=False):
         if text is None:
             return
         try:
-            found = _join_assertions(list_verdicts(subject.check(text)))
+            found = join_assertions(list_verdicts(subject.check(text)))
         except Mistakes as mistakes:
             reason, change = describe_rejection(mistakes), _describe_change(subject.text, text)
             yield skip(reason) if may_reject else differ("rejected", f"{reason} {change}")
             return
-        expected = _join_assertions(subject.verdicts)
+        expected = join_assertions(subject.verdicts)
         if may_reject and found != expected:
             warnings = _list_ambiguities(subject.load(text)) - _list_ambiguities(subject.job)
             if warnings:
@@ -81,8 +81,8 @@ def import_by_name(subject, _):
             found[prop.replace(f"{name}.", "")] = verdict
             for history in program_of(subject.job).histories:  # it is named if there are several
                 found.setdefault(prop.replace(f"_{name}.{history.name}", ""), verdict)
-        expected = _join_assertions(subject.verdicts)
-        yield from compare_verdicts(expected, _join_assertions(found), f"in the import `{name}`")
+        expected = join_assertions(subject.verdicts)
+        yield from compare_verdicts(expected, join_assertions(found), f"in the import `{name}`")
 
 
 LAWS = (
@@ -90,7 +90,6 @@ LAWS = (
     Law("unused-variant", keep_verdicts(additions.add_member_with_field), rate=0.6),
     Law("unused-message", keep_verdicts(additions.add_message), rate=0.04),
     Law("unused-variable", keep_verdicts(additions.add_variable), rate=0.04),
-    Law("idle-role", keep_verdicts(additions.add_idle_role), rate=0.04),
     Law("named-import", import_by_name, rate=0.06),
     Law("order", keep_verdicts(rewrites.shuffle_declarations), rate=0.06),
     Law("match", keep_verdicts(patterns.rewrite_match, may_reject=True), rate=0.5),

@@ -9,6 +9,7 @@ import tempfile
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
+from unittest import mock
 
 from click.testing import CliRunner
 
@@ -17,6 +18,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, compile_job, program_of
 from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.verdicts import Evidence
 from dsmc.cli import main
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.sampling import list_nearest
@@ -132,6 +134,20 @@ class Subject:
 def open_subject(spec):
     with tempfile.TemporaryDirectory(prefix="dsmc-laws-") as name:
         yield Subject(spec, Path(name))
+
+
+@contextmanager
+def omit_explanations():
+    """Let plain checks validate their runs, but neither record them nor ask if a guarantee is vacuous."""
+
+    def judge(evidence, number, *_):
+        return evidence.judge_unexplained(number)
+
+    with (
+        mock.patch.object(Evidence, "_describe_run", judge),
+        mock.patch("dsmc.checker.api.find_vacuous_guarantees", None),
+    ):
+        yield
 
 
 def count_states(spec, most):

@@ -23,6 +23,7 @@ from tests.support.laws import (
     waits,
     widths,
 )
+from tests.support.laws.respelling import comparison as respelling
 
 _MODULES = (
     asking,
@@ -39,6 +40,7 @@ _MODULES = (
     ghosts,
     guarantees,
     invariants,
+    respelling,
     rewriting,
     scenarios,
     spellings,

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
+from tests.support.laws.corpus import ORIGINS, find_origin
 from tests.support.laws.trial import BASELINE
 
 #: The largest share of specs that may be invalid or undecided.
 _MAX_UNUSABLE = 0.1
+_ANY_RULE = "any"
 
 
 @dataclass
@@ -18,6 +20,8 @@ class Count:
     differed: int = 0
     skipped: Counter = field(default_factory=Counter)
     seconds: float = 0.0
+    #: For each rule of the law, the specs on which it agreed, by their origin.
+    rules: dict[str, Counter] = field(default_factory=lambda: defaultdict(Counter))
 
     @property
     def compared(self):
@@ -28,12 +32,17 @@ class Tally:
     def __init__(self, laws):
         self._limits = {BASELINE: _MAX_UNUSABLE} | {law.name: law.max_skipped for law in laws}
         self.counts = {name: Count() for name in self._limits}
+        for law in laws:
+            self.counts[law.name].rules.update((rule, Counter()) for rule in law.rules)
 
     def add(self, trial):
         for name, outcomes in trial.outcomes.items():
             count = self.counts[name]
             count.specs += bool(outcomes)
             count.seconds += trial.seconds[name]
+            if count.rules and (agreed := [outcome for outcome in outcomes if outcome.agrees]):
+                for rule in {_ANY_RULE}.union(*(outcome.rules for outcome in agreed)):
+                    count.rules[rule][find_origin(trial.spec)] += 1
             for outcome in outcomes:
                 if outcome.differences:
                     count.differed += 1
@@ -63,4 +72,8 @@ class Tally:
                 f"{count.skipped.total():>9}{count.seconds:>8.1f}"
             )
             lines += [f"    {n} skipped: {reason}" for reason, n in count.skipped.most_common()]
+            if count.rules:
+                lines.append(f"    {'specs that agree':<44}" + "".join(f"{o:>11}" for o in ORIGINS))
+            for rule, specs in count.rules.items():
+                lines.append(f"    {rule:<44}" + "".join(f"{specs[o]:>11}" for o in ORIGINS))
         return "\n".join(lines)

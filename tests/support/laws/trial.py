@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import time
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
+from zlib import crc32
 
 from dsmc import Mistakes
 from dsmc.base.interpreter import reserve_stack
 from tests.support.laws import corpus
 from tests.support.laws.law import AGREES, skip
-from tests.support.laws.subject import Spec, open_subject
+from tests.support.laws.subject import Spec, omit_explanations, open_subject
 from tests.support.laws.table import LAWS
 from tests.support.meaning.outcome import Outcome, describe_error, describe_rejection
 
@@ -49,14 +51,16 @@ def try_source(source, names, seed):
     if isinstance(source, int):
         return [run_trial(corpus.generate(source), laws, source, weight=None if names else 1)]
     weight = None if names else _CORPUS_WEIGHT
-    return [run_trial(spec, laws, seed, weight=weight) for spec in corpus.list_small_specs(source)]
+    specs = corpus.list_small_specs(source)  # each gets its own seed, or all would choose alike
+    return [run_trial(one, laws, seed + crc32(one.name.encode()), weight=weight) for one in specs]
 
 
 @reserve_stack
 def run_trial(spec, laws, seed=0, *, weight=None):
     """Apply laws to a spec: all, or a sample by their rates times `weight`. The seed fixes every choice."""
     trial = Trial(spec, seed)
-    with open_subject(spec) as subject:
+    reads_traces = any(law.reads_traces for law in laws)
+    with open_subject(spec) as subject, nullcontext() if reads_traces else omit_explanations():
         _record(trial, BASELINE, _check_baseline(subject))
         if trial.outcomes[BASELINE][0].agrees:
             for law in _draw_laws(subject, laws, seed, weight) if weight else laws:

@@ -121,12 +121,6 @@ def add_variable(text, rng):
     return edit_text(text, [append_inside(rng.choice(roles), member)])
 
 
-def add_idle_role(text, rng):
-    if _mentions(text, r"\b(Node|partition)\b"):
-        return None
-    return f"{text}\nrole LawIdle[{rng.choice([1, 2])}] {{}}\n"
-
-
 def inline_model(text):
     """Return the spec with the settings of its model written into it, or None if that is not possible."""
     file = parse_text(text)
