@@ -76,6 +76,14 @@ def test_a_split_client_gets_a_warning_if_that_hides_a_violation(checked, code, 
     assert (result.word, result.vacuity, list_codes(report)) == ("holds", None, codes)
 
 
+@pytest.mark.parametrize(("value", "codes"), [("0", ["D853"]), ("if 0 in asked then 1 else 0", [])])
+def test_operations_that_may_overlap_are_compared_where_they_do_not(checked, value, codes):
+    code = f"""var asked: set<0..1>
+    action a when 0 not in asked {{ asked += 0; write() }}
+    action b when 1 not in asked {{ asked += 1; begin h.read; exchange(); end h.read -> {value} }}"""
+    assert list_codes(checked(write(code, "sequential").replace("proc read", "#"))) == codes
+
+
 def test_a_restarted_client_has_a_new_session(checked):
     code = "stable begun: bool\nprocess { if begun { read(0) } else { write(); begun := true } }"
     assert checked(write(code), "restart Client at most 1").result("read_your_writes").vacuity.whole

@@ -43,6 +43,7 @@ WALKS = [
     f"process {{ receive {{ {EDGE} {{ {MOVE} }} }} }}",
     "process { var k: 0..1 = 0\n"
     "receive { Edge((k, other) | (other, k)) { k := other; seen := some(other) } } }",
+    f"timer left: 0..1\non Edge((left, other) | (other, left)) {{ left := 1; {MOVE} }}",
     f"on Edge(ends) {{ match ends {{ (0, other) | (other, 0) => {{ {MOVE} }} else => {{ skip }} }} }}",
     "process { var k: 0..1 = 0\nreceive { 1 of Edge((k, other) | (other, k)) as all_seen {\n"
     "k := 1; for one in all_seen { seen := some(one) } } } }",
@@ -221,6 +222,15 @@ def test_a_server_outlives_its_only_client(decide, text):
 @pytest.mark.parametrize("fault", ["crash", "pause", "slow"])
 def test_a_shared_timeout_needs_no_running_node(decide, fault):
     assert decide(SERVER.replace("FAULT", fault), "finishes") == "holds"
+
+
+def test_each_import_has_its_own_server(spec, checked):
+    spec("").with_name("server.dsm").write_text(SERVER.partition("faults")[0])
+    report = checked("""import "server.dsm" as a
+    import "server.dsm" as b
+    faults { crash a.Client; crash b.Client }
+    eventually both { a.s.done and b.s.done }""")
+    assert report.result("both").word == "holds"
 
 
 @pytest.mark.slow

@@ -21,17 +21,20 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.fresh import code_of
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Program, Step
+from dsmc.ir.system import Storage
 
 
 def detach_shared_steps(program: Program) -> Program:
     """Add the copies that run if a node with a shared step is down, and no other can take it."""
-    by_name: dict[str, list[Step]] = defaultdict(list)
+    # Instances in different imports can have the same name, but never the same variables.
+    common = {v.name for v in program.variables if not v.owner and v.storage is Storage.SHARED}
+    copies: dict[tuple[str, frozenset[str]], list[Step]] = defaultdict(list)
     for step in program.steps:
         if step.is_shared:
-            by_name[step.origin.text].append(step)
+            copies[step.origin.text, s.assigned(step.body) & common].append(step)
     taken, added = names_of((*program.steps, *program.actions)), []
     stopping = {fault.role for fault in program.faults if fault.name in STOPPING}
-    for name, steps in by_name.items():
+    for (name, _), steps in copies.items():
         hosts = [role for role in program.roles if any(st.origin.role == role.name for st in steps)]
         if stopping.isdisjoint(hosts) or _uses_node(steps[0]) or _never_runs(steps, program):
             continue

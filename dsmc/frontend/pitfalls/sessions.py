@@ -48,7 +48,8 @@ def check_clients(program: Program, promises: Iterable[Promise]) -> Iterator[Sus
             )
             if pair := next(pairs, None):
                 warning = _describe_split(code.role, pair[0].event, pair[1].event)
-                yield Suspect(warning, safe_form=partial(_join_sessions, name, code.role))
+                joined = partial(_join_sessions, name, code.role)
+                yield Suspect(warning, safe_form=joined, skips_errors=True)
 
 
 def _list_invocations(code: RoleCode, history: str) -> Iterator[_Invocation]:
@@ -78,7 +79,10 @@ def _describe_split(role: t.Role, event: s.Event, other: s.Event) -> Diagnostic:
 
 
 def _join_sessions(history: str, role: t.Role, program: Program) -> Program:
-    """Return the program in which each node of a role is one session of a history."""
+    """Return the program in which each node of a role is one session of a history.
+
+    Operations that overlap are then a range error.
+    """
 
     def join(block: s.Block) -> s.Block:
         return tuple(map(move, block))

@@ -40,5 +40,7 @@ class Suspect(Frozen):
     safe_form: Callable[[Program], Program] | None = None
     #: The safe form differs without faults too, so only a counterexample with a fault counts.
     needs_fault: bool = False
+    #: Some runs have no safe form and end in a range error there, so only the others count.
+    skips_errors: bool = False
     #: Whether the static estimate is enough where the safe form is too large to check.
     likely: bool = True

@@ -10,12 +10,14 @@ from collections.abc import Iterator, Sequence
 from itertools import islice, product
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
 from dsmc.checker.review.hazards.sample import Sample, is_true, is_undefined
 from dsmc.checker.review.hazards.searches import Searches
 from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import CUT_OFF
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.scratch import list_outer_statements
 from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
@@ -123,6 +125,9 @@ def confirm(
 def _compare(suspect: Suspect, known: Sequence[Result], searches: Searches) -> bool | None:
     verdicts = {result.name: result.verdict for result in known}
     results = searches.recheck(suspect.safe_form, [r.prop for r in known]) if known else {}
+    if suspect.skips_errors:
+        cut = (name for name, result in results.items() if result.note == CUT_OFF)
+        results |= {name: replace(results[name], verdict=Verdict.HOLDS) for name in cut}
     violated = [
         name
         for name, result in results.items()
