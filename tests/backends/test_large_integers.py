@@ -12,7 +12,7 @@ from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.cli import main
 from dsmc.frontend.project import Overrides
 from dsmc.ir import expr as x

@@ -10,7 +10,8 @@ from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.backends import observing
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
-from dsmc.checker.run import checkpointing, runner
+from dsmc.checker.checkpoints import checkpointing
+from dsmc.checker.run import runner
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce import passes
 from dsmc.reduce.plan import at_once, only

@@ -10,9 +10,9 @@ import pytest
 
 from dsmc import Limits, Mistakes, Options, Overrides, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.run import checkpointing, corrections, journal
-from dsmc.checker.run.corrections import Correction, list_corrections
-from dsmc.checker.run.inputs import identify_inputs
+from dsmc.checker.checkpoints import checkpointing, corrections, journal
+from dsmc.checker.checkpoints.corrections import Correction, list_corrections
+from dsmc.checker.checkpoints.inputs import identify_inputs
 from dsmc.frontend import lower, project
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce.plan import at_once

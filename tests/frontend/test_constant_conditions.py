@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc import Mistakes, load
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job, unchosen
 from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import words

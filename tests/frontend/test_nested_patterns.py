@@ -7,7 +7,7 @@ import pytest
 
 from dsmc.base.source import Source
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.users import Index
 from dsmc.frontend.hints import suggest_bindings

@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from tests.frontend.test_nested_patterns import assert_agrees, list_problems
 from tests.support.common import words
 

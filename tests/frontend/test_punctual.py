@@ -5,8 +5,8 @@ import pytest
 from dsmc import Limits, Mistakes, Options, check, load
 from dsmc.checker.api import compile_job
 from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.checker.review import warnings
-from dsmc.checker.run.corrections import list_corrections
 from dsmc.engine.stop import Cause, Stop, raise_stop
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reports.basis import find_basis

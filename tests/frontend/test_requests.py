@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.checker.api import compile_job, load, program_of
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.cli import main
 from dsmc.frontend.lower.requests import list_inferences
 from tests.support.common import ROOT

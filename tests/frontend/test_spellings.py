@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.checker.api import Options, check, compile_job, load
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 

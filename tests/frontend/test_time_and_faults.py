@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from dsmc import load
-from dsmc.checker.run.corrections import list_corrections
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
 from tests.frontend.test_constant_conditions import assert_interpreter_agrees
 from tests.support.common import words

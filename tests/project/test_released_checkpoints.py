@@ -11,7 +11,7 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.run import checkpointing
+from dsmc.checker.checkpoints import checkpointing
 from dsmc.released.checkpoints import states
 from tests.checker.test_resume import read_files, summarise
 from tests.project.test_reduced_checkpoints import restore_monotonic_reads

@@ -7,8 +7,8 @@ import pytest
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.checker.checkpoints.request_keys import hash_reductions
 from dsmc.checker.review.explosion import explain_explosion
-from dsmc.checker.run.request_keys import hash_reductions
 from dsmc.frontend.compile import compile_job
 from dsmc.ir.expr import TRUE
 from dsmc.reduce.declined import collect_declined

@@ -107,7 +107,7 @@ def decide(check: Check, variant: Variant, reviewer: Reviewer | None = None) -> 
     """
     if variant.label or not check.options.checkpoint:
         return _follow_plan(check, variant, reviewer)
-    from dsmc.checker.run.checkpointing import open_folder
+    from dsmc.checker.checkpoints.checkpointing import open_folder
 
     system = variant.system or lower(variant.program)
     is_derived = not variant.analyses_faults  # only `check` compiles the job itself

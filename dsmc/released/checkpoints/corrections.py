@@ -1,4 +1,4 @@
-"""The wrong results of the releases that wrote formats 1 to 3. Later ones are in `run.corrections`.
+"""The wrong results of the releases that wrote formats 1 to 3. Later ones are in `checkpoints.corrections`.
 
 These formats identify states by generated code, and a result by the text of the lowered system. Neither
 shows what an observer computes, and a result does not show its reduced system.

@@ -7,8 +7,8 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
+from dsmc.checker.checkpoints.journal import Summary, summarise_entry
 from dsmc.checker.plan.requests import Attempt, Hunt, Query
-from dsmc.checker.run.journal import Summary, summarise_entry
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, describe
 from dsmc.reduce.plan import Generation

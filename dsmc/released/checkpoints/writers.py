@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from importlib import resources
 
-from dsmc.checker.run.saved_library import list_texts
+from dsmc.checker.checkpoints.saved_library import list_texts
 from dsmc.frontend.project import Job
 from dsmc.reduce.plan import Generation
 

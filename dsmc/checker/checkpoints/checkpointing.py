@@ -28,17 +28,17 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.files import may_replace, number_names, relate_path, write_file
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
+from dsmc.checker.checkpoints import inherited
+from dsmc.checker.checkpoints.corrections import list_corrections, list_names, select_for
+from dsmc.checker.checkpoints.inputs import identify_inputs
+from dsmc.checker.checkpoints.journal import read_entry, read_outcome, write_entry
+from dsmc.checker.checkpoints.request_keys import hash_reductions, hash_request, hash_task
+from dsmc.checker.checkpoints.saved_library import list_texts, replace_library, write_library
+from dsmc.checker.checkpoints.saved_work import SavedWork
 from dsmc.checker.expectations import refuse_unknown
 from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
-from dsmc.checker.run import inherited
-from dsmc.checker.run.corrections import list_corrections, list_names, select_for
-from dsmc.checker.run.inputs import identify_inputs
-from dsmc.checker.run.journal import read_entry, read_outcome, write_entry
-from dsmc.checker.run.request_keys import hash_reductions, hash_request, hash_task
-from dsmc.checker.run.saved_library import list_texts, replace_library, write_library
-from dsmc.checker.run.saved_work import SavedWork
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress, SliceProgress, Watcher, list_milestones
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source
-from dsmc.checker.run.corrections import list_names
+from dsmc.checker.checkpoints.corrections import list_names
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.parser import Parsed, parse

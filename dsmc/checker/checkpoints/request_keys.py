@@ -8,8 +8,8 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
+from dsmc.checker.checkpoints.inherited import list_asked
 from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
-from dsmc.checker.run.inherited import list_asked
 from dsmc.engine.outcome import Provenance
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import SWITCHES, Reductions

@@ -15,6 +15,7 @@ from typing import Any
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.checkpoints.inputs import normalise
 from dsmc.checker.findings import Outcome, summarise
 from dsmc.checker.ledger import (
     Ledger,
@@ -24,7 +25,6 @@ from dsmc.checker.ledger import (
     record_temporal,
 )
 from dsmc.checker.plan.requests import Attempt, Query
-from dsmc.checker.run.inputs import normalise
 from dsmc.engine.outcome import NOT_TOLD, Limits, Provenance
 from dsmc.engine.progress import Progress, SliceProgress, Watcher
 from dsmc.engine.stop import RESUMABLE, Cause

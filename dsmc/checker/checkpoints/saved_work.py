@@ -6,9 +6,9 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dsmc.checker.run.corrections import Correction, list_names, select_for
-from dsmc.checker.run.journal import summarise_entry
-from dsmc.checker.run.saved_library import Library, read_library
+from dsmc.checker.checkpoints.corrections import Correction, list_names, select_for
+from dsmc.checker.checkpoints.journal import summarise_entry
+from dsmc.checker.checkpoints.saved_library import Library, read_library
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.reduce.plan import Generation

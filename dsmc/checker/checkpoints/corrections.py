@@ -14,10 +14,10 @@ from itertools import product
 from dsmc.backends.c.codegen.support import list_expressions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
+from dsmc.checker.checkpoints import overflows, spellings
+from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
+from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
-from dsmc.checker.run import overflows, spellings
-from dsmc.checker.run.failed_calls import may_miscount_calls
-from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import find_subject

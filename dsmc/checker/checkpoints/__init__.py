@@ -1,0 +1,1 @@
+"""Saves the work of a check, and decides which saved work a resumed check may use."""
