@@ -1,0 +1,51 @@
+"""Carries a run into an instance with more nodes, in which each node of the run becomes a group.
+
+If three nodes become groups of two, two and one, then every majority becomes a majority. `groups.py`
+lists such divisions, and `imitation.py` looks for a run in which each group behaves like its node.
+This is a hunt: it may find nothing, and only the validator decides whether a run is returned.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.work import add_work, is_out_of_work, limit_work, measure_work
+from dsmc.engine.outcome import Run
+from dsmc.traces.record.data import TraceData
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
+from dsmc.traces.scaling.groups import list_groupings
+from dsmc.traces.scaling.guide import Guide
+from dsmc.traces.scaling.imitation import Imitation, StateGraph
+
+#: For each round: the states that a search may expand without progress, and its share of the work left.
+_ROUNDS = ((8, 0.5), (40, 0.7), (300, 1.0))
+#: The work to validate one step.
+_VALIDATING_WORK = 2e-4
+
+
+def scale_up(machine: PythonMachine, number: int, trace: TraceData, work: float) -> Run | None:
+    """Return a valid run that decides a property as a trace with fewer nodes does, within some work."""
+    if trace.execution is None:
+        return None
+    groupings = list_groupings(trace.execution.system.roles, machine.system.roles)
+    if not groupings:
+        return None
+    guide, graph = Guide(trace.execution, trace.loop), StateGraph(machine, number, trace.execution)
+    imitations = [
+        Imitation(graph, guide, grouping, reserved)
+        for reserved in dict.fromkeys((guide.initiatives, frozenset[str]()))
+        for grouping in groupings
+    ]
+    end = measure_work() + work
+    for patience, share in _ROUNDS:
+        with limit_work(share * (end - measure_work())):
+            for imitation in imitations:
+                for run in () if is_out_of_work() else imitation.list_runs(patience):
+                    add_work(_VALIDATING_WORK * run.length)
+                    with suppress(ReplayError):
+                        if not validate(machine, number, run):
+                            return run
+        imitations.sort(key=lambda imitation: imitation.missed)
+    return None

@@ -1,0 +1,82 @@
+"""The run of a small instance, as the waypoints for a run of a large one."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import NamedTuple
+
+from dsmc.backends.python.layout import Layout
+from dsmc.backends.python.machine import TracedStep
+from dsmc.ir.system import Kind
+from dsmc.ir.types import Value
+from dsmc.traces.record.data import Execution
+from dsmc.traces.record.threads import find_node, find_thread
+from dsmc.traces.runs.ticks import count_leaped
+from dsmc.traces.scaling.groups import Grouping
+
+
+class Move(NamedTuple):
+    """A step without its data: the action, who takes it, and the links whose messages it takes."""
+
+    action: str
+    kind: Kind
+    node: int | None
+    links: frozenset[tuple[int, int]]
+
+    def project(self, grouping: Grouping) -> Move:
+        """Return the move that this one imitates."""
+        node = None if self.node is None else grouping[self.node]
+        links = frozenset((grouping[sender], grouping[receiver]) for sender, receiver in self.links)
+        return Move(self.action, self.kind, node, links)
+
+
+def find_move(step: TracedStep) -> Move:
+    """Return the move of a step."""
+    node = find_node(step)
+    links = ((e.values[0], e.values[1]) for e in step.events if e.kind in ("receive", "lose"))
+    lane = node.lane if node else None
+    return Move(step.action.name, step.action.origin.kind, lane, frozenset(links))
+
+
+class Waypoint(NamedTuple):
+    """A move, the state after it, its ticks if it is a leap, and whether it sends a message."""
+
+    move: Move
+    state: dict[str, Value]
+    leap: int
+    sends: bool
+
+
+class Guide:
+    """A run to imitate. If it is a lasso, its cycle begins after `loop` waypoints."""
+
+    def __init__(self, run: Execution, loop: int | None) -> None:
+        layout = Layout(run.system)
+        self.system, self.loop, self.start = run.system, loop, layout.decode(run.first)
+        self.waypoints = [
+            Waypoint(
+                find_move(step),
+                layout.decode(step.target),
+                count_leaped(step),
+                any(event.kind == "send" for event in step.events),
+            )
+            for step in run.steps
+            if step.target is not None
+        ]
+        self.initiatives = _find_initiatives(run)
+
+
+def _find_initiatives(run: Execution) -> frozenset[str]:
+    """Return the actions that send before they receive, and those of the processes that do so.
+
+    The copy of a candidate should usually vote for it, and not stand against it.
+    """
+    owners: dict[str, Hashable] = {}
+    first: dict[Hashable, str] = {}
+    for step in run.steps:
+        action, thread = step.action, find_thread(run.system, step)
+        owners[action.name] = (action.origin.role, thread.process) if thread else action.name
+        for event in step.events if action.origin.kind not in (Kind.FAULT, Kind.RECOVERY) else ():
+            if event.kind in ("send", "receive"):
+                first.setdefault(owners[action.name], event.kind)
+    return frozenset(name for name, owner in owners.items() if first.get(owner) == "send")
