@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import click
 
@@ -104,6 +104,12 @@ class Pictures:
         self._refused: OSError | None = None
         self._written: set[Path] = set()
 
+    def fork(self) -> Pictures:
+        """Return a writer of provisional files, which this one may replace or remove."""
+        other = Pictures(self._out, self.extensions)
+        other._written = set(self._written)
+        return other
+
     def of(self, report: Drawable) -> str:
         """Write every trace of a report in the selected formats; where they are."""
         return self.drawn(lambda out: write_traces(report, out, self._written, self.extensions))
@@ -153,15 +159,31 @@ def update_smaller_traces(pictures: Pictures, report: Report) -> list[str]:
     """
     from dsmc.reports.stale_traces import find_settled
 
-    name, title = report.job.name, report.system.title
-    job = replace(report.job, name=f"{name or title}-smaller")
-    results = tuple(result for result, _ in report.list_smaller_violations())
-    written = pictures.of(replace(report, job=job, results=results))
-    removed = pictures.remove_stale(
-        find_settled(job.name, report.system, report.results, traces=False)
-    )
-    lines = {"traces of smaller instances": written, "removed stale traces": removed}
-    return [f"{label}: {files}" for label, files in lines.items() if files]
+    results = [result for result, _ in report.list_smaller_violations()]
+    lines = write_smaller_traces(pictures, report.job, report.system, results)
+    folder = _name_smaller(report.job, report.system)
+    settled = find_settled(folder, report.system, report.results, traces=False)
+    if removed := pictures.remove_stale(settled):
+        lines.append(f"removed stale traces: {removed}")
+    return lines
+
+
+def write_smaller_traces(
+    pictures: Pictures, job: Job, system: System, results: Sequence[Result]
+) -> list[str]:
+    """Write traces of a job's smaller instances, and return what to say of the files."""
+    written = pictures.of(_Traces(replace(job, name=_name_smaller(job, system)), system, results))
+    return [f"traces of smaller instances: {written}"] if written else []
+
+
+class _Traces(NamedTuple):
+    job: Job
+    system: System
+    results: Sequence[Result]
+
+
+def _name_smaller(job: Job, system: System) -> str:
+    return f"{job.name or system.title}-smaller"
 
 
 def write_traces(

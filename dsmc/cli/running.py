@@ -26,7 +26,7 @@ from dsmc.cli.options import (
     stop_as_data,
     worst,
 )
-from dsmc.cli.pictures import Pictures
+from dsmc.cli.pictures import Pictures, write_smaller_traces
 from dsmc.cli.process.facts import forget_verdicts, keep
 from dsmc.cli.viewing import Page, get_scenario_folder, save_scenarios
 from dsmc.cli.writing import within_memory, write_all
@@ -36,10 +36,12 @@ if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
     from dsmc.base.diagnostics import Diagnostic, Mistakes
     from dsmc.checker.cache.store import Cache
-    from dsmc.checker.options import Options, Report
+    from dsmc.checker.options import Options, Report, SmallerInstance
+    from dsmc.checker.results import Result
     from dsmc.checker.tolerance.results import Tolerance
     from dsmc.engine.progress import Watcher
     from dsmc.frontend.project import Job, Overrides
+    from dsmc.ir.system import System
     from dsmc.reports.basis import Basis
     from dsmc.reports.document import Document
 
@@ -96,6 +98,22 @@ class Reporter(Generic[A]):
             click.echo("".join(f"  {line}\n" for line in files))
         if self._page.wanted:
             self._page.add(document(), basis)
+
+    def preview(
+        self, job: Job, system: System, violations: list[tuple[Result, SmallerInstance]]
+    ) -> list[str]:
+        """Draw counterexamples of smaller instances during a check, and return what to say of the files.
+
+        The report replaces them, and states any write error.
+        """
+        from dsmc.reports.basis import find_basis
+        from dsmc.reports.smaller import build_preview
+
+        if self._page.wanted:
+            with contextlib.suppress(OSError):
+                document = build_preview(job.name or system.title, violations)
+                self._page.preview(document, find_basis(job))
+        return write_smaller_traces(self._pictures.fork(), job, system, [r for r, _ in violations])
 
     def add_errors(self, file: Path, errors: Mistakes) -> None:
         """Record a file's errors, which were printed on standard error, in place of its results."""
@@ -242,7 +260,7 @@ def run(
     reports: list[Report] = []
 
     def check(job: Job) -> Report:
-        report = check_and_announce(job, options, cache)
+        report = check_and_announce(job, options, cache, reporter.preview)
         if folder is not None:
             reports.append(report)
         return report

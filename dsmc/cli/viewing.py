@@ -72,6 +72,7 @@ class Page:
         self._opens = bool(_recall("open"))
         self.wanted = self._opens or self._path is not None
         self.sections: list[Section] = []
+        self._has_previewed = False
 
     def add(self, document: Document, basis: Basis) -> None:
         """Show the results of a model."""
@@ -80,6 +81,15 @@ class Page:
         render = partial(render_section, document, basis)
         if section := within_memory("a section of the page", render):
             self.sections.append(section)
+
+    def preview(self, document: Document, basis: Basis) -> None:
+        """Write the page with a provisional last section. Only the first preview opens the browser."""
+        finished = list(self.sections)
+        try:
+            self.add(document, basis)
+            self.write(may_open=not self._has_previewed)
+        finally:
+            self.sections, self._has_previewed = finished, True
 
     def add_errors(self, file: Path, errors: Mistakes) -> None:
         """Show a file's errors in place of its results."""
@@ -98,7 +108,7 @@ class Page:
 
             self.sections.append(Section(title, Cell("not checked", status), errors=text))
 
-    def write(self) -> None:
+    def write(self, *, may_open: bool = True) -> None:
         """Write the page, and open it if asked to. Raises `OSError`."""
         if not self.wanted:
             return
@@ -107,14 +117,14 @@ class Page:
         from dsmc.base.files import write_named_file
         from dsmc.traces.page.document import render_page
 
-        path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
+        path = self._path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
         path.parent.mkdir(parents=True, exist_ok=True)
         title = self.sections[0].title if len(self.sections) == 1 else "Results"
         if (text := within_memory(path, partial(render_page, title, self.sections))) is None:
             return
         write_named_file(path, text)
         click.echo(f"page: {path}", err=True)
-        if self._opens:
+        if self._opens and may_open:
             open_browser(path.resolve().as_uri())
 
 

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import textwrap
+from collections.abc import Container, Sequence
 from pathlib import PurePath
 
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.checker.options import Report, SmallerInstance
+from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.reports.document import Document, build_cell, outcome
+from dsmc.reports.document import Cell, Document, Table, build_cell, outcome
 from dsmc.traces.model import Trace
 
 _HEAD = "unknown for this instance; smaller instances, which prove nothing about it:"
+_UNFINISHED = "the requested instance is still being checked; a smaller one proves nothing about it"
 _WIDTH = 110
 
 
@@ -25,7 +28,7 @@ def describe_instance(instance: SmallerInstance) -> list[str]:
     head = "violated" if is_violated else holding if held else "decided"
     s = instance.statistics
     size = many(s.states, "state") + (" after reductions" if s.applied else "")
-    lines = [f"{head} with {instance.flags}  ({size})"]
+    lines = [f"{head} with {instance.flags}" + (f"  ({size})" if s.states else "")]
     lines += [f"  {r.name} {outcome(r)}" for r in known if r.name not in held]
     if is_violated and held:
         lines.append(f"  {holding}")
@@ -34,8 +37,23 @@ def describe_instance(instance: SmallerInstance) -> list[str]:
     return lines
 
 
-def add_smaller_instances(document: Document, report: Report) -> Document:
-    """Add their verdicts, their counterexamples and the growth factors."""
+def build_preview(title: str, violations: Sequence[tuple[Result, SmallerInstance]]) -> Document:
+    """Return the page on counterexamples of smaller instances, while the check goes on."""
+    table = Table(("property", "result"), _list_rows(violations))
+    return Document(title, table, [_UNFINISHED], summary=Cell("unknown", Verdict.UNKNOWN.value))
+
+
+def _list_rows(violations: Sequence[tuple[Result, SmallerInstance]]) -> list[tuple[str, Cell]]:
+    return [
+        (f"{r.name}, in the smaller instance with {one.flags}", build_cell(r))
+        for r, one in violations
+    ]
+
+
+def add_smaller_instances(
+    document: Document, report: Report, printed: Container[str] = ()
+) -> Document:
+    """Add their verdicts, the growth factors, and the counterexamples whose headlines are not `printed`."""
     assert document.table is not None
     lines = [line for instance in report.smaller for line in describe_instance(instance)]
     factors = [
@@ -46,10 +64,7 @@ def add_smaller_instances(document: Document, report: Report) -> Document:
     if report.unmeasured:
         lines.append(f"not measured: {', '.join(report.unmeasured)}")
     violations = report.list_smaller_violations()
-    rows = [
-        (f"{r.name}, in the smaller instance with {one.flags}", build_cell(r))
-        for r, one in violations
-    ]
+    traces = (r.shown for r, _ in violations if r.shown and r.shown.headline not in printed)
 
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
@@ -60,7 +75,7 @@ def add_smaller_instances(document: Document, report: Report) -> Document:
     return replace(
         document,
         notes=[*document.notes, "", _HEAD, *(f"  {line}" for line in lines)],
-        traces=[*document.traces, *(r.shown for r, _ in violations if r.shown)],
-        page_table=replace(document.table, rows=[*document.table.rows, *rows]),
+        traces=[*document.traces, *traces],
+        page_table=replace(document.table, rows=[*document.table.rows, *_list_rows(violations)]),
         export=export,
     )

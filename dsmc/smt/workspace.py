@@ -48,6 +48,21 @@ def new_workspace() -> Iterator[None]:
         caches.clear()
 
 
+def bind_workspace(function: Callable[P, T]) -> Callable[P, T]:
+    """Return a callback that runs in the present workspace, even if a nested check calls it."""
+    own = current.terms, current.caches
+
+    def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        outer = current.terms, current.caches
+        try:
+            current.terms, current.caches = own
+            return function(*args, **kwargs)
+        finally:
+            current.terms, current.caches = outer
+
+    return call
+
+
 def cache_in_workspace(size: int | None = None) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Like `functools.lru_cache`, with a cache for each workspace."""
 

@@ -188,7 +188,7 @@ def test_expected_counts_and_lengths_do_not_change(spec, eager):
 
 def test_vacuity_in_a_smaller_instance_is_stated(spec):
     text = f"invariant capped {{ {TOTAL} > 15 implies digits[1] == TOP }}\n"
-    text += f"reachable high {{ {TOTAL} > 15 }}\n"
+    text += f"reachable high {{ {TOTAL} > 15 }}\nmodel m {{ expect high unreachable }}"
     lines = run(spec(DIGITS + text), *FLAGS).stdout.partition("decided with -D DIGITS=3")[2]
     assert "capped holds, but vacuously" in lines
     assert "high unreachable" in lines
@@ -211,7 +211,7 @@ def test_the_first_violation_is_enough_even_after_a_limit(spec):
 
 
 def test_decided_properties_are_left_out(spec, eager):
-    (job,) = load(spec(DIGITS + DEEP + "reachable last { sum(1 for d in 1..DIGITS) == 4 }"))
+    (job,) = load(spec(DIGITS + DEEP + "reachable last { sum(1 for d in 1..DIGITS) <= 4 }"))
     report = check(job, LIMITED)
     assert (report.result("last").word, report.smaller[0].results[0].name) == ("reachable", "deep")
     assert "last" not in {r.name for one in report.smaller for r in one.results}
@@ -326,8 +326,8 @@ def test_ctrl_c_in_a_smaller_instance_ends_the_check(spec, eager):
 def test_the_time_for_instances_is_not_called_the_limit(spec, monkeypatch):
     run = trial.Trial.run
 
-    def run_out_of_time(one, work):
-        (found, size), stop = run(one, work), time_limit(0.48)
+    def run_out_of_time(one, *arguments):
+        (found, size), stop = run(one, *arguments), time_limit(0.48)
         results = tuple(replace(result, note=stop) for result in found.results)
         statistics = replace(found.statistics, stopped=stop)
         return SmallerInstance(found.flags, found.job, results, statistics), size
@@ -387,7 +387,8 @@ def test_assumptions_are_respected(spec):
 
 def follow(top, count, most, thresholds=(), faults=()):
     """Return the first trials of a plan, where a unit of work decides `most` states."""
-    plan, size, tried = plan_trials(top, lambda _: True, thresholds, faults), None, []
+    kept = {n: top[n] for n in thresholds}
+    plan, size, tried = plan_trials((0,) * len(top), top, lambda _: True, kept, faults), None, []
     for _ in range(30):
         try:
             point, work = plan.send(size)

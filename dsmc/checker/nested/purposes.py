@@ -161,7 +161,7 @@ POLICIES: Mapping[Purpose, Policy] = {
     Purpose.ANALYSIS: Policy("", Log.OWN),
     Purpose.TOLERANCE: Policy("", Log.OWN),
     Purpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
-    Purpose.SMALLER: Policy("", Log.OWN),
+    Purpose.SMALLER: Policy("", Log.OWN, announces=True),
     Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True, work=3.0),
     Purpose.VACUITY: Policy("vacuity", Log.COPIED),
     Purpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),

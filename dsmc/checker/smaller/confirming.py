@@ -1,4 +1,4 @@
-"""Replays the traces of smaller instances in the requested one.
+"""Carries the traces of smaller instances into the requested one, as they are or scaled up.
 
 This is the only way in which a smaller instance affects a verdict. Its proofs never do.
 """
@@ -10,6 +10,7 @@ from collections.abc import Collection
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
+from dsmc.base.work import measure_work
 from dsmc.checker.cache.last import retrace
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.known import KnownResults
@@ -25,6 +26,10 @@ from dsmc.ir.types import MAX_DOMAIN
 from dsmc.ir.width import count_widest_fold
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Trace
+from dsmc.traces.scaling import scale_up
+
+#: The work for scaling up a run. A failure lowers it by half of what it took, which bounds all failures.
+_SCALING_WORK = 4.0
 
 
 class ConfirmedRuns:
@@ -35,6 +40,7 @@ class ConfirmedRuns:
         #: The evidence for each property by name, and the property's number in it.
         self._found: dict[str, tuple[Evidence, int]] = {}
         self._find_run = functools.cache(self._replay_found)
+        self._scaling_work, self._scaled = _SCALING_WORK, set[str]()
 
     def add(self, found: SmallerInstance) -> None:
         """Decide the properties whose traces replay, unless a model expects the shortest trace."""
@@ -43,8 +49,11 @@ class ConfirmedRuns:
             return
         machine = self._target.machine
         for number, prop in enumerate(machine.system.properties):
-            is_wanted = number not in self._target.expected_lengths
-            if is_wanted and (run := _replay(machine, number, traces.get(prop.name))):
+            trace = None if number in self._target.expected_lengths else traces.get(prop.name)
+            # Range errors are left to the searches, because they qualify their proofs.
+            if trace is None or isinstance(prop, y.NoError | y.Scenario):
+                continue
+            if run := retrace(machine, number, trace) or self._scale_up(number, trace):
                 self._known.add(judge_unexplained(self._job, machine, number, run))
                 if self._options.minimise and not is_witness(prop):
                     run = minimal(machine, number, run).run
@@ -55,6 +64,15 @@ class ConfirmedRuns:
                     self._found[prop.name] = evidence, number
                     earlier = self._known.decided.get(prop.name, result)
                     self._known.add(result if earlier.is_unexplained else earlier)
+
+    def _scale_up(self, number: int, trace: Trace) -> Run | None:
+        if trace.name in self._known.decided or trace.headline in self._scaled:
+            return None
+        self._scaled.add(trace.headline)  # it names the property and the instance
+        before = measure_work()
+        run = scale_up(self._target.machine, number, trace, self._scaling_work)
+        self._scaling_work -= 0 if run else (measure_work() - before) / 2
+        return run
 
     def has_error(self, trace: Trace | None) -> bool:
         """Return whether the steps of a range error lead to one in the requested instance too."""
@@ -96,14 +114,5 @@ class ConfirmedRuns:
 
     def _replay_found(self, machine: PythonMachine, number: int) -> Run | None:
         evidence, own = self._found[machine.system.properties[number].name]
-        return _replay(machine, number, evidence.find_trace(own))
-
-
-def _replay(machine: PythonMachine, number: int, trace: Trace | None) -> Run | None:
-    """Return a valid run by the steps of a trace.
-
-    Range errors are left to the searches, because they qualify their proofs.
-    """
-    if trace is None or isinstance(machine.system.properties[number], y.NoError | y.Scenario):
-        return None
-    return retrace(machine, number, trace)
+        trace = evidence.find_trace(own)
+        return retrace(machine, number, trace) if trace else None

@@ -1,7 +1,7 @@
 """Which smaller instance to check next. Like the search plan, this is pure.
 
-An instance with one value lowered often costs nearly as much as the requested one, so the smallest
-instance comes first. Raising each value by one step then measures its growth factor. The factors order
+An instance with one value lowered often costs nearly as much as the requested one, so the plan begins
+near the bottom. Raising each value by one step then measures its growth factor. The factors order
 the remaining steps into a chain, which from the requested instance lowers one value at a time, the most
 expensive first. Bisection finds the largest instance on the chain that can be decided.
 """
@@ -9,43 +9,49 @@ expensive first. Bisection finds the largest instance on the chain that can be d
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Generator, Sequence
+from collections.abc import Callable, Collection, Generator, Mapping, Sequence
 from typing import TypeAlias, TypeVar
 
+from dsmc.checker.review.instances import Point
 from dsmc.checker.smaller.sizes import Size, compare_sizes
 
 T = TypeVar("T")
-#: An instance, as the position of its value in each dimension.
-Point: TypeAlias = tuple[int, ...]
 #: Yields an instance and the most work for it, and receives its size, or None if it is not valid.
 Plan: TypeAlias = Generator[tuple[Point, float], Size | None, T]
 #: The work that an instance may take at first. It doubles whenever no instance is left that fits.
 FIRST_WORK = 8.0
 #: The growth factor of a dimension that could not be measured.
 _UNMEASURED = 100.0
+#: How often all values are raised by a step, if the first instance is too small to measure anything.
+_CLIMBS = 2
 
 
 def plan_trials(
+    least: Point,
     top: Point,
     is_valid: Callable[[Point], bool],
-    thresholds: Collection[int] = (),
+    kept: Mapping[int, int],
     faults: Collection[int] = (),
 ) -> Plan[None]:
-    """Yield ever larger instances below `top`, the requested one.
+    """Yield ever larger instances between `least` and `top`, the requested one.
 
-    The dimensions that are `thresholds` are lowered only if nothing else helps. The `faults` come last.
+    A dimension goes below its `kept` position only if nothing else helps. The `faults` come last.
     """
-    point = bottom = _find_bottom(top, is_valid)
+    point = bottom = _find_bottom(least, top, is_valid)
     if bottom == top:
         return
-    for n in thresholds:
-        point = next(filter(is_valid, (move(point, n, i) for i in range(top[n], -1, -1))))
+    for n, position in kept.items():
+        point = next(filter(is_valid, (move(point, n, i) for i in range(position, -1, -1))), point)
     work = FIRST_WORK
     size = None if point in (bottom, top) else (yield point, work)
     if not (size and size.is_finished):
         point = bottom
         while (size := (yield point, work)) and size.needs_work:
             work *= 2
+    for _ in range(_CLIMBS):
+        above = tuple(min(position + 1, most) for position, most in zip(point, top, strict=True))
+        if size and size.is_degenerate and above != top and (larger := (yield above, work)):
+            point, size = (above, larger) if larger.is_finished else (point, size)
     factors = [_UNMEASURED] * len(top)
     if size is not None:
         if not size.is_finished:
@@ -59,14 +65,14 @@ def move(point: Point, dimension: int, position: int) -> Point:
     return (*point[:dimension], position, *point[dimension + 1 :])
 
 
-def _find_bottom(point: Point, is_valid: Callable[[Point], bool]) -> Point:
+def _find_bottom(least: Point, point: Point, is_valid: Callable[[Point], bool]) -> Point:
     """Lower each value as far as the spec accepts. An assumption may relate it to a later one."""
-    before, zero = None, (0,) * len(point)
-    point = zero if is_valid(zero) else point
+    before, point = None, least if is_valid(least) else point
     while before != point:
         before = point
         for n in range(len(point)):
-            point = next(filter(is_valid, (move(point, n, i) for i in range(point[n]))), point)
+            lower = (move(point, n, i) for i in range(least[n], point[n]))
+            point = next(filter(is_valid, lower), point)
     return point
 
 

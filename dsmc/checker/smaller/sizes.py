@@ -18,6 +18,8 @@ class Size(NamedTuple):
     needs_work: bool = False
     #: Whether much larger instances would finish too.
     is_cheap: bool = False
+    #: Whether it is too small to behave like the requested one, so that it measures nothing.
+    is_degenerate: bool = False
 
 
 class Factor(NamedTuple):

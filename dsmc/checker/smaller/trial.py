@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
@@ -11,12 +11,15 @@ from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.base.work import measure_work
 from dsmc.checker.configuration import format_flags
+from dsmc.checker.findings import skip_search
+from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Policy, Purpose
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.plan.requests import Snapshot
 from dsmc.checker.results import Result
+from dsmc.checker.review.instances import label_traces
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
@@ -27,10 +30,11 @@ from dsmc.engine.outcome import Run, Statistics
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job, Overrides
+from dsmc.frontend.resizing import FEW_NODES, list_fixed_roles, resize_fixed_roles
 from dsmc.frontend.variants import derive
+from dsmc.ir.system import NoError
 from dsmc.ir.width import count_widest_fold, most_choices
 from dsmc.smt.workspace import new_workspace
-from dsmc.traces.model import Trace
 
 #: After these stops, an instance may still be decided when it is tried again.
 _TEMPORARY = {Cause.ABANDONED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY}
@@ -46,7 +50,10 @@ class Precedent(NamedTuple):
 
 
 class Trial:
-    """The check of one instance, and the `Companion` that counts its work. Raises `Mistakes`."""
+    """The check of one instance, and the `Companion` that counts its work. Raises `Mistakes`.
+
+    If it `resizes`, the large roles whose sizes no constant sets get three nodes.
+    """
 
     def __init__(
         self,
@@ -55,8 +62,11 @@ class Trial:
         options: Options,
         watch: Watcher | None,
         precedent: Precedent = Precedent(),  # noqa: B008
+        resizes: bool = False,
     ) -> None:
-        self._flags, self._watch = format_flags(overrides), watch
+        roles = [f"`role {r.name.text}[{FEW_NODES}]`" for r in list_fixed_roles(job) if resizes]
+        self._flags = " and ".join(filter(None, (*roles, format_flags(overrides))))
+        self._watch, job = watch, resize_fixed_roles(job) if roles else job
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)
@@ -79,10 +89,20 @@ class Trial:
 
     @phase("checking a smaller instance")
     @new_workspace()  # the solver's answers to the requested check must not depend on this one
-    def run(self, work: float) -> tuple[SmallerInstance, Size]:
+    def run(
+        self, work: float, on_violation: Callable[[SmallerInstance], None] = lambda _: None
+    ) -> tuple[SmallerInstance, Size]:
         """Check the instance until its work runs out. Ctrl-C raises `KeyboardInterrupt`."""
+
+        def pass_on(result: Result) -> None:
+            results, uncounted = (label_traces(result, self._flags),), skip_search().statistics
+            found = SmallerInstance(self._flags, self._variant.job, results, uncounted)
+            if found.violations and not isinstance(result.prop, NoError):
+                on_violation(found)
+
         self._most, began = work, time.perf_counter()
-        report = run_nested(self._parent, self, Purpose.SMALLER)
+        parent = replace(self._parent, known=KnownResults(pass_on, lambda _: None))
+        report = run_nested(parent, self, Purpose.SMALLER)
         self._parent.runner.raise_if_stopped()
         stopped = self._runner.stopped or report.statistics.stopped
         s = report.statistics
@@ -90,7 +110,7 @@ class Trial:
             searches = (entry.statistics for entry in self._runner.log if entry.statistics)
             s = max(searches, key=lambda search: search.states, default=s)
         s = replace(s, seconds=time.perf_counter() - began, stopped=stopped)
-        results = tuple(map(self._label, report.results))
+        results = tuple(label_traces(result, self._flags) for result in report.results)
         causes = {cause_of(result.note) for result in results} - {None, Cause.FIRST_FOUND}
         is_cheap = not causes and self._searched <= _CHEAP * work
         size = Size(self._runner.log, not causes, bool(causes & _TEMPORARY), is_cheap)
@@ -116,16 +136,6 @@ class Trial:
     def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
         """See `Companion`."""
         return ledger
-
-    def _label(self, result: Result) -> Result:
-        """Name the instance in the traces of a result."""
-        trace, faultless = (one and self._name(one) for one in (result.trace, result.faultless))
-        return replace(result, trace=trace, faultless=faultless)
-
-    def _name(self, trace: Trace) -> Trace:
-        label = f"in the smaller instance with {self._flags}"
-        model, headline = f"{trace.model} {label}".lstrip(), f"{trace.headline}, {label}"
-        return replace(trace, model=model, headline=headline, is_in_smaller_instance=True)
 
     def _show(self, now: Progress) -> None:
         if self._watch:

@@ -4,27 +4,32 @@ from __future__ import annotations
 
 import functools
 import math
-from collections.abc import Callable, Collection, Container, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
+from typing import cast
 
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
+from dsmc.base.work import measure_work, meter_apart
 from dsmc.checker.known import KnownResults
 from dsmc.checker.options import Growth, Options, Report, SmallerInstance
-from dsmc.checker.results import LogEntry, Result
+from dsmc.checker.results import LogEntry
+from dsmc.checker.review import instances as review
+from dsmc.checker.review.instances import Point
 from dsmc.checker.smaller.confirming import ConfirmedRuns
 from dsmc.checker.smaller.dimensions import Dimension, list_dimensions, lower_values
-from dsmc.checker.smaller.order import Point, move, plan_trials
+from dsmc.checker.smaller.order import FIRST_WORK, Plan, move, plan_trials
 from dsmc.checker.smaller.sizes import Size, compare_sizes
 from dsmc.checker.smaller.trial import Precedent, Trial
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of, time_limit
+from dsmc.engine.stop import Cause, Stopped, catch_stop, cause_of, time_limit
 from dsmc.frontend.project import Job, Overrides, apply_overrides
+from dsmc.frontend.resizing import list_fixed_roles, plan_resizing
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.ir.system import NoError
+from dsmc.smt.workspace import bind_workspace
 
 #: An instance is due when the allowance covers the work of the last one, or this share of the work that
 #: it may take. One that takes all of that shows that the requested check is far from its end.
@@ -33,7 +38,6 @@ _COVERED = 0.2
 _LEAST_BOUND, _LEAST_FACTOR = 2.0, 1.1
 #: `seek` skips an instance with more choices in one step, because replaying its runs is no counted work.
 _WIDEST_SOUGHT = 1 << 10
-_OWN_ERROR = "it has a range error that the same steps do not show in the requested instance"
 
 
 class Trials:
@@ -50,7 +54,10 @@ class Trials:
         self._job, self._options, self._watch, self._announce = job, options, watch, announce
         self._known = known
         self.confirmed = ConfirmedRuns(job, options, known)
-        self._sizes: dict[tuple[Point, float], Size | None] = {}
+        self._sizes: dict[Point, Size | None] = {}
+        #: The work with which each instance was tried, which is infinite if more would not help.
+        self._tried: dict[Point, float] = {}
+        self._violated: set[str] = set()
         self._instances: dict[Point, SmallerInstance] = {}
         self._precedents: dict[Point, Precedent] = {}
         self._log: list[LogEntry] = []
@@ -61,6 +68,18 @@ class Trials:
         self._sought: Collection[str] = ()
         #: Whether the check has ended, so that the time of the instances is not the user's limit.
         self.has_own_time = False
+
+    def try_three_nodes(self, work: float, seconds_left: Callable[[], float | None]) -> str:
+        """Check the instance with three nodes, and return a stop as `proceed` does.
+
+        Nothing is done if it is finished, or has had this much work. Scaling up has its own budget.
+        """
+        with catch_stop() as caught:
+            for point in self._three_nodes:
+                if self._tried.get(point, 0) < work and seconds_left() != 0:
+                    self._check(point, work, seconds_left())
+                    work = 0 if self._violated else work - self._last
+        return caught.reason
 
     def proceed(
         self, allowance: float, seconds_left: Callable[[], float | None], *, needs_one: bool = False
@@ -79,13 +98,11 @@ class Trials:
             return ""
         try:
             with catch_stop() as caught:
-                thresholds = [n for n, one in enumerate(self._dimensions) if one.is_threshold]
-                faults = [n for n, one in enumerate(self._dimensions) if one.fault]
-                plan = plan_trials(self._top, self._is_valid, thresholds, faults)
+                plan = self._plan(is_hurried=needs_one)
                 trial = next(plan)
                 while True:
-                    if trial in self._sizes:
-                        trial = plan.send(self._sizes[trial])
+                    if self._tried.get(trial[0], 0) >= trial[1]:
+                        trial = plan.send(self._sizes[trial[0]])
                         continue
                     self._due = self.spent + min(self._last, _COVERED * trial[1])
                     if not is_due():
@@ -103,6 +120,32 @@ class Trials:
         """Like `proceed`, but only until the named properties have runs in the requested instance."""
         self._sought = names
         return self.proceed(self.spent + allowance, seconds_left)
+
+    def _plan(self, *, is_hurried: bool) -> Plan[None]:
+        """In a hurry, three nodes might take all the time, and leave no instance to report."""
+        kept = {n: self._top[n] for n, one in enumerate(self._dimensions) if one.is_threshold}
+        for point in self._three_nodes:
+            size = self._sizes.get(point) if is_hurried else (yield point, FIRST_WORK)
+            if size and size.is_finished:
+                kept |= {n: low for n, low in enumerate(point[:-1]) if low < self._top[n]}
+        faults = [n for n, one in enumerate(self._dimensions) if one.fault]
+        # Only the search for runs may distort the ratios of durations.
+        least = (1 if one.durations and not self._sought else 0 for one in self._dimensions)
+        yield from plan_trials((*least, 1), self._top, self._is_valid, kept, faults)
+
+    @cached_property
+    def _three_nodes(self) -> list[Point]:
+        """The instance with the other constants as written, and the one with quorums in proportion."""
+        constants = (d for d in self._dimensions if not (d.fault or d.durations))
+        sizes, quorums = plan_resizing(
+            self._job, {d.name: cast("Sequence[int]", d.values) for d in constants}
+        )
+        last = 0 if list_fixed_roles(self._job) else 1
+        points = (
+            (*(d.values.index(values.get(d.name, d.values[-1])) for d in self._dimensions), last)
+            for values in (sizes, sizes | quorums)
+        )
+        return [point for point in dict.fromkeys(points) if point != self._top]
 
     def _has_found_enough(self) -> bool:
         found = [name in self.confirmed for name in self._sought]
@@ -122,9 +165,10 @@ class Trials:
         growth = (g for g in measured if largest[g.name] is g and g.factor >= _LEAST_FACTOR)
         rest = (d for d in self._dimensions if not (d.name in largest or d.is_threshold or d.fault))
         decided = {r.name for r in report.results if r.verdict is not Verdict.UNKNOWN}
+        shown = review.select_instances(self._instances, names)
         return replace(
             report,
-            smaller=tuple(_omit(one, decided) for one in self._select(names)),
+            smaller=tuple(review.omit_decided(one, decided) for one in shown),
             growth=tuple(growth),
             unmeasured=tuple(dimension.name for dimension in rest),
         )
@@ -135,10 +179,11 @@ class Trials:
 
     @property
     def _top(self) -> Point:
-        return tuple(len(dimension.values) - 1 for dimension in self._dimensions)
+        """The requested instance. A last position of 0 would resize the roles that no constant sets."""
+        return (*(len(dimension.values) - 1 for dimension in self._dimensions), 1)
 
     def _write(self, point: Point) -> Overrides:
-        positions = zip(self._dimensions, point, self._top, strict=True)
+        positions = zip(self._dimensions, point, self._top, strict=False)
         return lower_values(self._job, [(d, d.values[n]) for d, n, top in positions if n < top])
 
     def _typecheck(self, point: Point) -> bool:
@@ -150,69 +195,47 @@ class Trials:
     def _check(self, point: Point, work: float, seconds: float | None) -> None:
         """Check an instance, and record its size. Raises `Stopped` if the time runs out."""
         options = replace(self._options, limits=self._options.limits.with_left(seconds))
-        below = [one for p, one in self._precedents.items() if _is_within(p, point)]
+        below = [one for p, one in self._precedents.items() if review.is_within(p, point)]
+        precedent, resizes = below[-1] if below else Precedent(), not point[-1]
         try:
-            precedent = below[-1] if below else Precedent()
-            trial = Trial(self._job, self._write(point), options, self._watch, precedent)
+            trial = Trial(self._job, self._write(point), options, self._watch, precedent, resizes)
             if self._sought and trial.width > _WIDEST_SOUGHT:
-                self._sizes[point, work] = Size(())
+                self._sizes[point], self._tried[point] = Size(()), math.inf
                 return
-            found, size = trial.run(work)
+            found, size = trial.run(work, bind_workspace(self._pass_on))
         except Mistakes:
-            self._sizes[point, work] = None
+            self._sizes[point], self._tried[point] = None, math.inf
             return
         if trial.precedent:
             self._precedents[point] = trial.precedent
         self._last = trial.work
         self.spent += self._last
         is_late = any(cause_of(result.note) is Cause.TIME_LIMIT for result in found.results)
-        found = _hide_time_limit(found) if self.has_own_time else found
-        if error := self._find_own_error(found):
-            found = _retract(found, error)
-            # The error cut its runs short, so the instance measures nothing.
-            size = size._replace(attempts=())
+        found = review.hide_time_limit(found) if self.has_own_time else found
+        if retracted := review.retract_artefacts(found, self._job, self.confirmed.has_error):
+            found, size = retracted, size._replace(attempts=(), is_degenerate=True)
         s = found.statistics
         self._log.append(LogEntry("smaller", found.flags, "smaller instance", s.seconds, s))
-        shown = _omit(found, self._known.decided)
-        if shown.results and self._is_news(point, shown):
-            self._announce(shown)
         self._instances[point] = found
-        self.confirmed.add(found)
+        self._pass_on(found, is_largest=point in review.list_largest(self._instances))
         if is_late:
             raise Stopped(time_limit(options.limits.all_seconds))
-        self._sizes[point, work] = size
+        self._sizes[point], self._tried[point] = size, work if size.needs_work else math.inf
 
-    def _find_own_error(self, found: SmallerInstance) -> Result | None:
-        """Return the range error of an instance, unless the requested one has it too.
-
-        Lowering a constant can narrow a type, or take away an amount that the code subtracts.
-        """
-        violated = (result for result in found.results if result.verdict is Verdict.VIOLATED)
-        error = next((result for result in violated if isinstance(result.prop, NoError)), None)
-        return None if error is None or self.confirmed.has_error(error.trace) else error
-
-    def _is_news(self, point: Point, found: SmallerInstance) -> bool:
-        violated = {r.name for earlier in self._instances.values() for r in earlier.violations}
-        is_largest = found.is_decided and not self._is_exceeded(point)
-        return is_largest or any(result.name not in violated for result in found.violations)
-
-    def _is_exceeded(self, point: Point) -> bool:
-        """Return whether a larger instance is decided."""
-        decided = (p for p, one in self._instances.items() if one.is_decided and p != point)
-        return any(_is_within(point, other) for other in decided)
-
-    def _select(self, unknown: set[str]) -> tuple[SmallerInstance, ...]:
-        """Return the largest decided instances, and one that violates each unknown property, if any."""
-        instances = self._instances
-        largest = [p for p, one in instances.items() if one.is_decided and not self._is_exceeded(p)]
-        largest.sort(key=sum, reverse=True)
-        last = {r.name: p for p in (*instances, *largest) for r in instances[p].violations}
-        violating = (point for name, point in last.items() if name in unknown)
-        return tuple(instances[point] for point in dict.fromkeys((*largest, *violating)))
+    @meter_apart()
+    def _pass_on(self, found: SmallerInstance, *, is_largest: bool = False) -> None:
+        """Announce an instance if it says more than those before, and carry its runs over."""
+        shown = review.omit_decided(found, self._known.decided)
+        violated = {result.name for result in shown.violations}
+        if violated - self._violated or (is_largest and shown.results):
+            self._announce(shown)
+        self._violated |= violated
+        self.confirmed.add(found)
+        self.spent += measure_work()
 
     def _compare_neighbours(self, requested: Size) -> Iterator[Growth]:
         """Yield the factors between instances that differ by one step."""
-        sizes = {point: size for (point, _), size in self._sizes.items() if size}
+        sizes = {point: size for point, size in self._sizes.items() if size}
         for point, small in sizes.items():
             for n, dimension in enumerate(self._dimensions):
                 above = move(point, n, point[n] + 1)
@@ -223,32 +246,3 @@ class Trials:
                     yield Growth(
                         dimension.name, low, high, factor.value, factor.is_exact, dimension.fault
                     )
-
-
-def _hide_time_limit(found: SmallerInstance) -> SmallerInstance:
-    """Say that the plan has ended the check of an instance, in place of a limit that nobody set."""
-
-    def reword(stop: str) -> str:
-        return Stop(Cause.ABANDONED) if cause_of(stop) is Cause.TIME_LIMIT else stop
-
-    results = tuple(replace(result, note=reword(result.note)) for result in found.results)
-    statistics = replace(found.statistics, stopped=reword(found.statistics.stopped))
-    return SmallerInstance(found.flags, found.job, results, statistics)
-
-
-def _retract(found: SmallerInstance, error: Result) -> SmallerInstance:
-    """Return the instance as an undecided one, without the trace of its range error."""
-    unknown = Result(error.prop, Verdict.UNKNOWN, note=_OWN_ERROR)
-    results = tuple(unknown if result is error else result for result in found.results)
-    return SmallerInstance(found.flags, found.job, results, found.statistics)
-
-
-def _is_within(point: Point, other: Point) -> bool:
-    """Return whether no value of an instance is larger than in another."""
-    return all(map(int.__le__, point, other))
-
-
-def _omit(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:
-    """Drop the results of the properties that are decided in the requested instance."""
-    kept = tuple(r for r in found.results if r.name not in decided)
-    return SmallerInstance(found.flags, found.job, kept, found.statistics)

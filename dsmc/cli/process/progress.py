@@ -11,7 +11,7 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
@@ -31,6 +31,9 @@ if TYPE_CHECKING:
     from dsmc.frontend.project import Job
     from dsmc.ir.system import System
     from dsmc.traces.model import Trace
+
+    #: Draws counterexamples of a job's smaller instances, and returns what to say of the files.
+    Preview = Callable[[Job, System, list[tuple[Result, SmallerInstance]]], list[str]]
 
 _TICK = 0.2
 #: Seconds before the first verdict, so that a short check prints only its report.
@@ -55,7 +58,7 @@ class Display:
         self._last: tuple[list[str], Progress] | None = None
         self._waiting: list[tuple[str, Trace | None, str]] = []
         self._is_drawn = False
-        #: The counterexamples that were printed, by property.
+        #: The counterexamples that were printed, by property; those of smaller instances, by headline.
         self.shown: dict[str, Trace] = {}
 
     @contextmanager
@@ -99,8 +102,9 @@ class Display:
         self._erase()
         if trace is not None:
             click.echo(text)
-            self.shown[trace.name] = trace
-            keep(traces={trace.name: ""})
+            key = trace.headline if trace.is_in_smaller_instance else trace.name
+            self.shown[key] = trace
+            keep(traces={key: ""})
         if line:
             click.echo(f"{self._name}: {line}", err=True)
 
@@ -144,8 +148,10 @@ def progress(name: str) -> Iterator[Watcher]:
 class _Announcements:
     """Passes the verdicts of a check on to the display and the supervisor."""
 
-    def __init__(self, job: Job, display: Display) -> None:
-        self._job, self._display = job, display
+    def __init__(self, job: Job, display: Display, preview: Preview | None) -> None:
+        self._job, self._display, self._preview = job, display, preview
+        #: The first counterexample to each property in a smaller instance.
+        self._smaller: dict[str, tuple[Result, SmallerInstance]] = {}
         self._is_json = bool(click.get_current_context().params.get("as_json"))
         #: A guarantee is announced again if it turns out to be vacuous.
         self._known: set[tuple[str, bool]] = set()
@@ -158,6 +164,7 @@ class _Announcements:
         from dsmc.engine.outcome import Verdict
         from dsmc.ir.system import NoError
 
+        self._system = system
         forget_verdicts()
         keep(head={"spec": system.title, "model": self._job.name})
         for prop in system.properties:
@@ -192,9 +199,18 @@ class _Announcements:
             self._display.add(f"{result.name} {verdict}" if is_new else "", trace, text)
 
     def add_smaller(self, instance: SmallerInstance) -> None:
+        """Announce an instance, and show the counterexamples that are the first to their properties."""
         from dsmc.reports.smaller import describe_instance
+        from dsmc.traces.render.text import render_for_terminal
 
+        new = [result for result in instance.violations if result.name not in self._smaller]
+        self._smaller |= {result.name: (result, instance) for result in new}
+        for trace in (result.shown for result in new if result.shown and not self._is_json):
+            self._display.add("", trace, render_for_terminal(trace))
         self._display.add("a smaller instance: " + "\n".join(describe_instance(instance)), None, "")
+        if new and self._preview:
+            for line in self._preview(self._job, self._system, list(self._smaller.values())):
+                self._display.add(line, None, "")
 
     def _keep(self, result: Result, text: str = "") -> None:
         from dsmc.reports.json import result_as_data
@@ -203,13 +219,15 @@ class _Announcements:
         keep(verdicts={result.name: data}, traces={result.name: text})
 
 
-def check_and_announce(job: Job, options: Options, cache: Cache | None) -> Report:
+def check_and_announce(
+    job: Job, options: Options, cache: Cache | None, preview: Preview | None = None
+) -> Report:
     """Check a job, and show its progress and its verdicts on the way."""
     from dsmc.checker.api import check
 
     with Display(job.name or job.path.name).run() as display:
         click.get_current_context().meta[_SHOWN] = display.shown
-        announcements = _Announcements(job, display)
+        announcements = _Announcements(job, display, preview)
         listeners = announcements.add, announcements.begin, announcements.add_smaller
         return check(job, options, display.watch, cache, *listeners, announcements.add)
 

@@ -25,6 +25,7 @@ class Numbers:
         files, instance, _ = expand(files, instance)
         self._scope, items = scope_of(files, instance, Problems())
         protocol.roles(self._scope, items)
+        self.roles = self._scope.roles
         self.names = tuple(
             name for name, d in self._scope.declared.items() if isinstance(d.node, ast.Const)
         )

@@ -86,7 +86,7 @@ def build_check_document(
     if report.smaller:
         from dsmc.reports.smaller import add_smaller_instances
 
-        document = add_smaller_instances(document, report)
+        document = add_smaller_instances(document, report, printed or ())
     return replace(
         document,
         notes=[*document.notes, *_explosion(report)],

@@ -28,7 +28,7 @@ def _list_candidates(spec):
     known = shipped.SIZES.get(spec.name.partition(":")[0].removeprefix("models/"), "")
     tried = dict(re.findall(r"const ([\w.]+) = (\w+)", known))
     bounds = re.findall(r"explore while [^;]+", known)
-    sizes = [one for one in dimensions if not (one.fault or one.is_threshold)]
+    sizes = [one for one in dimensions if not (one.fault or one.is_threshold or one.durations)]
     pairs = {one.name: max(one.values[0], 2) for one in sizes if one.values[-1] > 2} | tried
     least = tried | {one.name: one.values[0] for one in sizes}
     faults = [line.with_budget(1) if line.budget else line.text for line in lines]

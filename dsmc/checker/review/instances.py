@@ -1,0 +1,95 @@
+"""Selects and labels what the user is told about smaller instances, so that none of it misleads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Mapping
+from typing import TypeAlias
+
+from dsmc.base.frozen import replace
+from dsmc.checker.options import SmallerInstance
+from dsmc.checker.results import Result
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import Cause, Stop, cause_of
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import ExpectProperty
+from dsmc.ir.system import Fires, NoError, Reachable
+from dsmc.traces.model import Trace
+
+#: An instance, as the position of its value in each dimension.
+Point: TypeAlias = tuple[int, ...]
+_OWN_ERROR = "it has a range error that the same steps do not show in the requested instance"
+_DEGENERATE = "the instance is too small for a `reachable` property"
+
+
+def label_traces(result: Result, flags: str) -> Result:
+    """Name an instance in the traces of a result."""
+    label = f"in the smaller instance with {flags}"
+
+    def name(trace: Trace) -> Trace:
+        model, headline = f"{trace.model} {label}".lstrip(), f"{trace.headline}, {label}"
+        return replace(trace, model=model, headline=headline, is_in_smaller_instance=True)
+
+    trace, faultless = (one and name(one) for one in (result.trace, result.faultless))
+    return replace(result, trace=trace, faultless=faultless)
+
+
+def hide_time_limit(found: SmallerInstance) -> SmallerInstance:
+    """Say that the plan has ended the check of an instance, in place of a limit that nobody set."""
+
+    def reword(stop: str) -> str:
+        return Stop(Cause.ABANDONED) if cause_of(stop) is Cause.TIME_LIMIT else stop
+
+    results = tuple(replace(result, note=reword(result.note)) for result in found.results)
+    statistics = replace(found.statistics, stopped=reword(found.statistics.stopped))
+    return replace(found, results=results, statistics=statistics)
+
+
+def retract_artefacts(
+    found: SmallerInstance, requested: Job, has_error: Callable[[Trace | None], bool]
+) -> SmallerInstance | None:
+    """Return an instance without the results that come from its being too small, if it has any.
+
+    Lowering a constant can narrow a type, so a range error counts only if the requested instance
+    `has_error` too. Proofs do not count if a state is unreachable, unless the model expects that.
+    """
+    expected = (e for e in requested.expectations if isinstance(e, ExpectProperty))
+    excused = {e.name for e in expected if e.outcome == Verdict.VIOLATED.value}
+    notes: dict[str, str] = {}
+    for result in (r for r in found.results if r.verdict is Verdict.VIOLATED):
+        if isinstance(result.prop, NoError) and not has_error(result.trace):
+            notes[result.name] = _OWN_ERROR
+        elif isinstance(result.prop, Reachable | Fires) and result.name not in excused:
+            notes |= {r.name: _DEGENERATE for r in found.results if not r.trace}
+    results = (
+        Result(r.prop, Verdict.UNKNOWN, note=notes[r.name]) if r.name in notes else r
+        for r in found.results
+    )
+    return replace(found, results=tuple(results)) if notes else None
+
+
+def omit_decided(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:
+    """Drop the results of the properties that are decided in the requested instance."""
+    return replace(found, results=tuple(r for r in found.results if r.name not in decided))
+
+
+def select_instances(
+    instances: Mapping[Point, SmallerInstance], unknown: Container[str]
+) -> list[SmallerInstance]:
+    """Return the largest decided instances, and one that violates each unknown property, if any."""
+    largest = list_largest(instances)
+    points = (*sorted(instances, key=sum), *largest)
+    last = {result.name: point for point in points for result in instances[point].violations}
+    violating = (point for name, point in last.items() if name in unknown)
+    return [instances[point] for point in dict.fromkeys((*largest, *violating))]
+
+
+def list_largest(instances: Mapping[Point, SmallerInstance]) -> list[Point]:
+    """Return the decided instances that lie within no other."""
+    decided = [point for point, one in instances.items() if one.is_decided]
+    largest = (p for p in decided if not any(p != q and is_within(p, q) for q in decided))
+    return sorted(largest, key=sum, reverse=True)
+
+
+def is_within(point: Point, other: Point) -> bool:
+    """Return whether no value of an instance is larger than in another."""
+    return all(map(int.__le__, point, other))
