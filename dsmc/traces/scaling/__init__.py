@@ -7,6 +7,7 @@ This is a hunt: it may find nothing, and only the validator decides whether a ru
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine
@@ -42,10 +43,19 @@ def scale_up(machine: PythonMachine, number: int, trace: TraceData, work: float)
     for patience, share in _ROUNDS:
         with limit_work(share * (end - measure_work())):
             for imitation in imitations:
-                for run in () if is_out_of_work() else imitation.list_runs(patience):
-                    add_work(_VALIDATING_WORK * run.length)
-                    with suppress(ReplayError):
-                        if not validate(machine, number, run):
-                            return run
+                runs = () if is_out_of_work() else imitation.list_runs(patience)
+                if run := _find_valid(machine, number, runs):
+                    return run
         imitations.sort(key=lambda imitation: imitation.missed)
+    return None
+
+
+def _find_valid(machine: PythonMachine, number: int, runs: Iterable[Run]) -> Run | None:
+    for run in runs:
+        add_work(_VALIDATING_WORK * run.length)
+        with suppress(ReplayError):
+            if not validate(machine, number, run):
+                return run
+        if is_out_of_work():
+            break
     return None

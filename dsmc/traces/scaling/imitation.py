@@ -88,7 +88,7 @@ class Imitation:
         self._copies = {n for n, original in enumerate(grouping) if original in grouping[:n]}
         #: The moves of the guide up to the current waypoint.
         self._passed: set[Move] = set()
-        #: The facts of all waypoints that the last attempt missed.
+        #: The facts of all waypoints that the last attempt missed, if it came to the end.
         self.missed = math.inf
 
     def list_runs(self, patience: int) -> Iterator[Run]:
@@ -100,6 +100,9 @@ class Imitation:
             return
         for waypoint in guide.waypoints[: guide.loop]:
             path = self._advance(path, waypoint, patience)
+            if is_out_of_work():
+                self.missed = math.inf
+                return
         if guide.loop is not None and (cycle := guide.waypoints[guide.loop :]):
             for waypoint in cycle * _LAPS:
                 path = self._advance(path, waypoint, patience)
