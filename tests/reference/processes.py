@@ -74,6 +74,8 @@ class Run:
         self.letter = None
         self.has_acted = self.has_begun = self.has_failed = False
         self.is_initial = self.throws = self.emits_fault = self.has_left_atomic = False
+        #: The situations in which it has repeated a loop outside `atomic`.
+        self.iterations = frozenset()
         #: Whether the node takes this step for a component.
         self.is_shared = False
         #: Whether time waits for this step, and whether it involves a slow receiver.
@@ -187,9 +189,12 @@ def advance(start):
         if frame.kind == "loop":
             key = (run.state, run.stack, run.locals, run.has_acted, run.kind, run.failures)
             key += (run.emits_fault,)
-            if key in seen:
-                if run.can_pause:  # a loop without a step
+            if run.can_pause:
+                if key in run.iterations:  # a loop without a step
                     complete.append(run)
+                    continue
+                run.iterations |= {key}
+            elif key in seen:
                 continue
             seen.add(key)
             if len(seen) > MOST_ITERATIONS:
