@@ -89,14 +89,20 @@ def test_a_restarted_client_has_a_new_session(checked):
     assert checked(write(code), "restart Client at most 1").result("read_your_writes").vacuity.whole
 
 
-def test_transactions_have_sessions_too(checked):
-    report = checked("""history tx: transactions<0..0, 0..1> = 0
+@pytest.mark.parametrize(
+    "other", ["", "role Other { process { tx[self].begin; tx[self].commit } }\n"]
+)
+def test_transactions_have_sessions_too(checked, other):
+    report = checked(
+        other
+        + """history tx: transactions<0..0, 0..1> = 0
     role Client {
       var phase: 0..2 = 0
       action a { await phase == 0; tx.begin; tx.write(0, 1); tx.commit; phase := 1 }
       action b { await phase == 1; tx.begin; tx.read(0, 0); tx.commit; phase := 2 }
     }
-    guarantee serializable(tx)""")
+    guarantee serializable(tx)"""
+    )
     assert (report.result("serializable").word, list_codes(report)) == ("holds", ["D853"])
 
 

@@ -58,8 +58,16 @@ def test_there_is_no_warning_without_a_partition(spec):
     assert list_codes(spec, FOLLOWER.replace("CODE", OTHER_FIELD) + "guarantee available(tx)") == []
 
 
-def test_the_abort_remains_a_response(checked):
-    report = checked(FOLLOWER.replace("CODE", OTHER_FIELD) + CHECKED)
+@pytest.mark.parametrize(("start", "codes"), [("row.value", []), ("row.version", ["D854"])])
+def test_a_value_that_is_used_twice_is_examined_once(spec, start, codes):
+    lets = "".join(f"let x{n + 1} = if x{n} > 0 then x{n} else 0; " for n in range(40))
+    code = f"tx.read(0, row.value); let x0 = {start}; {lets}finish(x40 > 0)"
+    assert list_codes(spec, FOLLOWER.replace("CODE", code) + CHECKED) == codes
+
+
+@pytest.mark.parametrize("fault", ["partition", "flap"])
+def test_the_abort_remains_a_response(checked, fault):
+    report = checked(FOLLOWER.replace("CODE", OTHER_FIELD) + CHECKED.replace("partition", fault))
     assert report.result("available").word == "holds"
     assert [one.code for one in report.warnings] == ["D854"]
 

@@ -25,7 +25,7 @@ from dsmc.frontend.pitfalls import (
     transactions,
 )
 from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
-from dsmc.ir.faults import PARTITION
+from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
@@ -65,7 +65,7 @@ def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
 
 def has_partition(program: Program) -> bool:
     """Return whether a partition may occur."""
-    return any(fault.name == PARTITION and fault.limit != 0 for fault in program.faults)
+    return any(fault.name in SEPARATING and fault.limit != 0 for fault in program.faults)
 
 
 def warn_of_guarantees(

@@ -11,11 +11,12 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import find_history, find_parts
+from dsmc.frontend.guarantees import find_parts
 from dsmc.frontend.lower.clients import is_invocation
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.pitfalls.suspect import Suspect
+from dsmc.frontend.pitfalls.threads import is_named
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -36,8 +37,7 @@ class _Invocation(NamedTuple):
 def check_clients(program: Program, promises: Iterable[Promise]) -> Iterator[Suspect]:
     """Warn of split clients in the histories whose guarantees depend on sessions. Needs: no procedures."""
     ordered = (one for one in promises if any(p.uses_sessions for p in find_parts(program, one)))
-    histories = {one.history: find_history(program, one) for one in ordered}
-    for name in (name for name, history in histories.items() if not history.delegated):
+    for name in dict.fromkeys(one.history for one in ordered):
         for code in program.codes:
             invocations = list(_list_invocations(code, name))
             pairs = (
@@ -54,7 +54,9 @@ def check_clients(program: Program, promises: Iterable[Promise]) -> Iterator[Sus
 
 def _list_invocations(code: RoleCode, history: str) -> Iterator[_Invocation]:
     def select(block: s.Block) -> Iterator[s.Event]:
-        events = (one for one in list_reached(block) if isinstance(one, s.Event))
+        events = (
+            one for one in list_reached(block) if isinstance(one, s.Event) and not is_named(one)
+        )
         return (one for one in events if one.history == history and is_invocation(one))
 
     for block in list_blocks(replace(code, processes=())):  # code of one step counts as thread 0
@@ -89,6 +91,8 @@ def _join_sessions(history: str, role: t.Role, program: Program) -> Program:
 
     def move(statement: s.Statement) -> s.Statement:
         match statement:
+            case s.Event() if is_named(statement):
+                return statement
             case s.Event(name, client=x.Make(_, (node, _))) if (name, node.type) == (history, role):
                 first = x.number(0)
                 return replace(statement, client=x.Make(t.Tuple((role, first.type)), (node, first)))

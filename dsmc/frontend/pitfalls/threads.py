@@ -29,7 +29,7 @@ def check_sessions(program: Program) -> Iterator[Diagnostic]:
         ):
             continue
         name, noun = history.name, "saga" if history.object == "saga" else "session"
-        named = [one for one in _list_events(name, *code_of(program)) if _is_named(one)]
+        named = [one for one in _list_events(name, *code_of(program)) if is_named(one)]
         for code in program.codes:
             own = [one for one in named if _may_be(_split(one)[0], code.role)]
             if any(_split(one)[1].span.source.name for one in own):  # the spec chooses numbers
@@ -38,7 +38,7 @@ def check_sessions(program: Program) -> Iterator[Diagnostic]:
             plain = _list_events(name, *(process.body for process in code.processes))
             for event in plain if first else ():
                 number = _split(event)[1].type
-                if first and not _is_named(event) and isinstance(number, t.Int) and number.high:
+                if first and not is_named(event) and isinstance(number, t.Int) and number.high:
                     numbers = f"{number.low}" + f" to {number.high}" * (number.low < number.high)
                     yield Diagnostic(
                         "D852",
@@ -87,7 +87,7 @@ def _split(event: s.Event) -> tuple[x.Expr, x.Expr]:
     return node, number
 
 
-def _is_named(event: s.Event) -> bool:
+def is_named(event: s.Event) -> bool:
     """Is it written `h[…].f`? The client of a plain event has no place in the text."""
     return bool(event.client.span.source.name)
 
@@ -96,7 +96,7 @@ def _list_unfinished(history: str, code: RoleCode) -> list[s.Event]:
     """Return the plain events outside threads, if they need those of a thread other than the first."""
     threads = [process.body for process in code.processes]
     steps = (block for block in list_blocks(code) if not any(block is one for one in threads))
-    events = [one for one in _list_events(history, *steps) if not _is_named(one)]
+    events = [one for one in _list_events(history, *steps) if not is_named(one)]
     methods = {event.method for event in events}
     is_whole = methods & _OPENING and methods & _CLOSING
     return [] if is_whole or _list_events(history, *threads[:1]) else events
