@@ -37,13 +37,6 @@ class Constructor(Frozen):
     span: Span
 
 
-class Case(Frozen):
-    """A case of a type, with the names and types of its fields."""
-
-    name: str
-    fields: tuple[tuple[str, Type], ...] = ()
-
-
 class Leaf(Frozen):
     """A name, a value or alternatives in a pattern, with the type of its part and the way to it."""
 
@@ -57,13 +50,8 @@ class Leaf(Frozen):
         return self.written == ast.Name(ast.Ident("_"))
 
 
-def list_cases(of: Type) -> list[Case]:
-    """Return the cases that a pattern can name. Most types have none."""
-    return [Case(name, list_fields(of, n)) for n, name in enumerate(list_case_names(of))]
-
-
 def list_case_names(of: Type) -> Sequence[str]:
-    """Return the names of the cases. For a large enum, this is much cheaper than `list_cases`."""
+    """Return the names of the cases that a pattern can name. Most types have none."""
     match of:
         case t.Enum(_, names):
             return names
@@ -237,7 +225,8 @@ def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor |
 
 
 def _resembles_case(name: str, of: Type) -> bool:
-    return bool(did_you_mean(name, (case.name for case in list_cases(of) if case.fields)))
+    with_fields = (case for n, case in enumerate(list_case_names(of)) if list_fields(of, n))
+    return bool(did_you_mean(name, with_fields))
 
 
 def _pair(found: Constructor, of: Type) -> list[tuple[ast.Expr, Type]]:
