@@ -107,6 +107,12 @@ def test_another_warning_is_no_excuse():
             "record R { x: bool }\nfun f(r: R): bool = r.x",
         ),
         ("inline-let", "var x: bool\naction a { let y = x; ADDED\nassert y }", "x := true"),
+        ("name-expression", "ghost g: bool\naction a { g := not true ADDED }", "or g"),
+        (
+            "name-expression",
+            "role A { var x: bool }\nghost g: bool\naction a { g := not true ADDED }",
+            "or A.x",
+        ),
         ("guard-to-require", "role A { action a when false {} }", "faults { mutate a }"),
         ("process-to-actions", "role A { process { skip } }", "ltl p { next true }"),
         ("handler-to-thread", "message M\nrole A { on M {} }", "network fifo"),
@@ -124,10 +130,10 @@ def test_a_rewrite_does_not_apply_against_its_condition(rewrite, text, obstacle)
 
 def test_a_run_counts_the_specs_of_each_rewrite():
     law = LAWS["respelling"]
-    tally, trial = Tally([law]), run_trial(corpus.generate(7), [law], seed=1)
+    tally, trial = Tally([law]), run_trial(read_spec("every_place"), [law], seed=1)
     tally.add(trial)
     applied = {rule for outcome in trial.outcomes[law.name] for rule in outcome.rules}
     counts = tally.counts[law.name].rules
     assert len(applied) > 1
     assert {name: counts[name].total() for name in REWRITES} == {n: n in applied for n in REWRITES}
-    assert counts["any"] == {"generated": 1}
+    assert counts["any"] == {"stored": 1}

@@ -46,12 +46,24 @@ def _list_evaluated(outline: Outline, statement: ast.Node) -> list[ast.Node]:
     return [value for value in values if is_plain and _has_own_type(outline, value)]
 
 
+def _may_read_as_ghost(outline: Outline, value: ast.Node) -> bool:
+    """May it read a ghost or another node's state, as only a ghost update or an event can?"""
+    members = {one.name.text for one in find_nodes(value, ast.Member)}
+    of_nodes = {*outline.variables, *outline.list_names(ast.Function), "up"}
+    return outline.uses(value, outline.ghosts) or not members.isdisjoint(of_nodes)
+
+
 def name_expression(outline: Outline) -> Iterator[Change]:
-    """An operand of a statement moves into a `let` before it, where that takes no step."""
+    """An operand of a statement moves into a `let` before it, where that takes no step.
+
+    It must read neither a ghost nor another node's state, which a `let` may not do.
+    """
     name = outline.new_name
     for block in () if outline.mentions("misconfigure") else outline.list_step_blocks():
         for statement in block.items:
             for value in _list_evaluated(outline, statement):
+                if _may_read_as_ghost(outline, value):
+                    continue
                 let = insert_before(statement, f"let {name} = {value.span.text}; ")
                 yield [let, replace_node(value, name)]
 
