@@ -246,7 +246,7 @@ class Step(Node):
     doc: str = ""
     key: tuple[str, ...] = ()
     owed: str = ""
-    #: The node takes it for the server of a component, even while it is paused or slow.
+    #: The node takes it for the server of a component, even while paused or slow. No crash interrupts it.
     is_shared: bool = False
 
 

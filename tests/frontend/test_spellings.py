@@ -208,6 +208,10 @@ role Client { use s: Server }
 faults { FAULT Client at most 1 }
 eventually finishes { s.done }
 """
+STARTING = f"""{SERVER.partition("role")[0]}
+role Client {{ use s: Server; var begun: bool; on start {{ begun := true }} }}
+invariant no_early_end {{ Client.begun or not s.done }}
+"""
 
 
 @pytest.mark.slow
@@ -222,6 +226,30 @@ def test_a_server_outlives_its_only_client(decide, text):
 @pytest.mark.parametrize("fault", ["crash", "pause", "slow"])
 def test_a_shared_timeout_needs_no_running_node(decide, fault):
     assert decide(SERVER.replace("FAULT", fault), "finishes") == "holds"
+
+
+@pytest.mark.parametrize("kind", ["timeout finish", "fair action finish(k in bool)"])
+def test_clients_that_keep_restarting_do_not_starve_a_shared_step(decide, kind):
+    text = SERVER.replace("FAULT Client at most 1", "restart Client; restart Other")
+    text = text.replace(
+        "role Client { use s: Server }", "use s: Server\nrole Client[2] {}\nrole Other {}"
+    )
+    assert decide(text.replace("timeout finish", kind), "finishes") == "holds"
+
+
+@pytest.mark.parametrize("fault", ["crash", "outage"])
+def test_no_crash_of_a_client_interrupts_a_shared_step(decide, fault):
+    text = SERVER.replace("FAULT", fault).replace("done := true", "done := true; done := false")
+    assert decide(text + "invariant whole { not s.done }", "whole") == "holds"
+
+
+def test_a_shared_step_need_not_wait_until_a_client_starts(decide):
+    assert decide(STARTING, "no_early_end") == "violated"
+
+
+def test_a_shared_step_that_names_its_node_needs_it(decide):
+    text = SERVER.replace("FAULT", "crash").replace("not done", "not done and self in Client")
+    assert decide(text, "finishes") == "violated"
 
 
 def test_each_import_has_its_own_server(spec, checked):
@@ -275,6 +303,8 @@ LOOPS = [
     ),
     ("atomic { begin h.write(false); value := false; end h.write }", "holds"),
     ("atomic { for k in 0..1 { ask() } }", "holds"),
+    ("atomic { pick k in bool; ask() }", "holds"),
+    ("atomic { pick k in bool; skip }", "violated"),
     ("atomic { await not value; ask() }", "holds"),
     ("atomic { await value; ask() }", "violated"),
     ("atomic { ask(); require value }", "violated"),
@@ -300,10 +330,11 @@ def test_a_client_that_repeats_operations_is_not_deadlocked(decide, code, verdic
         (write_broker("Log", "disk += true", "false"), []),
         (SERVER.replace("FAULT", "crash"), ["stalled-server"]),
         (SERVER.replace("FAULT", "pause"), ["stalled-server"]),
+        (STARTING, []),
         (READER.replace("CODE", "ask()"), ["atomic-repetition"]),
         (READER.replace("CODE", READ), []),
     ],
-    ids=range(9),
+    ids=range(10),
 )
 def test_saved_work_is_corrected(spec, text, names):
     (job,) = load(spec(text))

@@ -209,13 +209,14 @@ def list_action_runs(run, action):
     except RangeError:
         yield run.fork(has_failed=True)
         return
+    owner, subject = (None, action.name) if needs_no_node(action, run.node) else (run.node, action)
     for context in choices:
         arguments = expressions.list_bound(node.binders, context)
         one = run.fork(is_shared=node.is_shared).note(Event("action", run.node, action, arguments))
         if isinstance(node, ast.Timeout):
-            one.oblige(Fairness(run.node, action))
+            one.oblige(Fairness(owner, subject))
         elif node.fairness in ("fair", "strong fair"):
-            one.oblige(Fairness(run.node, (action, arguments), node.fairness == "strong fair"))
+            one.oblige(Fairness(owner, (subject, arguments), node.fairness == "strong fair"))
         elif run.node:
             one.kind = REQUEST
         try:
@@ -266,6 +267,18 @@ def list_shared(role):
     return [one for one in role.list_routines(ast.Action, ast.Timeout) if one.node.is_shared]
 
 
+def needs_no_node(action, node):
+    """Is it a shared step whose effect is the same whichever node takes it?"""
+    if not action.node.is_shared:
+        return False
+    own = {one.node.name.text for one in node.group.variables}
+    return not any(
+        isinstance(part, ast.OwnNode | ast.OtherNodes | ast.Send | ast.Broadcast)
+        or (isinstance(part, ast.Name) and part.ident.text in own)
+        for part in (*walk(action.node), *action.parts)
+    )
+
+
 def list_unattended_runs(spec, state):
     """Yield the runs of the shared steps that no node is there to take (design/components.md)."""
     hosts = defaultdict(list)
@@ -274,23 +287,17 @@ def list_unattended_runs(spec, state):
             hosts[action.name].append((node, action))
     for pairs in hosts.values():
         node, action = pairs[0]
-        own = {"self", "others", *(one.node.name.text for one in node.group.variables)}
-        names = {
-            p.ident.text for p in (*walk(action.node), *action.parts) if isinstance(p, ast.Name)
-        }
         states = [state.of(host) for host, _ in pairs]
         is_attended = any(one.status == "up" and one.has_started for one in states)
-        if names.isdisjoint(own) and not is_attended and any(one.status != "up" for one in states):
-            yield from (
-                run.fork(cuts=()) for run in list_action_runs(Run(spec, state, node), action)
-            )
+        if not is_attended and needs_no_node(action, node):
+            yield from list_action_runs(Run(spec, state, node), action)
 
 
 def list_outcomes(runs):
     """Yield the step of each complete run, and the steps in which a crash interrupts it."""
     for run in runs:
         yield run.make_step()
-        for cut in run.cuts:
+        for cut in () if run.is_shared else run.cuts:
             yield from faults.interrupt(cut)
 
 

@@ -62,12 +62,13 @@ def has_nested_log(job: Job, _: System) -> bool:
 
 
 def may_stall_server(job: Job, system: System) -> bool:
-    """Return whether the state of a node could keep a component from taking a `shared` step."""
+    """Return whether a fault of a node could keep a component from taking a `shared` step."""
     program = unchosen(job)
     delayed = {f.role.name for f in program.faults if f.role and f.name in (PAUSE, SLOW)}
     shared = {action.name for code in program.codes for action in code.actions if action.is_shared}
     origins = (action.origin for action in system.actions if action.origin.text in shared)
-    return any(not origin.role or origin.role in delayed for origin in origins)
+    may_stop = any(fault.name in STOPPING for fault in program.faults)
+    return any(origin.role in delayed if origin.role else may_stop for origin in origins)
 
 
 def repeats_atomic_events(job: Job, system: System) -> bool:

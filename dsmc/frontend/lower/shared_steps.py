@@ -7,7 +7,7 @@ A node that uses the component normally takes such a step for it. Needs: steps w
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.conditions import is_false
@@ -21,33 +21,34 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.fresh import code_of
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Program, Step
-from dsmc.ir.system import Storage
+from dsmc.ir.system import Fairness, Storage
 
 
 def detach_shared_steps(program: Program) -> Program:
-    """Add the copies that run if a node with a shared step is down, and no other can take it."""
+    """Add the copies that run while every node with a shared step is down, or has yet to start."""
+    steps = list(program.steps)
+    taken = names_of((*program.steps, *program.actions))
+    for group in _group_shared_steps(program):
+        hosts = [role for role in program.roles if any(st.origin.role == role.name for st in group)]
+        absences = [_build_absence(role, program) for role in hosts]
+        if x.FALSE in absences or _uses_node(group[0]) or _never_runs(group, program):
+            continue
+        copy = _detach(group[0], unique(own(group[0].origin.text), taken), conj(*absences))
+        # With a constraint for each of them, a node that keeps restarting could starve them all.
+        steps = [_join_fairness(step, copy.name) if step in group else step for step in steps]
+        steps.append(_join_fairness(copy, copy.name))
+    return replace(program, steps=tuple(steps))
+
+
+def _group_shared_steps(program: Program) -> Iterable[list[Step]]:
+    """Return for each shared action or timeout its steps in all roles."""
     # Instances in different imports can have the same name, but never the same variables.
     common = {v.name for v in program.variables if not v.owner and v.storage is Storage.SHARED}
-    copies: dict[tuple[str, frozenset[str]], list[Step]] = defaultdict(list)
+    groups: dict[tuple[str, frozenset[str]], list[Step]] = defaultdict(list)
     for step in program.steps:
         if step.is_shared:
-            copies[step.origin.text, s.assigned(step.body) & common].append(step)
-    taken, added = names_of((*program.steps, *program.actions)), []
-    stopping = {fault.role for fault in program.faults if fault.name in STOPPING}
-    for (name, _), steps in copies.items():
-        hosts = [role for role in program.roles if any(st.origin.role == role.name for st in steps)]
-        if stopping.isdisjoint(hosts) or _uses_node(steps[0]) or _never_runs(steps, program):
-            continue
-        unattended = conj(*(_build_absence(role, role in stopping, program) for role in hosts))
-        down = (
-            quantify(x.Quantifier.EXISTS, [all_nodes(r)], _is_down(r))
-            for r in hosts
-            if r in stopping
-        )
-        if x.FALSE not in x.conjuncts(unattended):
-            condition = conj(disj(*down), unattended)
-            added.append(_detach(steps[0], unique(own(name), taken), condition))
-    return replace(program, steps=(*program.steps, *added)) if added else program
+            groups[step.origin.text, s.assigned(step.body) & common].append(step)
+    return groups.values()
 
 
 def _uses_node(step: Step) -> bool:
@@ -70,13 +71,10 @@ def _never_runs(steps: Sequence[Step], program: Program) -> bool:
     return is_false(initialise(steps[0].guard), {one.name: one for one in program.functions})
 
 
-def _is_down(role: t.Role) -> x.Expr:
-    return x.negation(read(up_of(role), me(role)))
-
-
-def _build_absence(role: t.Role, may_stop: bool, program: Program) -> x.Expr:
+def _build_absence(role: t.Role, program: Program) -> x.Expr:
     """Return the condition that no node of a role can take a step."""
-    reasons = [_is_down(role)] if may_stop else []
+    may_stop = any(fault.name in STOPPING and fault.role == role for fault in program.faults)
+    reasons = [x.negation(read(up_of(role), me(role)))] if may_stop else []
     reasons += [read(starting_of(role), me(role))] if has_start(program, role) else []
     return quantify(x.Quantifier.FORALL, [all_nodes(role)], disj(*reasons)) if reasons else x.FALSE
 
@@ -90,3 +88,9 @@ def _detach(step: Step, name: str, condition: x.Expr) -> Step:
         origin=replace(step.origin, node="", role=""),
         key=step.key[1:],
     )
+
+
+def _join_fairness(step: Step, constraint: str) -> Step:
+    if step.fairness is Fairness.NONE:
+        return step
+    return replace(step, key=tuple(name for name in step.key if name != SELF), owed=constraint)

@@ -250,6 +250,7 @@ SERVICE = """component Cell {
   shared on lose { require content > 0; content -= 1; emit "drop" }
   shared on duplicate { require content == 1; content := 2; emit "double" }
   shared on repeat { require content > 0; content := 2 }
+  shared timeout expire when content == 2 { content := 0; content += 1 }
   atomic proc swap(v: 0..2): 0..2 {
     if v == 2 and content == 2 { emit failure "refuse {v}"; throw }
     if v == 1 and content == 2 { either { emit fault "skip {v}"; return content } or { skip } }

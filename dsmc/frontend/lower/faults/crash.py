@@ -292,7 +292,7 @@ class _Crashing:
         ).at(self._code.span)  # fmt: skip
 
     def _cut_steps(self, step: Step) -> list[Step]:
-        if not self._is_ours(step):
+        if not self._is_ours(step) or step.is_shared:
             return []
         found = []
         for fault in self._faults:

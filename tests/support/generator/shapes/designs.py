@@ -169,6 +169,25 @@ transition needs_worker {{ old(Worker.up) or {state} == old({state}) }}
 quiescent unused {{ {state} == {empty} }}"""
 
 
+def write_server(either: Either) -> str:
+    """A component has a step of its own, while its only user may fail or has yet to start."""
+    fault = either("crash", "restart", "restart", "outage", "pause", "slow")
+    return f"""component Server {{
+  shared var begun: bool = false
+  shared var done: bool = false
+  shared {either("action", "fair action", "timeout")} work when not begun {{ begun := true; done := true }}
+}}
+use server: Server
+role Client {{
+  ghost asked: bool = false
+  {either("on start", "process", "action ask")} {{ asked := not server.done }}
+}}
+faults {{ {either("", f"{fault} Client", f"{fault} Client at most 1")} }}
+invariant whole {{ server.begun == server.done }}
+reachable unasked {{ server.done and not Client.asked }}
+eventually finishes {{ server.done }}"""
+
+
 def write_observer(either: Either) -> str:
     """A client repeats an operation for ever, perhaps beside a writer or with effects of its own."""
     effect = either("", "", "", "seen := value;", "await value;")
@@ -191,5 +210,6 @@ _DESIGNS = (
     write_session,
     write_group,
     write_component_user,
+    write_server,
     write_observer,
 )

@@ -76,17 +76,29 @@ def add_idle_node(outline: Outline) -> Iterator[Change]:
         yield [outline.declare(f"role {outline.new_name.capitalize()}[{count}] {{}}")]
 
 
-def add_idle_user(outline: Outline) -> Iterator[Change]:
-    """A node is added that names a database, a queue or a topic, but never calls it.
+def _find_shared_value(outline: Outline, component: str) -> str | None:
+    """Return a value that any node can read, of a component whose users do nothing unasked."""
+    own = next((one for one in outline.find(ast.Component) if one.name.text == component), None)
+    if own is None:
+        return _SHARED_VALUES.get(component)
+    shared = (
+        isinstance(one, ast.Shared) or getattr(one, "is_shared", False) for one in own.members
+    )
+    if not all(shared) or list_words(own) & {"self", "others", "send", "broadcast"}:
+        return None
+    return next((one.name.text for one in find_nodes(own, ast.Variable)), None)
 
+
+def add_idle_user(outline: Outline) -> Iterator[Change]:
+    """A node is added that names a component, but never calls it.
+
+    That is a database, a queue or a topic, or one that has only shared members, which use no node.
     The spec must not range over all nodes.
     """
     switch, declaration = _declare_switch(outline)
-    own = outline.list_names(ast.Component)
     for use in () if _ranges_over_nodes(outline) else outline.file.items:
-        kind = use.component.text if isinstance(use, ast.Use) else None
-        if kind in _SHARED_VALUES and kind not in own:
-            value = f"{use.name.text}.{_SHARED_VALUES[kind]}"
+        if isinstance(use, ast.Use) and (member := _find_shared_value(outline, use.component.text)):
+            value = f"{use.name.text}.{member}"
             action = f"action {outline.new_name} when {switch} and {value} == {value} {{ skip }}"
             role = f"role {outline.new_name.capitalize()} {{ {action} }}"
             yield [outline.declare(role), declaration]
