@@ -25,6 +25,8 @@ from dsmc.search.invariants.api import Learnt, Task
 
 #: The learner's budget. Under a time limit it is at most this share of the seconds that are left.
 WORK, _TIME_SHARE = 30.0, 0.5
+#: Its share of the free memory. That can be large, since k-induction reuses what the learner frees.
+_MEMORY_SHARE = 0.9
 #: Samples keep no runs. For the properties that they decide, a search of so many states looks for the
 #: shortest one, and then random runs with this effort for any.
 _STATES, _RUN_EFFORT = 20_000, 100_000
@@ -47,6 +49,11 @@ class Learning(Frozen):
     stopped: str = ""
     failure: str = ""
 
+    @property
+    def settled(self) -> frozenset[int]:
+        """The properties that have a proof or a shortest run."""
+        return frozenset(number for number, result in self.results.items() if result.shortest)
+
 
 def learn(
     job: Job, system: y.System, wanted: frozenset[int], seconds: float | None, spent: float
@@ -56,7 +63,7 @@ def learn(
     found, machine = Learning(), PythonMachine(system)
     try:
         with catch_stop() as caught, enforce(seconds, spent=spent):
-            learnt = find_invariant(machine, Task(wanted, work))
+            learnt = find_invariant(machine, Task(wanted, work, memory_share=_MEMORY_SHARE))
             found = _record_proofs(system, learnt)
             runs = _find_runs(job, machine, learnt.decided)
             found = replace(found, results={**found.results, **runs})

@@ -192,7 +192,7 @@ def proof_data(proof: Proof) -> dict[str, Any]:
     """What was proved, in the same way."""
     return {
         "format": PROOF_FORMAT, **_results(proof),
-        "within": within(proof.system), "unused": list(proof.unused),
+        "within": within(proof.system), "unused": list(proof.unused), "notes": list(proof.notes),
         "proof": {
             "k": proof.k, "sample": proof.sample, "candidates": proof.candidates,
             "left_out": proof.left_out, "lemmas": proof.lemmas, "seconds": round(proof.seconds, 6),

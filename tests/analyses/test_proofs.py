@@ -12,8 +12,10 @@ from unittest.mock import patch
 import pytest
 from click.testing import CliRunner, Result
 
-from dsmc.analyses.prove import Proof, _guessed, _sampled, prove
+from dsmc.analyses.induction import guess_candidates, sample_states
+from dsmc.analyses.prove import Proof, prove
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.limits import LimitReached
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.strategies.bounded import asked
 from dsmc.cli import main
@@ -25,6 +27,7 @@ from dsmc.traces.render.text import render
 from tests.support import oracle, random_systems
 from tests.support.common import ROOT, small_jobs
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
+from tests.support.invariants import exhaust_memory_share
 from tests.support.skips import NotCompared, make_counted_test, skip_only
 
 
@@ -47,7 +50,7 @@ def proof_of(path: Path, model: str = "", most: int = 3) -> Proof:
 def assert_true(system: System, decided: dict[str, int], guess: bool = True) -> None:
     """No run violates a proved property, and a counterexample is as long as an exhaustive search's."""
     machine = PythonMachine(system)
-    guesses, _ = _guessed(machine, _sampled(machine)[:20]) if guess else ([], 0)
+    guesses, _ = guess_candidates(machine, sample_states(machine)[:20]) if guess else ([], 0)
     with (
         patch("dsmc.smt.proving.Solver", limit_solver),
         patch("dsmc.smt.induction.Solver", limit_solver),
@@ -101,7 +104,7 @@ test_random_systems = make_counted_test(
     ("name", "how"),
     [
         ("tcommit", "proved, k = 1"),
-        ("two_phase", "proved: Z3 confirmed an inductive invariant of "),
+        ("two_phase", "proved, k = 1, with "),
     ],
 )
 def test_commit(name: str, how: str) -> None:
@@ -150,7 +153,47 @@ invariant fine { n != 9 }
     assert set(prover.proved) == {1}
     prover.prove(3)
     assert prover.proved[0].k == 3
-    assert notes(prove(job))["fine"].startswith("proved: Z3 confirmed")
+    assert notes(prove(job))["fine"].startswith("proved, k = 1, with")
+
+
+COPIES = """var epoch: 0..100 = 0
+var flushed: 0..100 = 0
+var copied: 0..100 = 0
+var lag: 0..100 = 0
+action bump when epoch < 100 { epoch += 1 }
+action flush when flushed < epoch { flushed += 1 }
+action copy when copied < flushed { copied += 1 }
+action measure when copied == flushed { lag := epoch - copied }
+invariant behind { copied <= epoch }
+"""
+
+
+@pytest.mark.parametrize(
+    "witness", ["", pytest.param("reachable far { copied == 3 }", marks=pytest.mark.slow)]
+)
+def test_no_lemma_is_learnt_where_candidates_are_quick(spec, monkeypatch, witness) -> None:
+    monkeypatch.delattr("dsmc.search.invariants.learner.Learner.learn")
+    proof = prove(*load(spec(COPIES + witness)))
+    assert notes(proof)["behind"].startswith("proved, k = 1, with")
+    assert not proof.surprises
+
+
+def test_the_learner_follows_when_the_candidates_use_up_their_budget(spec, monkeypatch) -> None:
+    monkeypatch.setattr("dsmc.analyses.induction._CANDIDATE_WORK", 10)
+    proof = prove(*load(spec(COPIES.replace("100", "3"))))
+    assert notes(proof)["behind"].startswith("proved: Z3 confirmed")
+
+
+@pytest.mark.parametrize("is_sudden", [False, True])
+def test_candidates_follow_when_the_learner_runs_out_of_memory(
+    spec, monkeypatch, is_sudden
+) -> None:
+    monkeypatch.setattr("dsmc.analyses.induction._CANDIDATE_WORK", 10)
+    sudden = patch("dsmc.search.invariants.api.Encoding", side_effect=LimitReached("memory", 1))
+    with sudden if is_sudden else exhaust_memory_share():
+        proof = prove(*load(spec(COPIES + "quiescent done { copied == 100 }")))
+    assert notes(proof)["behind"].startswith("proved, k = 1, with")
+    assert "memory" in notes(proof)["done"]
 
 
 def test_candidates_prove_what_the_learner_declines(spec: Callable[[str], Path]) -> None:
@@ -268,7 +311,7 @@ def run(*args: str) -> Result:
 def test_exit_codes(spec: Callable[[str], Path]) -> None:
     good = run(str(ROOT / "specs/two_phase.dsm"))
     assert good.exit_code == 0
-    assert "holds (proved: Z3 confirmed an inductive invariant of" in good.output
+    assert "holds (proved, k = 1, with" in good.output
     bad = "spec s\nvar n: 0..9 = 0\naction up when n < 9 { n += 1 }\ninvariant few { n == 0 }\n"
     assert run(str(spec(bad))).exit_code == 1
     assert run(str(spec(HARD)), "-k", "1").exit_code == 3

@@ -13,7 +13,7 @@ from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
 from tests.search.test_invariants import LOCK
 from tests.support.common import ROOT
-from tests.support.invariants import prove_at_once
+from tests.support.invariants import exhaust_memory_share, prove_at_once
 
 REDUCED = Options(
     engine="c", compiler="tcc", threads=1, reductions=Reductions(after=0), handler_coverage=False
@@ -57,6 +57,13 @@ def test_the_search_decides_what_the_learner_declines(spec):
     assert list_proofs(report) == [
         "not proved: `Client.wide` has an integer with more than 256 values"
     ]
+
+
+def test_the_search_goes_on_when_the_learner_exceeds_its_share_of_memory(spec):
+    with exhaust_memory_share():
+        report = check_text(spec, LARGE)
+    assert (report.result("exclusive").word, report.statistics.complete) == ("holds", True)
+    assert list_proofs(report) == ["not proved: the learner's share of the memory ran out"]
 
 
 def test_vacuity_is_found(spec):

@@ -324,7 +324,7 @@ def test_a_counterexample_to_induction_begins_anywhere(write):
     concrete = "var x: 0..9\naction up when x < 8 { x += if x == 5 then 1 else 2 }\n"
     job = write(concrete + 'refines spec of "abstract.dsm" {}', "var x: 0..9\naction up { x += 2 }")
     with (
-        mock.patch("dsmc.analyses.prove._guessed", return_value=([], 0)),
+        mock.patch("dsmc.analyses.induction.guess_candidates", return_value=([], 0)),
         mock.patch("dsmc.analyses.prove.learn", return_value=Learning()),
     ):
         result = prove(job, most=1).results[0]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from itertools import chain, repeat
 from unittest import mock
 
 from dsmc.backends.python.machine import PythonMachine
@@ -34,6 +35,16 @@ def prove_at_once():
         mock.patch.multiple("dsmc.checker.plan.invariants", HOPELESS=((0, 0),), PROOF_WORK=WORK),
     ):
         yield
+
+
+def exhaust_memory_share():
+    """Let the learner seem to take 95% of the memory, just after it starts."""
+    sizes = chain([0], repeat(95))
+    return mock.patch.multiple(
+        "dsmc.search.invariants.budget",
+        resident_bytes=sizes.__next__,
+        find_memory_limit=lambda: 100,
+    )
 
 
 def make_task(system, work=WORK):

@@ -216,6 +216,7 @@ def build_proof_document(proof: Proof) -> Document:
         f"{' and '.join(methods) or 'no proof'}, in {proof.seconds:.2f} s",
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"
         f" from {many(proof.sample, 'state')}",
+        *proof.notes,
         *describe_unused(proof.unused),
     ]
     return replace(_build_verdicts(proof, covered), traces=[*_traces(proof), *unproved])

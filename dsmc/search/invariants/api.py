@@ -13,7 +13,7 @@ from dsmc.ir import system as y
 from dsmc.reduce.interface import Goal, list_names
 from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.atoms import Cube, Vocabulary
-from dsmc.search.invariants.budget import DeclinedError, OutOfWorkError
+from dsmc.search.invariants.budget import DeclinedError, OutOfWorkError, limit_memory
 from dsmc.search.invariants.confirmation import confirm
 from dsmc.search.invariants.encoding import Encoding
 from dsmc.search.invariants.learner import IMPRECISE, Learner
@@ -47,6 +47,8 @@ class Task(Frozen):
     probes: frozenset[int] = frozenset()
     #: Of these, only symmetry and monitors are used.
     allowed: Reductions = Reductions()
+    #: The attempt is declined beyond this share of the free memory, so that a search can go on.
+    memory_share: float = 0.5
 
 
 class Invariant(NamedTuple):
@@ -88,12 +90,13 @@ def learn_invariant(system: y.System, task: Task) -> Learnt:
     properties = system.properties
     numbers = {prop.name: number for number, prop in enumerate(properties)}
     errors = (prop for prop in properties if isinstance(prop, y.NoError))
-    wanted = list_names((*(properties[number] for number in task.wanted), *errors))
+    asked = list_names(properties[number] for number in task.wanted)
+    wanted = asked | list_names(errors)
     probes = list_names(properties[number] for number in task.probes)
-    attempt = _Attempt(Goal(wanted, frozenset(), task.allowed, probes=probes), task.work)
+    attempt = _Attempt(Goal(wanted, frozenset(), task.allowed, probes=probes), asked, task.work)
     proved, invariant, failure = frozenset[str](), None, _NO_INVARIANT
     try:
-        with enter_workspace():
+        with limit_memory(task.memory_share), enter_workspace():
             proved, invariant = attempt.prove(system)
     except DeclinedError as error:
         failure = error.reason
@@ -140,8 +143,10 @@ def _require_within(work: float, reason: str) -> Iterator[None]:
 class _Attempt:
     """The stages of an attempt, and what they find out even if it fails. Properties are given by name."""
 
-    def __init__(self, goal: Goal, work: float) -> None:
+    def __init__(self, goal: Goal, asked: frozenset[str], work: float) -> None:
         self._goal, self._work = goal, work
+        #: The properties of the task. The goal adds `no_range_error`, which every proof needs.
+        self._asked = asked
         self.reasons: dict[str, str] = {}
         self.decided: set[str] = set()
         self.samples = self.tried = 0
@@ -207,6 +212,8 @@ class _Attempt:
                 with limit_work(self._work):
                     sampler.explore(FIRST_STEPS)
                     self._add_properties(learner, encoding, sampler, others)
+                    if self._asked <= list_names(properties[n] for n in learner.decided):
+                        return
                     learner.learn(error)
                 with limit_work(_WITNESS_SHARE * self._work):
                     self._add_properties(learner, encoding, sampler, witnesses)

@@ -2,8 +2,18 @@
 
 from __future__ import annotations
 
-from dsmc.base.limits import poll
-from dsmc.base.work import add_work, is_out_of_work
+import math
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from dsmc.base.limits import find_memory_limit, poll
+from dsmc.base.resources import resident_bytes
+from dsmc.base.work import add_work, is_out_of_work, measure_work
+
+#: The work between two measurements of the memory.
+_MEASURING_INTERVAL = 0.01
+_NO_MEMORY = "the learner's share of the memory ran out"
 
 
 class DeclinedError(Exception):
@@ -18,9 +28,34 @@ class OutOfWorkError(Exception):
     """The allowance of `base.work.limit_work` is used up."""
 
 
+class _MemoryShare(threading.local):
+    #: The resident bytes at which the attempt ends, and the work at which they are next measured.
+    ceiling = due = math.inf
+
+
+_share = _MemoryShare()
+
+
+@contextmanager
+def limit_memory(share: float) -> Iterator[None]:
+    """Decline if a block takes more than a share of the memory that the current limit leaves free."""
+    used = resident_bytes()
+    _share.ceiling, _share.due = used + share * (find_memory_limit() - used), 0.0
+    try:
+        yield
+    except MemoryError:
+        raise DeclinedError(_NO_MEMORY) from None
+    finally:
+        _share.due = math.inf
+
+
 def spend(work: float = 0.0) -> None:
-    """Record some work, and stop at a limit, at Ctrl-C or at the end of the allowance."""
+    """Record some work, and stop at a limit, at Ctrl-C or at the end of the work or the memory."""
     poll()
     add_work(work)
+    if (total := measure_work()) >= _share.due:
+        _share.due = total + _MEASURING_INTERVAL
+        if resident_bytes() > _share.ceiling:
+            raise DeclinedError(_NO_MEMORY)
     if is_out_of_work():
         raise OutOfWorkError

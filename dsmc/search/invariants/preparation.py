@@ -101,12 +101,17 @@ def prepare(system: y.System, goal: Goal) -> Prepared:
     return Prepared(system, rewritten, add_permutations(Reduced(steps), steps, group))
 
 
-def _limit_width(system: y.System) -> None:
+def find_wide_variable(system: y.System, values: int) -> y.Variable | None:
+    """Return a variable, other than an observer's, that has an integer with more than so many values."""
     observed = {one.variable for one in system.observers}
-    for variable in system.variables:
-        if variable.name not in observed and has_wide_integer(variable.type, MOST_VALUES):
-            name = shown(variable.name)
-            raise DeclinedError(f"`{name}` has an integer with more than {MOST_VALUES} values")
+    own = (one for one in system.variables if one.name not in observed)
+    return next((one for one in own if has_wide_integer(one.type, values)), None)
+
+
+def _limit_width(system: y.System) -> None:
+    if variable := find_wide_variable(system, MOST_VALUES):
+        name = shown(variable.name)
+        raise DeclinedError(f"`{name}` has an integer with more than {MOST_VALUES} values")
     if most_choices(system) > MOST_CHOICES:
         raise DeclinedError(f"a step has more than {MOST_CHOICES:,} choices")
 

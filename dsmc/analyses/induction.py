@@ -1,0 +1,277 @@
+"""The method of `dsmc prove` that uses k-induction, with candidates for auxiliary invariants."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.base.work import RESOURCE_UNITS, measure_work
+from dsmc.checker.audit import audit_system
+from dsmc.checker.audit.effort import scale_effort
+from dsmc.checker.audit.values import narrow_choices
+from dsmc.checker.ledger import is_witness, match_properties
+from dsmc.checker.results import Result, refuse_no_start
+from dsmc.checker.strategies.bounded import (
+    add_observed,
+    asked,
+    deepened,
+    drop_observers,
+    follower,
+    refusal,
+    report_run,
+    run_of,
+    told,
+)
+from dsmc.checker.verdicts import SAFETY_REFINEMENT
+from dsmc.engine.judge import expand, is_within
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run, Verdict
+from dsmc.engine.sampling import list_nearest
+from dsmc.engine.stop import catch_stop
+from dsmc.frontend.project import Job
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.width import most_choices
+from dsmc.smt.bounded import Bounded, Found
+from dsmc.smt.candidates import Candidate, guessed
+from dsmc.smt.proving import Proven, Prover
+from dsmc.smt.solving import Clock, GaveUp, Solver, count_resources
+from dsmc.smt.translation import make_solver
+from dsmc.smt.values import Unsupported
+from dsmc.smt.workspace import new_workspace
+from dsmc.traces.model import Trace
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.unproved import unproved
+
+#: The most states from which candidates are guessed, and the most candidates.
+_SAMPLE, _MOST_CANDIDATES = 400, 3_000
+#: With more choices in one step, no states are sampled, and random runs take only some choices.
+_MOST_CHOICES = 100_000
+#: The work for one candidate, besides that of its terms and of Z3.
+_CANDIDATE_WORK = 1e-3
+#: An attempt with a budget ends after this share of the remaining time. Work is counted only between
+#: queries, so it also ends after so many seconds for each unit, in case one query does not return.
+_TIME_SHARE, _SECONDS_PER_WORK = 0.25, 10
+ONLY_WITHOUT_ERRORS = "proved, but only for runs without a range error"
+
+
+class Inductions:
+    """The attempts at k-induction for one system, and what they have found together.
+
+    Z3 gets the system without its observers, which has other property numbers. Those stay private:
+    every public member uses the numbers of the `whole` system.
+    """
+
+    def __init__(self, job: Job, whole: y.System, clock: Clock) -> None:
+        self._job, self._whole, self._clock = job, whole, clock
+        self._system = drop_observers(job, whole)
+        self._in_whole = match_properties(self._system.properties, whole.properties)
+        self._machine = self._audited = PythonMachine(self._system)
+        self._wanted = asked(self._system)
+        self._proofs: dict[int, Proven] = {}
+        #: For each property that a run decides, the base case that found it, or the audit's run.
+        self._base_cases: dict[int, Bounded] = {}
+        self._random_runs: dict[int, Run] = {}
+        #: The last counterexample to induction of a property, and the part of it that has no encoding.
+        self._counterexamples: dict[int, Found] = {}
+        self._unsupported: dict[int, str] = {}
+        self._is_error_free = False
+        self.candidates: list[Candidate] = []
+        #: The largest k that was tried, the sampled states, and the candidates beyond the limit.
+        self.k = self.samples = self.left_out = 0
+        #: Why the last attempt ended early, and why the proofs failed their audit.
+        self.stopped = self.failure = ""
+
+    @property
+    def supported(self) -> frozenset[int]:
+        """The properties that k-induction can prove. An observer may have a range error of its own."""
+        lacks_observers = self._system is not self._whole
+        return self._renumber(self._wanted - ({self._machine.error} if lacks_observers else set()))
+
+    @property
+    def proved(self) -> frozenset[int]:
+        """The properties that no run decides. No proof counts until range errors are excluded."""
+        is_valid = self._is_error_free and not self.failure
+        return self._renumber(self._proofs if is_valid else ()) & self.supported
+
+    @property
+    def reached(self) -> frozenset[int]:
+        """The properties that a run decides."""
+        return self._renumber((*self._base_cases, *self._random_runs))
+
+    @property
+    def undecided(self) -> frozenset[int]:
+        """The properties for which another attempt may help."""
+        return self._renumber(self._list_undecided())
+
+    def _list_undecided(self) -> frozenset[int]:
+        rest = self._wanted.difference(self._proofs, self._base_cases, self._unsupported)
+        return rest - {self._machine.error} if self._is_error_free else rest
+
+    def _renumber(self, numbers: Iterable[int]) -> frozenset[int]:
+        return frozenset(self._in_whole[number] for number in numbers)
+
+    def exclude_range_errors(self) -> None:
+        """Record that another method has proved that no step has a range error."""
+        self._is_error_free = True
+
+    # ------------------------------------------------------------ attempts
+
+    @new_workspace()
+    def try_plain(self) -> None:
+        """Try induction with k = 1 and no candidates. Raises `Mistakes` if there is no initial state."""
+        if self._wanted:
+            self._attempt([], 1, self._clock)
+
+    @new_workspace()
+    def try_candidates(self, most: int, work: float | None = None) -> None:
+        """Try k-induction with candidates for each k up to the most, within a budget if there is one."""
+        with catch_stop(self._notice):
+            if not self.samples and most_choices(self._system) <= _MOST_CHOICES:
+                sample = sample_states(self._machine)
+                self.candidates, self.left_out = guess_candidates(self._machine, sample)
+                self.samples = len(sample)
+            spent = _CANDIDATE_WORK * len(self.candidates)
+            clock = self._clock if work is None else _Budget(self._clock, work, spent)
+            self._attempt(self.candidates, most, clock)
+
+    @new_workspace()
+    def try_base_cases(self, most: int) -> None:
+        """Look only for the runs that k-induction would find for each k up to the most."""
+        base = Bounded(self._system, self._wanted, Solver(self._clock))
+        self.stopped = deepened(base, most - 1)
+        self._record_base(base)
+
+    def _attempt(self, candidates: Sequence[Candidate], most: int, clock: Clock) -> None:
+        prover = Prover(self._system, self._wanted, candidates, clock)
+        with catch_stop() as caught:  # finished proofs stay valid
+            prover.prove(most)
+        self.stopped, self.k = caught.reason or prover.stopped, max(self.k, prover.k)
+        self._record_base(prover.base)
+        self._proofs = prover.proved | self._proofs
+        self._counterexamples |= prover.refuted
+        self._unsupported |= prover.refused
+        self._is_error_free |= self._machine.error in prover.proved
+
+    def _record_base(self, base: Bounded) -> None:
+        refuse_no_start(base.started or base.depth < 0, dict.fromkeys(base.found, Run(())))
+        self._base_cases |= dict.fromkeys(base.found, base)
+        self._unsupported |= base.refused
+
+    def _notice(self, stop: str) -> None:
+        self.stopped = stop
+
+    def audit(self) -> None:
+        """Test the proofs on random runs, after the last attempt. A limit or Ctrl-C discards them."""
+        if not (self._is_error_free and self._proofs):
+            return
+        steps = scale_effort(self._system) + self.k * (self.samples + len(self.candidates))
+        with catch_stop(self._notice) as caught, overtime():
+            self._audited = narrow_machine(self._machine)
+            audit = audit_system(
+                self._audited,
+                frozenset(self._proofs),
+                steps,
+                encoded=self._system,
+                undecided=self._list_undecided(),
+            )
+            self._random_runs, self.failure = audit.runs, audit.failure
+        if caught.reason:
+            self._proofs = {}
+
+    # ------------------------------------------------------------ results
+
+    @overtime()
+    def list_results(self) -> tuple[Result, ...]:
+        """Return a result for each property, after the audit."""
+        results = tuple(map(self._build_result, range(len(self._system.properties))))
+        return add_observed(self._whole, self._system, results, "not proved: ")
+
+    def _build_result(self, number: int) -> Result:
+        prop = self._system.properties[number]
+        if number in self._base_cases:
+            return told(self._job, self._machine, number, self._base_cases[number])
+        if run := self._random_runs.get(number):
+            return replace(report_run(self._job, self._audited, number, run), shortest=False)
+        if number not in self._proofs:
+            note = f"not proved: {self._explain_failure(number)}"
+            return Result(prop, Verdict.UNKNOWN, trace=self._replay_failure(number), note=note)
+        if self.failure:
+            return Result(prop, Verdict.UNKNOWN, note="not proved: the proof failed its audit")
+        if not self._is_error_free:
+            return Result(prop, Verdict.UNKNOWN, note=ONLY_WITHOUT_ERRORS)
+        verdict = Verdict.VIOLATED if is_witness(prop) else Verdict.HOLDS
+        return Result(prop, verdict, note=_describe_proof(prop, self._proofs[number]))
+
+    def _explain_failure(self, number: int) -> str:
+        if what := self._unsupported.get(number):
+            return f"no SMT encoding for {what}"
+        refused = refusal(self._system, self._system.properties[number])
+        return refused or self.stopped or f"not k-inductive up to k = {self.k}"
+
+    def _replay_failure(self, number: int) -> Trace | None:
+        """Return a counterexample to induction, if the reference engine takes its steps."""
+        prop, found = self._system.properties[number], self._counterexamples.get(number)
+        if found is None or is_witness(prop):
+            return None
+        machine = follower(self._machine, found)
+        usual = machine.encode({one.name: t.default(one.type) for one in self._system.variables})
+        run, spec = run_of(machine, found), machine.system.title
+        try:
+            return unproved(machine, prop, run, usual, spec=spec, model=self._job.name)
+        except ReplayError:
+            return None  # a range error cuts off the step
+
+
+class _Budget(Clock):
+    """A clock that runs out after some `work` in the current workspace, of which a part is `spent`."""
+
+    def __init__(self, outer: Clock, work: float, spent: float) -> None:
+        super().__init__()
+        self._outer, self._most_seconds = outer, _SECONDS_PER_WORK * work
+        self._meter = make_solver()
+        self._end = self._measure() + work - spent
+
+    def _measure(self) -> float:
+        return measure_work() + count_resources(self._meter) / RESOURCE_UNITS
+
+    def left(self) -> float:
+        seconds = self._most_seconds
+        if (remaining := self._outer.left()) is not None:
+            seconds = min(seconds, _TIME_SHARE * (self.gone + remaining))
+        seconds -= self.gone
+        if seconds <= 0 or self._measure() >= self._end:
+            raise GaveUp("the budget of k-induction ran out")
+        return seconds
+
+
+def _describe_proof(prop: y.Property, proof: Proven) -> str:
+    note = f"proved, k = {proof.k}"
+    if proof.helpers:
+        note += f", with {proof.helpers} auxiliary invariant{'s' * (proof.helpers != 1)}"
+    return f"{note}; {SAFETY_REFINEMENT}" if y.find_refinement(prop) else note
+
+
+def narrow_machine(machine: PythonMachine) -> PythonMachine:
+    """Return a machine for random runs. If a step has too many choices, it takes only some."""
+    is_wide = most_choices(machine.system) > _MOST_CHOICES
+    return PythonMachine(narrow_choices(machine.system)) if is_wide else machine
+
+
+def sample_states(machine: PythonMachine) -> list[State]:
+    """Return the first reachable states, level by level."""
+
+    def list_successors(state: State) -> list[State]:
+        return expand(machine, state).successors if is_within(machine, state) else []
+
+    return list_nearest(machine.initial()[0], list_successors, _SAMPLE)[:_SAMPLE]
+
+
+def guess_candidates(machine: PythonMachine, sample: list[State]) -> tuple[list[Candidate], int]:
+    """Return conditions that are true in some states, and how many more were left out."""
+    try:
+        return guessed(machine.system, list(map(machine.decode, sample)), _MOST_CANDIDATES)
+    except Unsupported:
+        return [], 0  # the steps have no encoding either, which the results say

@@ -1,0 +1,137 @@
+"""Finds the proved properties that hold vacuously, or says that this is unknown.
+
+The questions are those of `dsmc check`, but no search has answered them. Random runs reach most
+antecedents, and the methods of `dsmc prove` get a small budget for the others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from dsmc.analyses.induction import Inductions, narrow_machine
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.limits import enforce
+from dsmc.checker.audit import audit_system
+from dsmc.checker.audit.effort import scale_effort
+from dsmc.checker.coverage.vacuity import Asked, Vacuity, probed
+from dsmc.checker.nested import Check
+from dsmc.checker.options import Options, Report
+from dsmc.checker.review.needs import find_vacuous_guarantees
+from dsmc.checker.run.incidents import report_failed_proof, warn_of_proof
+from dsmc.checker.run.invariants import find_invariant
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import Decided
+from dsmc.engine.doubts import ReductionError
+from dsmc.engine.outcome import Limits, Verdict
+from dsmc.engine.stop import catch_stop, cause_of, raise_stop
+from dsmc.frontend.variants import derive
+from dsmc.ir import system as y
+from dsmc.search.invariants.api import Task
+from dsmc.smt.solving import Clock
+
+#: The effort of the random runs, on top of an audit's, and the work of k-induction and of the learner.
+_RUN_EFFORT, _INDUCTION_WORK, _LEARNER_WORK = 20_000, 1.0, 3.0
+#: The largest k, whose base case also reaches antecedents that need exact values of wide choices.
+_DEPTH = 3
+_UNDECIDED = "one of its conditions was neither reached nor excluded; try `dsmc check`"
+
+
+class Review(NamedTuple):
+    """The vacuous properties by name, and a note for each property of which that is unknown."""
+
+    vacuous: dict[str, Vacuity]
+    notes: tuple[str, ...]
+    warnings: tuple[Diagnostic, ...]
+    interrupted: bool
+
+
+def review_vacuity(report: Report, limits: Limits) -> Review:
+    """Test each property that holds. A limit or Ctrl-C leaves the remaining ones unknown."""
+    holding = [result.name for result in report.results if result.verdict is Verdict.HOLDS]
+    reviewer = _Reviewer(report, limits, holding)
+    runner = reviewer.runner
+    with catch_stop(runner.notice) as caught:
+        if report.interrupted:
+            raise KeyboardInterrupt
+        with enforce(limits.given, spent=limits.all_seconds - (limits.seconds or 0)):
+            reviewer.review()
+    if caught.reason and holding:
+        reviewer.notes.append(f"the tests for vacuity are incomplete: {caught.reason}")
+    return Review(
+        reviewer.vacuous, tuple(reviewer.notes), tuple(runner.warnings), runner.interrupted
+    )
+
+
+class _Reviewer:
+    """The tests of one report, and what they have found so far."""
+
+    def __init__(self, report: Report, limits: Limits, holding: Collection[str]) -> None:
+        self._report, self._job, self._limits, self._holding = report, report.job, limits, holding
+        self.runner = Runner(limits)
+        self.vacuous: dict[str, Vacuity] = {}
+        self.notes: list[str] = []
+        #: The probes that some run decides, and those that none does.
+        self._reached: set[int] = set()
+        self._excluded: set[int] = set()
+
+    def review(self) -> None:
+        report, program = self._report, derive(self._job).program
+        guarantees = {name for promise in program.promises for name in promise.list_names()}
+        if others := [name for name in self._holding if name not in guarantees]:
+            self._review_antecedents(derive(self._job, properties=others).system)
+        check = Check(self._job, Options(limits=self._limits), self.runner)
+        decided = Decided(program, report.system, report.results, report.statistics)
+        found = find_vacuous_guarantees(check, decided)
+        self.vacuous |= found.vacuous
+        self.notes += found.notes
+
+    def _review_antecedents(self, system: y.System) -> None:
+        with_probes = probed(system)
+        if with_probes.probes:
+            self._decide_probes(PythonMachine(with_probes.system), with_probes.probes)
+        for number, claims in with_probes.asked.items():
+            name = system.properties[number].name
+            if name not in self._holding:
+                continue
+            if vacuity := with_probes.vacuity(number, self._excluded.__contains__):
+                self.vacuous[name] = vacuity
+            if not all(map(self._is_decided, claims)):
+                self.notes.append(f"it is unknown whether {name} holds vacuously: {_UNDECIDED}")
+
+    def _is_decided(self, claim: Sequence[Asked]) -> bool:
+        is_vacuous = any(one.probe is None or one.probe in self._excluded for one in claim)
+        return is_vacuous or all(one.probe in self._reached for one in claim)
+
+    def _decide_probes(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        for method in (self._take_runs, self._induce, self._learn):
+            if rest := probes - self._reached - self._excluded:
+                method(machine, rest)
+
+    def _take_runs(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        effort = scale_effort(machine.system) + _RUN_EFFORT
+        audit = audit_system(narrow_machine(machine), frozenset(), effort, undecided=probes)
+        self._reached.update(audit.runs)
+
+    def _induce(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        inductions = Inductions(self._job, machine.system, Clock())
+        if probes.isdisjoint(inductions.supported):
+            return
+        inductions.try_candidates(_DEPTH, _INDUCTION_WORK)
+        inductions.audit()
+        if cause_of(inductions.stopped):
+            raise_stop(inductions.stopped)
+        if inductions.failure:
+            self.runner.warnings[warn_of_proof(inductions.failure)] = None
+        self._reached |= inductions.reached
+        self._excluded |= inductions.proved
+
+    def _learn(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        try:
+            learnt = find_invariant(machine, Task(probes, _LEARNER_WORK))
+        except ReductionError as error:
+            self.runner.warnings[report_failed_proof(error)] = None
+        else:
+            self._reached |= learnt.decided
+            self._excluded |= learnt.proved
