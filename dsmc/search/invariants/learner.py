@@ -161,7 +161,7 @@ class Learner:
             while lemmas.solve(literals):
                 if column := lemmas.exclude(self._circuit.explain(literals)):
                     return column, action
-            claim.uses[number] = frozenset(lemmas.cubes.keys() & self._circuit.get_core())
+            claim.uses[number] = lemmas.find_support(literals)
         return None
 
     def _refute(self, lemma: int, column: int, action: int | None) -> None:

@@ -17,6 +17,8 @@ from dsmc.search.invariants.walks import Sampler
 _SUSPECT, _PROBING_STEPS = 3, 100
 #: So many renamings of a refuted cube give it a sample, and one fewer for each so many that are tried.
 _RENAMED_SAMPLES, _IMAGES_PER_SAMPLE = 4, 40
+#: A lemma of so many literals is not worth replacing by shorter ones.
+_SHORT = 3
 #: The work of renaming one atom.
 _ATOM_WORK = 5e-8
 
@@ -44,6 +46,18 @@ class Lemmas:
     def solve(self, goals: Sequence[int]) -> bool:
         """Return whether a state that satisfies all lemmas can make some literals true."""
         return self._circuit.solve([*self.cubes, *goals])
+
+    def find_support(self, goals: Sequence[int]) -> frozenset[int]:
+        """Return lemmas that exclude the goals of the last query, which was unsatisfiable.
+
+        Each must be shown in turn, and long ones are often false, so it prefers short ones.
+        """
+        while True:
+            core = frozenset(self.cubes.keys() & self._circuit.get_core())
+            longest = max((len(self.cubes[lemma]) for lemma in core), default=0)
+            shorter = (lemma for lemma, cube in self.cubes.items() if len(cube) < longest)
+            if longest <= _SHORT or self._circuit.solve([*shorter, *goals]):
+                return core
 
     def remove(self, lemma: int) -> None:
         """Stop believing a lemma."""
