@@ -495,7 +495,9 @@ def test_a_last_number_may_lack_digits(tmp_path, last, verdict):
 
 
 @pytest.mark.parametrize(
-    "text", [RESTARTS, RESTARTS.replace("[1]", "[3]") + "\nnetwork fifo"], ids=["by id", "together"]
+    "text",
+    [RESTARTS, RESTARTS.replace("[1]", "[3]").replace("50000", "14") + "\nnetwork fifo"],
+    ids=["by id", "together"],
 )
 def test_a_kill_may_lose_the_last_batch_of_spans(tmp_path, text):
     def judge(lines, complete=False):
