@@ -30,8 +30,8 @@ A proof that was made earlier, or for another system, arrives in three ways:
 
 10. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
     (`checkpoints.journal`). Only the latter's reductions are audited again. For the journals of release
-    246d402c, it is inferred from a complete search. `checkpoints.inherited` takes it from the system that another
-    version built from the same inputs. `checkpoints.corrections` voids those of corrected specs.
+    246d402c, it is inferred from a complete search. `checkpoints.inherited` takes it from the system that
+    another version built from the same inputs. `checkpoints.corrections` voids those of corrected specs.
 11. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
     from a check of fewer properties (`strategies.side_checks`, `plan.variants.cut_off`).
     A proof that may depend on the merging of identical messages is withdrawn first.

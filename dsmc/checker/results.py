@@ -103,6 +103,10 @@ class LogEntry(Frozen):
     declined: tuple[Declined, ...] = ()
     #: The system, perhaps a reduced one, whose search a limit stopped.
     too_large: y.System | None = None
+    #: Its counted work (see `base.work`), without that of the attempts in its pauses.
+    work: float = 0.0
+    #: The names of the properties for which it found a run or a proof.
+    decided: tuple[str, ...] = ()
 
     @property
     def outcome(self) -> str:

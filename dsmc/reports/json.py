@@ -108,6 +108,7 @@ def _attempt(entry: LogEntry) -> dict[str, Any]:
         "reason": entry.reason,
         "variant": entry.variant,
         "seconds": round(entry.seconds, 6),
+        "work": round(entry.work, 3),
         "outcome": entry.outcome,
         "engine": s and s.engine.name,
         "states": s and s.states,

@@ -8,7 +8,7 @@ from typing import NoReturn
 
 import z3
 
-from dsmc.base.work import RESOURCE_UNITS
+from dsmc.base.work import RESOURCE_UNITS, add_work
 from dsmc.smt.models import Model
 from dsmc.smt.scalar import Truth
 from dsmc.smt.translation import check, make_solver, term
@@ -106,10 +106,12 @@ class Solver:
     def _possible(self, work: float, *assumed: z3.BoolRef) -> bool:
         units = int(work * RESOURCE_UNITS)
         self._solver.set(timeout=self.clock.milliseconds, rlimit=units)
-        before = count_resources(self._solver) if units else 0
+        before = count_resources(self._solver)
         answer = check(self._solver, assumed)
+        used = count_resources(self._solver) - before
+        add_work(used / RESOURCE_UNITS)
         if answer == z3.unknown:
-            if units and count_resources(self._solver) - before >= units:
+            if units and used >= units:
                 raise GaveUp("the solver's resource limit")  # Z3 may call that a cancellation
             give_up(self._solver, self.clock)
         return bool(answer == z3.sat)

@@ -77,8 +77,13 @@ def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> f
 
 def estimate_overhead(system: System, log: Sequence[LogEntry]) -> float:
     """Return the work of a check with these attempts, apart from its transitions and its solver."""
-    times = _FRONT_END + sum(1 if entry.statistics else _ANALYSIS for entry in log)
-    return times * (_COMPILING + _STATEMENT * _count_statements(system))
+    attempts = (estimate_setup(system, is_search=bool(entry.statistics)) for entry in log)
+    return _FRONT_END * estimate_setup(system, is_search=True) + sum(attempts)
+
+
+def estimate_setup(system: System, *, is_search: bool) -> float:
+    """Return the work of a search or an analysis, apart from its transitions and its solver."""
+    return (1 if is_search else _ANALYSIS) * (_COMPILING + _STATEMENT * _count_statements(system))
 
 
 @cache_on_node

@@ -75,6 +75,8 @@ class Pauses:
         self._allowed = totals.seconds_left() or math.inf
         #: The wall time of all pauses so far. The runner adds to it.
         self.seconds = 0.0
+        #: The same for the solver's work in them, and the work of the last search's transitions.
+        self.metered = self.transitions = 0.0
         #: The properties for which hunts have found a run.
         self._caught: frozenset[int] = frozenset()
         #: Those that an invariant has proved, and the time that this has taken.
@@ -121,6 +123,7 @@ class Pauses:
                 if self.is_over_budget:
                     return True
             work = measure(now)
+            self.transitions = max(self.transitions, work)
             if attempt.supervisors:  # a resumed check may skip the first attempt, which has none
                 self._totals.searched += before + work - self._searched
                 self._searched = before + work

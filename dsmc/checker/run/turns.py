@@ -94,7 +94,9 @@ class SymbolicTurns:
         if earlier is None or earlier.statistics is None or log[-1] is earlier:
             return found
         log[:] = [entry for entry in log if entry is not earlier]
-        log[-1] = replace(log[-1], seconds=log[-1].seconds + earlier.seconds)
+        log[-1] = replace(
+            log[-1], seconds=log[-1].seconds + earlier.seconds, work=log[-1].work + earlier.work
+        )
         seconds = found.statistics.seconds + earlier.seconds
         return replace(found, statistics=replace(found.statistics, seconds=seconds))
 

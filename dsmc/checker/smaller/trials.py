@@ -215,7 +215,8 @@ class Trials:
         if retracted := review.retract_artefacts(found, self._job, self.confirmed.has_error):
             found, size = retracted, size._replace(attempts=(), is_degenerate=True)
         s = found.statistics
-        self._log.append(LogEntry("smaller", found.flags, "smaller instance", s.seconds, s))
+        entry = LogEntry("smaller", found.flags, "smaller instance", s.seconds, s, work=self._last)
+        self._log.append(entry)
         self._instances[point] = found
         self._pass_on(found, is_largest=point in review.list_largest(self._instances))
         if is_late:

@@ -36,15 +36,16 @@ from dsmc.smt.linear.disequalities import drop_avoidable
 from dsmc.smt.linear.exclusions import Exclusion
 from dsmc.smt.linear.products import list_factors
 from dsmc.smt.linear.projection import solve_equations
+from dsmc.smt.solving import count_resources
 from dsmc.smt.translation import get_context, make_solver
 
 #: The work after which Z3 leaves a query open. It is counted, so the outcome is the same in every run.
 QUERY_WORK = 2.0
 #: The work for the first of two attempts at a query with products.
 _FIRST_WORK = 0.25
-#: The work of a typical query, and of each formula in it.
+#: The work of a query apart from what Z3 counts, and of each formula in it.
 _WORK_PER_QUERY, _WORK_PER_FORMULA = 1.5e-4, 2e-5
-#: The further work of a query with products, apart from what Z3 counts.
+#: The further work of a query with products.
 _WORK_WITH_PRODUCTS = 1e-3
 _COMPARE = {AT_MOST: z3.Z3_mk_le, AT_LEAST: z3.Z3_mk_ge, EQUAL: z3.Z3_mk_eq}
 
@@ -214,21 +215,20 @@ class LinearSolver:
         return answer
 
     def _attempt(self, solver: Any, work: float) -> bool | None:
-        """Run a solver with a limit on its work. Linear queries all count the same, unless they reach it."""
+        """Run a solver with a limit on its work, and charge what Z3 has counted."""
         poll()
         add_work(_WORK_PER_QUERY)
-        self._answering, before = solver, 0.0
+        self._answering, before = solver, count_resources(solver)
         if self._is_nonlinear:
             solver.set(rlimit=int(work * RESOURCE_UNITS))
-            before = _read_meter(solver)
+            add_work(_WORK_WITH_PRODUCTS)
         with Interrupts(solver.interrupt):
             answer = z3.Z3_solver_check(self._ref, solver.solver)
         if answer == z3.Z3_L_UNDEF:
             poll()
             add_work(work)
             return None
-        if self._is_nonlinear:
-            add_work(_WORK_WITH_PRODUCTS + _read_meter(solver) - before)
+        add_work((count_resources(solver) - before) / RESOURCE_UNITS)
         return bool(answer == z3.Z3_L_TRUE)
 
     def _read(self, value: Linear, model: Any) -> int:
@@ -293,11 +293,6 @@ class LinearSolver:
                 found = z3.Int(f"unknown.{unknown}", self._context)
             self._sums[form] = found
         return found
-
-
-def _read_meter(solver: Any) -> float:
-    """Return the work that Z3 has counted so far."""
-    return float(getattr(solver.statistics(), "rlimit_count", 0) / RESOURCE_UNITS)
 
 
 def _compare(value: Linear, relation: Relation, bound: int) -> Constraint | bool:
