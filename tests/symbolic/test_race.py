@@ -162,3 +162,18 @@ def test_c_is_charged_for_a_long_step_in_a_narrowed_range(spec, balance, is_long
 
     first = next(race.race(query, search()))
     assert (isinstance(first, SymbolicTurn) and first.work > 100) == is_long
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "step",
+    [
+        "(a in 0..1200, b in 0..1600, c in 0..1600) { ok := max(a, b) + c >= min(a, c) + b }",
+        "(a in 0..1200, b in 0..1600, c in 0..1600) when max(a, b) + c < min(a, c) + b { ok := false }",
+        "{ pick a in 0..1200; pick b in 0..1600; pick c in 0..1600; ok := a + b + c < 5000 }",
+        "(a in 0..200_000, b in 0..30, c in 0..30) when max(a, b) + c < min(a, c) + b { ok := false }",
+    ],
+)
+def test_the_symbolic_engine_gets_its_turn_within_one_large_step(run, step):
+    report = run(f"var ok: bool = true\naction split {step}\ninvariant p {{ ok }}")
+    assert (words(report), report.statistics.engine.name) == ({"p": "holds"}, "symbolic")

@@ -32,7 +32,9 @@ class Pool:
             name: value for name, value in vars(runtime).items() if not name.startswith("_")
         }
         self._names: dict[object, str] = {}
-        #: Receives the number of values of each wide choice, before they are tried.
+        #: Whether the step whose code is being generated enumerates a wide choice.
+        self.is_step_wide = False
+        #: Receives the number of values of each choice in such a step, before they are tried.
         self.on_wide_choice: Callable[[int], None] | None = None
 
     def announce(self, values: Sequence[Register]) -> Sequence[Register]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.backends.choices import check_count, find_limit, may_be_wide
+from dsmc.backends.choices import MAX_CHOICES, check_count, find_limit, may_be_wide
 from dsmc.backends.codec import (
     length_shift,
     low,
@@ -22,7 +22,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.stmt import Pick
 from dsmc.ir.system import Param
 from dsmc.ir.types import Type
-from dsmc.ir.width import is_wide_domain
+from dsmc.ir.width import count_elements, is_wide_domain
 
 #: A loop over a domain that can have more values polls at each of them.
 _SHORT_LOOP = 256
@@ -67,11 +67,15 @@ def choices(emit: Expressions, choice: Param | Pick) -> str:
 
 
 def _announced(emit: Expressions, domain: x.Expr) -> str:
-    """Return the distinct values of a choice. Those of a wide one are counted, so that a search can pause."""
-    if not (isinstance(domain, x.Apply) and is_wide_domain(domain)):
+    """Return the distinct values of a choice. In a wide step they are counted, so that a search can pause."""
+    is_wide, count = is_wide_domain(domain), count_elements(domain)
+    if not (is_wide or (emit.pool.is_step_wide and count > 1)):
         return items(emit, domain, distinct=True)
+    announce = emit.pool.name("announce", emit.pool.announce)
+    if not is_wide:
+        return f"({announce}(range({min(count, MAX_CHOICES)})) and {items(emit, domain, distinct=True)})"
     with emit.unnamed():
-        return f"polled({emit.pool.name('announce', emit.pool.announce)}({_items(emit, domain)}))"
+        return f"polled({announce}({_items(emit, domain)}))"
 
 
 def _items(emit: Expressions, domain: x.Expr) -> str:

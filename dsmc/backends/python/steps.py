@@ -103,7 +103,7 @@ class Steps:
             w.line(f"{self._layout.names()} = {start!r}")
         else:
             w.line(f"p = {start}")
-        self._begin_sampling(w, (), init, "None")
+        self._begin_choices(w, (), init, "None")
         if w.logs:
             w.line("ev = ()")
             w.line("evs = []")
@@ -123,11 +123,13 @@ class Steps:
             body = ["    try:", *("    " + line for line in body), *self._caught("violated")]
         return ["def initial(found, violated):", *body]
 
-    def _begin_sampling(
+    def _begin_choices(
         self, w: Statements, params: tuple[Param, ...], block: s.Block, state: str
     ) -> None:
-        """Define the function that gives the wide choices of a step their values."""
-        if self._pool.sample and (step := summarise_wide_choices(params, block)).names:
+        """If a step has wide choices, define the function that samples them, or have its choices counted."""
+        step = summarise_wide_choices(params, block)
+        self._pool.is_step_wide = bool(step.names) and not self._pool.sample
+        if self._pool.sample and step.names:
             begin = self._pool.name("sample", partial(self._pool.sample, step), step)
             w.line(f"list_values = {begin}({state})")
 
@@ -204,7 +206,7 @@ class Steps:
             stages = Staged(x.TRUE, action)
 
         def go() -> None:
-            self._begin_sampling(w, action.params, action.body, "s")
+            self._begin_choices(w, action.params, action.body, "s")
             self._each(w, stages.action.params, 0, lambda: self._taken(w, stages.action, end))
 
         def start() -> None:
