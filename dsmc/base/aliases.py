@@ -123,6 +123,8 @@ MOVED = {
     "checker.hazards": "checker.review.hazards",
     "checker.lineage": "checker.strategies.lineage",
     "checker.lineage.mentions": "ir.access",
+    "checker.plan.wide_hunts": "checker.plan.hunts",
+    "checker.run.pacing": "checker.plan.side_work",
     "checker.run.checkpointing": "checker.checkpoints.checkpointing",
     "checker.run.corrections": "checker.checkpoints.corrections",
     "checker.run.failed_calls": "checker.checkpoints.failed_calls",

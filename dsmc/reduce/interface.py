@@ -287,6 +287,11 @@ def list_switches(records: Iterable[Applied]) -> tuple[str, ...]:
     return tuple(switch for switch in SWITCHES if switch in used)
 
 
+def uses_switch(switch: str, parts: Sequence[Reduced]) -> bool:
+    """Return whether a reduction applies to one of the parts."""
+    return switch in list_switches(record for part in parts for record in part.applied)
+
+
 def describe(parts: Sequence[Reduced], factor: float = 0) -> ReductionList:
     """List the reductions. `factor` is what symmetry saved, if that is known."""
     place = list(SWITCHES).index

@@ -13,7 +13,7 @@ import pytest
 from dsmc import Options, Reductions, check, load
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
-from dsmc.checker.plan import supervisors
+from dsmc.checker.plan import schedule
 from dsmc.engine import milestones
 from dsmc.search.native import space
 from dsmc.search.native.checkpoint import checkpointer
@@ -76,7 +76,7 @@ def copies(tmp_path, monkeypatch):
         checkpointer: {"MIN_INTERVAL": 0, "MAX_INTERVAL": 0},
         space: {"_SLICE": 1e4, "_FIRST_SLICE": 1e4},
         milestones: {"_LEAST": 16, "_FRACTION": 2},
-        supervisors: {"REANALYSIS_STATES": 50},
+        schedule: {"REANALYSIS_STATES": 50},
     }.items():
         for name, value in values.items():
             monkeypatch.setattr(module, name, value)

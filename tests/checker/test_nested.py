@@ -17,7 +17,7 @@ OUTERMOST = {
     "earlier_counts.py": "makes the parent of a check of earlier counts, for any command",
     "nested/__init__.py": "is `run_nested`",
     "review/warnings.py": "makes the parent of the searches for warnings",
-    "run/runner.py": "runs one attempt on a worker",
+    "run/runner.py": "defines it",
     "smaller/trial.py": "makes the parent of a smaller instance",
     "strategies/lineage/checking.py": "makes the parent of its fault analysis",
 }

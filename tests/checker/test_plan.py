@@ -7,15 +7,10 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
+from dsmc.checker.plan.attempts import PYTHON_STATES
 from dsmc.checker.plan.requests import Prepared, Query, Reason, Snapshot, follow
-from dsmc.checker.plan.searches import PYTHON_STATES, plan_searches
-from dsmc.checker.plan.supervisors import (
-    BugHunter,
-    Deadline,
-    OrderFinder,
-    Reanalyser,
-    SaturationFinder,
-)
+from dsmc.checker.plan.searches import plan_searches
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Engine, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
@@ -63,6 +58,15 @@ def searched(cause=None, decided=None, *, depth=5, engine="c", proven=(), shorte
 
 def doubted(found, kind, *suspects, properties=None):
     return replace(found, doubts=(Doubt(kind, suspects, properties=properties),))
+
+
+def pause(attempt, now, run):
+    """Return whether the scheduler abandons a search at a milestone."""
+    return follow(attempt.supervisors[-1].advise(attempt, now), run)
+
+
+def leave_out(*switches):
+    return replace(QUERY, reductions=WHOLE.without(switches))
 
 
 TOO_LARGE = searched(Cause.STATE_BUDGET)
@@ -125,9 +129,8 @@ def test_a_large_search_restarts_only_if_the_solver_has_made_it_smaller(switch, 
     hints = {"stubborn": True} if switch == "partial_order" else {}
     answer = Prepared((part.add(record(switch), replace(NOTHING, variables="ab"[:left]), **hints),))
     attempt = follow_log(QUERY, TOO_LARGE, Prepared((part,)))
-    (finder,) = (s for s in attempt.supervisors if isinstance(s, OrderFinder))
-    assert not follow(finder.advise(attempt, Snapshot(400_000, 2.0, 1.0)), None)
-    abandons = follow(finder.advise(attempt, Snapshot(500_000, 2.0, 1.0)), lambda _: answer)
+    assert not pause(attempt, Snapshot(400_000, 2.0, 1.0), None)
+    abandons = pause(attempt, Snapshot(500_000, 2.0, 1.0), lambda _: answer)
     assert abandons == (bool(hints) or left == 1)
 
 
@@ -142,15 +145,15 @@ def test_a_limit_is_reported_with_the_largest_search():
 def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
     part = replace(PART, system=SimpleNamespace(channels=("network",), properties=()))
     answer = Prepared((part.add(record(switch)),))
-    plan, requests = plan_searches(QUERY), []
+    plan, requests = plan_searches(leave_out("saturation")), []
     next(plan)
     plan.send(TOO_LARGE)
     attempt = plan.send(Prepared((part,)))
-    (finder,) = (s for s in attempt.supervisors if isinstance(s, Reanalyser))
 
     def abandons(work):
-        advice = finder.advise(attempt, Snapshot(10**5, 1.0, work))
-        return follow(advice, lambda request: requests.append(request) or answer)
+        return pause(
+            attempt, Snapshot(10**5, 1.0, work), lambda request: requests.append(request) or answer
+        )
 
     assert [abandons(work) for work in (1.0, 5.0, 9.0)] == [False, switch == "rounds", False]
     assert [request.reductions.sorting for request in requests] == [0]
@@ -170,15 +173,17 @@ def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
 )
 def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     part = replace(PART, system=SimpleNamespace(channels=("network",), properties=()))
-    plan = plan_searches(QUERY)
+    plan = plan_searches(leave_out("partial_order"))
     next(plan)
     plan.send(TOO_LARGE)
     attempt = plan.send(Prepared((part,)))
-    (finder,) = (s for s in attempt.supervisors if isinstance(s, SaturationFinder))
 
     def abandons(states, growth):
-        advice = finder.advise(attempt, Snapshot(states, growth, 1.0))
-        return follow(advice, lambda _: Prepared((part.add(record("saturation")),)))
+        return pause(
+            attempt,
+            Snapshot(states, growth, 1.0),
+            lambda _: Prepared((part.add(record("saturation")),)),
+        )
 
     assert [abandons(10**4, 2), abandons(10**6, 0.9), abandons(10**6, 2)] == [False, False, True]
     assert plan.send(searched(Cause.ABANDONED)).reason is Reason.SATURATION
@@ -189,8 +194,7 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     else:
         again = plan.send(proof)
         assert (again.properties, again.part.applied) == ({0, 1}, part.applied)
-        (reanalyser,) = (s for s in attempt.supervisors if isinstance(s, Reanalyser))
-        assert reanalyser in again.supervisors  # it knows what has been analysed
+        assert not pause(again, Snapshot(10**6, 2, 9.0), None)  # no analysis is repeated
 
 
 def test_an_interrupted_preparation_keeps_earlier_results():
@@ -213,8 +217,8 @@ def test_a_range_error_is_confirmed_without_reordering():
 def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stopped):
     plan = plan_searches(replace(QUERY, hunt=True, shorten=False))
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
-    (hunter,) = (s for s in attempt.supervisors if isinstance(s, BugHunter))
-    hunter.found = {0: RUN}
+    hunted = searched(Cause.ABANDONED, {0: RUN})
+    assert not pause(attempt, Snapshot(1, 1.0, 20.0), lambda _: hunted)
     with pytest.raises(StopIteration) as end:
         plan.send(searched(Cause.ABANDONED, proven=proven))
     assert end.value.value.ledger.runs == {0: RUN}
@@ -223,9 +227,10 @@ def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stoppe
 
 def test_only_the_last_search_proves_anything():
     plan = plan_searches(QUERY)
-    *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
-    (finder,) = (s for s in attempt.supervisors if isinstance(s, Reanalyser))
-    finder.better = STATIC
+    *_, attempt = map(plan.send, (None, TOO_LARGE, replace(STATIC, is_partial=True)))
+    assert pause(
+        attempt, Snapshot(10**5, 1.0, 40.0), lambda _: Prepared((PART.add(record("rounds")),))
+    )
     assert plan.send(searched(Cause.ABANDONED, proven={0})).properties == {0, 1}
     with pytest.raises(StopIteration) as end:
         plan.send(searched(Cause.TIME_LIMIT))
@@ -253,6 +258,16 @@ def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
     found = follow_log(query, *log, searched(None, {0: RUN}, proven={1}))
     assert found.ledger == Ledger({0: RunFound(RUN)})
     assert not found.statistics.complete
+
+
+@pytest.mark.parametrize(
+    ("work", "expected", "is_shortened"), [(0.3, (), True), (2.0, (), False), (2.0, (0,), True)]
+)
+def test_no_costly_preparation_is_repeated_for_a_witness(work, expected, is_shortened):
+    query = replace(QUERY, witnesses=frozenset({0}), shortest=frozenset(expected))
+    long = searched(None, {0: RUN}, proven={1}, shortest=False)
+    last = follow_log(query, TOO_LARGE, replace(STATIC, work=work), long)
+    assert isinstance(last, Outcome) != is_shortened
 
 
 def test_shortening_skips_the_traces_that_were_slow_to_find():

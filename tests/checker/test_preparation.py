@@ -8,8 +8,18 @@ from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.work import limit_work, measure_work
 from dsmc.checker.api import compile_job
-from dsmc.checker.plan import searches, supervisors
-from dsmc.checker.plan.requests import Attempt, Preparation, Prepared, Reason, Snapshot, follow
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.analyses import Reanalyser
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Preparation,
+    Prepared,
+    Query,
+    Reason,
+    Snapshot,
+    follow,
+)
+from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.interface import Goal, Reduced, list_names, list_switches
@@ -49,7 +59,7 @@ def test_instalments_continue_the_analysis_and_repeat_none_of_it():
 @pytest.mark.parametrize("work", [0.001, 0.004, 0.02])
 @pytest.mark.parametrize("name", ["voting", "counting", "ballots", "calls", "witnesses"])
 def test_an_analysis_may_be_cut_short_anywhere(spec, monkeypatch, name, work):
-    monkeypatch.setattr(searches, "ANALYSIS_WORK", work)
+    monkeypatch.setattr(schedule, "ANALYSIS_WORK", work)
     (job,) = load(spec(f"spec s\n{SPECS[name][0]}"))
     report = check(job, replace(OPTIONS, reductions=Reductions(after=0)))
     assert words(report) == words(check(job, replace(OPTIONS, reductions=NO_REDUCTIONS)))
@@ -60,10 +70,12 @@ def test_an_analysis_may_be_cut_short_anywhere(spec, monkeypatch, name, work):
 def supervise(result, seconds):
     """Return the instalments during an invented search, and whether it was abandoned."""
     request = Preparation(Reason.STATIC_REDUCTIONS, frozenset({0}), Reductions())
-    finder = supervisors.Reanalyser(request, Prepared((Reduced(None),), is_partial=True))
+    finder = Reanalyser(request, Prepared((Reduced(None),), is_partial=True))
+    scheduler = Scheduler(Query(request.properties, 1), [finder])
+    scheduler.given[finder] = schedule.ANALYSIS_WORK
     attempt, works = Attempt(request.reason, request.properties, SearchConfig()), []
     for second in range(1, seconds + 1):
-        advice = finder.advise(attempt, Snapshot(second * 10**6, 1.0, second))
+        advice = scheduler.advise(attempt, Snapshot(second * 10**6, 1.0, second))
         if follow(advice, lambda asked: works.append(asked.work) or result):
             return works, True
     return works, False
@@ -72,7 +84,7 @@ def supervise(result, seconds):
 @pytest.mark.parametrize("seconds", [20, 60, 600])
 def test_instalments_take_at_most_a_quarter_of_the_search(seconds):
     works, is_abandoned = supervise(Prepared((Reduced(None),), is_partial=True), seconds)
-    assert seconds / 10 - supervisors.ANALYSIS_WORK <= sum(works) <= seconds / 4
+    assert seconds / 10 - schedule.ANALYSIS_WORK <= sum(works) <= seconds / 4
     assert not is_abandoned
 
 

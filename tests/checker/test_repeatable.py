@@ -8,7 +8,9 @@ from dsmc import Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.plan.requests import Attempt, Budget, Query, Reason
 from dsmc.checker.run import pauses
-from dsmc.checker.run.runner import Runner, _Execution
+from dsmc.checker.run.context import Context
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.run.searching import Searcher
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause
 from dsmc.released.native_search import explore
@@ -45,7 +47,7 @@ def summarise(report):
 
 @pytest.mark.slow
 def test_a_scaled_clock_changes_nothing(spec, monkeypatch):
-    hasten_hunts(monkeypatch, SHORTEN_WORK=0.005)
+    hasten_hunts(monkeypatch, shorten=0.005)
     (job,) = load(spec(DEEP))
     reductions = Reductions(after=100)
     options = Options(threads=1, compiler="tcc", engine="c", reductions=reductions, minimise=False)
@@ -100,7 +102,7 @@ def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatc
         attempt = Attempt(
             Reason.SATURATION, query.wanted, config, Budget(200_000), supervisors=(Observer(),)
         )
-        found = _Execution(Runner(Limits()), machine, query, "", "").run(attempt).statistics
+        found = Searcher(Context(Runner(Limits()), machine, query)).explore(attempt).statistics
         assert (found.cause, found.engine.threads) == (Cause.STATE_BUDGET, threads)
         assert found.states >= 200_000
         return seen

@@ -11,7 +11,6 @@ from dsmc.backends import observing
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints import checkpointing
-from dsmc.checker.run import runner
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce import passes
 from dsmc.reduce.plan import at_once, only
@@ -123,11 +122,11 @@ def test_safety_verdicts_survive_an_interrupted_liveness_phase(spec, monkeypatch
 
 @pytest.mark.slow
 def test_hunts_are_not_repeated(spec, monkeypatch):
-    hasten_hunts(monkeypatch, SHORTEN_WORK=0.03)
+    hasten_hunts(monkeypatch, shorten=0.03)
     path, options = spec(DEEP), {"reductions": Reductions(after=100)}
     expected = run(path, checkpoint="", **options)
     assert run(path, expected.statistics.states * 2 // 3, **options).result("small").trace
-    monkeypatch.setattr(runner._Execution, "_run_hunt", None)
+    monkeypatch.setattr("dsmc.checker.run.hunting.Hunter._run_hunt", None)
     assert summarise(run(path, **options)) == summarise(expected)
 
 

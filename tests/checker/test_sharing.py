@@ -5,7 +5,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, check
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.plan import supervisors
+from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.run import hunts
 from dsmc.checker.strategies import explicit, side_checks
 from dsmc.engine import pumps
@@ -18,7 +18,7 @@ from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import budget
 from tests.support.common import system_of
 from tests.support.generator import load_text
-from tests.support.hunts import hasten_hunts
+from tests.support.hunts import edit_share, hasten_hunts, run_at_once
 
 RESEND = """spec resend
 message Ping
@@ -128,9 +128,9 @@ invariant low { sum(Receiver.x[i] for i in 0..11) < 25 }
 @pytest.mark.slow
 @pytest.mark.parametrize("first", [False, True])
 def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, first):
-    hasten_hunts(monkeypatch, 20, HUNT_WORK=0.02)
-    monkeypatch.setattr(supervisors.BugHunter, "_hunt", lambda *_: iter(()))
-    monkeypatch.setattr(side_checks, "ALONE_WORK", 1e9)
+    hasten_hunts(monkeypatch, 20, first=0.02)
+    monkeypatch.setattr("dsmc.checker.plan.hunts.BugHunter.list_options", lambda *_: ())
+    edit_share(monkeypatch, Kind.FEWER_PROPERTIES, starts=())
     monkeypatch.setattr(pumps, "ENOUGH", 1_000)
     reductions = replace(EARLY.reductions, saturation=False)
     options = replace(EARLY, reductions=reductions, first=first, limits=Limits(500_000))
@@ -142,7 +142,7 @@ def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, f
     assert [need.text for need in result.trace.needs] == ["needs no fault"]
     assert list_variants(report) == ["", "identical messages merged", "hunt"]
     assert not announced[0].trace.needs  # it came before its explanation
-    assert report.statistics.cause is (Cause.FIRST_FOUND if first else None)
+    assert report.statistics.cause is None  # every property is decided
 
 
 HARD = """spec hard
@@ -160,7 +160,7 @@ quiescent full { forall i in 0..11: x[i] == 9 }
 @pytest.mark.parametrize("in_pause", [False, True])
 def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause):
     if in_pause:
-        monkeypatch.setattr(side_checks, "find_spare", lambda *_: 1e6)
+        run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)
     job = load_text(HARD)
     options = replace(EARLY, limits=Limits(5_000))
     report = check(job, options, on_smaller=None)
@@ -182,7 +182,7 @@ def test_a_side_check_announces_no_proof_of_no_range_error():
 
 @pytest.mark.slow
 def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
-    monkeypatch.setattr(side_checks, "find_spare", lambda *_: 1e6)
+    run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)
     text = """spec deep
     var x: map<0..11, 0..9>
     var n: 0..40
@@ -198,7 +198,7 @@ def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
 
 @pytest.mark.slow
 def test_an_announced_proof_survives_a_range_error_in_another_observer(monkeypatch):
-    monkeypatch.setattr(side_checks, "find_spare", lambda *_: 1e6)
+    run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)
     text = """history h: register<0..1>
     role A[3] {
       var n: 0..20 = 0

@@ -2,13 +2,20 @@
 
 import math
 
+import pytest
+
+from dsmc import Reductions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.requests import Attempt, Reason, Snapshot
-from dsmc.checker.plan.side_work import FIRST_WORK, find_spare, may_hunt
+from dsmc.checker.findings import skip_search
+from dsmc.checker.ledger import Ledger, Proved, record_runs
+from dsmc.checker.plan.requests import Attempt, Query, Reason, Snapshot, follow
+from dsmc.checker.plan.schedule import FIRST_WORK, Kind, list_shares
+from dsmc.checker.plan.side_work import DirectTask, Gain, Scheduler, find_stop
 from dsmc.checker.run.costs import make_meter
-from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.engine.progress import ObservedMilestone, Progress
+from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, Stop
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.native import observers
@@ -26,21 +33,102 @@ role Client[2] {
 """
 
 
+SHARES = list_shares(Reductions(), is_urgent=False)
+QUERY = Query(frozenset({0, 1}), error=2)
+ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, QUERY.wanted, SearchConfig())
+
+
+def find_spare(now, had):
+    return max(work for work in range(99) if SHARES[Kind.HUNTS].is_due(now, work, had, had))
+
+
+def make_runs(*numbers):
+    return record_runs(dict.fromkeys(numbers, Run((1,))))
+
+
+def test_every_kind_of_side_work_has_a_row():
+    assert list(SHARES) == list(Kind)
+
+
 def test_the_clock_counts_only_under_a_time_limit():
     assert GROWING.seconds_allowed == math.inf
     assert find_spare(replace(GROWING, seconds_paused=1e6), 0) == find_spare(GROWING, 0) > 25
 
 
 def test_pauses_get_a_third_of_a_time_limit():
-    now = replace(GROWING, seconds_allowed=60, seconds_paused=15)
-    assert find_spare(now, FIRST_WORK) == 5
-    assert may_hunt(now, 5, FIRST_WORK, is_urgent=False)
-    assert not may_hunt(now, 6, FIRST_WORK, is_urgent=False)
+    assert find_spare(replace(GROWING, seconds_allowed=60, seconds_paused=15), FIRST_WORK) == 5
 
 
 def test_each_kind_of_side_work_gets_its_first_turn():
     now = replace(GROWING, seconds_allowed=60, seconds_paused=30)
     assert (find_spare(now, 0), find_spare(now, FIRST_WORK)) == (FIRST_WORK, 0)
+
+
+@pytest.mark.parametrize(
+    ("work", "growth", "time_used", "is_due"),
+    [(15, 2.0, 0.4, False), (15, 2.0, 0.5, True), (40, 2.0, 0, True), (40, 0.9, 0.5, False)],
+)
+def test_smaller_instances_start_late_and_only_while_the_levels_grow(
+    work, growth, time_used, is_due
+):
+    share, now = SHARES[Kind.SMALLER], Snapshot(10**6, growth, work, time_used=time_used)
+    assert share.is_due(now, share.first, 0, 0) == is_due
+
+
+def test_the_options_of_a_task_take_turns_of_growing_size():
+    turns = []
+    task = DirectTask(Kind.FEWER_PROPERTIES, lambda _: "ab", lambda _, t: turns.append(t) or Gain())
+    scheduler = Scheduler(QUERY, [task])
+    for _ in range(9):
+        assert not follow(scheduler.advise(ATTEMPT, GROWING), None)
+    assert turns == [("a", 4, 0), ("b", 4, 0), ("a", 12, 1)]
+
+
+@pytest.mark.parametrize(
+    ("fields", "waiting", "gained", "stop"),
+    [
+        ({}, {0, 1}, make_runs(0), None),
+        ({}, {0, 1}, make_runs(0) + Ledger({1: Proved()}), ""),
+        ({}, {0, 2}, make_runs(0), None),
+        ({"probes": frozenset({1})}, {0, 1}, make_runs(0), ""),
+        ({"exhaustive": True}, {0}, make_runs(0), None),
+        ({"stop_at_any": QUERY.wanted}, {0, 1}, make_runs(0), FIRST_FOUND),
+        ({"stop_at_any": QUERY.wanted}, {0, 1}, Ledger({0: Proved()}), None),
+        ({"temporal": frozenset({3})}, {2}, make_runs(3), ""),
+        ({"temporal": frozenset({3, 4})}, {2}, make_runs(3), None),
+    ],
+)
+def test_a_search_is_needed_while_a_verdict_depends_on_it(fields, waiting, gained, stop):
+    assert find_stop(replace(QUERY, **fields), frozenset(waiting), gained) == stop
+
+
+def take_one_turn(query, gain):
+    scheduler = Scheduler(query, [DirectTask(Kind.REPLAY, lambda _: "a", lambda *_: gain)])
+    return scheduler, follow(scheduler.advise(ATTEMPT, GROWING), None)
+
+
+@pytest.mark.parametrize(("witnesses", "work"), [((0,), 3), ((0, 1), 0.5)])
+def test_the_search_gets_less_work_to_shorten_a_witness(witnesses, work):
+    scheduler, _ = take_one_turn(
+        replace(QUERY, witnesses=frozenset(witnesses)), Gain(make_runs(0, 1))
+    )
+    later = [replace(GROWING, work=GROWING.work + more) for more in (work - 0.1, work)]
+    assert [follow(scheduler.advise(ATTEMPT, now), None) for now in later] == [False, True]
+
+
+@pytest.mark.parametrize("temporal", [frozenset(), frozenset({3})])
+def test_transferred_evidence_ends_no_search_that_liveness_must_follow(temporal):
+    gain = Gain(transferred=make_runs(0, 1))
+    scheduler, abandons = take_one_turn(replace(QUERY, temporal=temporal), gain)
+    assert abandons == (not temporal)
+    assert not scheduler.conclude(QUERY.wanted, skip_search()).ledger.entries
+
+
+@pytest.mark.parametrize(("stop", "reported"), [(Stop(Cause.ABANDONED), ""), (INTERRUPTED,) * 2])
+def test_the_runs_of_tasks_become_those_of_the_search(stop, reported):
+    scheduler, _ = take_one_turn(QUERY, Gain(make_runs(0, 1)))
+    found = scheduler.conclude(QUERY.wanted, skip_search(stop))
+    assert (found.ledger, found.statistics.stopped) == (make_runs(0, 1), reported)
 
 
 def list_milestones(threads):

@@ -9,13 +9,11 @@ from click.testing import CliRunner
 from dsmc.base import limits
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
-from dsmc.checker.known import KnownResults
 from dsmc.checker.options import Growth, SmallerInstance
-from dsmc.checker.plan.requests import Snapshot
+from dsmc.checker.plan.schedule import Funding, Kind, Start
 from dsmc.checker.results import LogEntry
 from dsmc.checker.review import explosion
 from dsmc.checker.review.explosion import explain_explosion
-from dsmc.checker.run.runner import Runner
 from dsmc.checker.smaller import schedule, trial
 from dsmc.checker.smaller.dimensions import list_dimensions
 from dsmc.checker.smaller.order import FIRST_WORK, plan_trials
@@ -25,8 +23,8 @@ from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
-from dsmc.frontend.variants import derive
 from dsmc.reports.commands.check import report_text
+from tests.support.hunts import edit_share, run_at_once
 
 #: It has (TOP + 1) ** DIGITS * (SIDE + 1) states.
 DIGITS = """spec digits
@@ -52,8 +50,7 @@ def run(*words):
 @pytest.fixture
 def eager(monkeypatch):
     """Check smaller instances at the first pause of a search."""
-    monkeypatch.setattr(schedule, "_START_WORK", 0)
-    monkeypatch.setattr(schedule, "find_spare", lambda *_: 1e4)
+    run_at_once(monkeypatch, Kind.SMALLER, first=1e4)
 
 
 def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(spec):
@@ -218,10 +215,9 @@ def test_decided_properties_are_left_out(spec, eager):
 
 
 def test_a_time_limit_brings_the_first_instances_forward(spec, monkeypatch):
-    monkeypatch.setattr(schedule, "_LEAST_WORK", 0)
-    monkeypatch.setattr(schedule, "_EARLY_SHARE", 1e-5)
+    edit_share(monkeypatch, Kind.SMALLER, starts=(Start(time_used=1e-5),), funding=Funding.EXTRA)
     (job,) = load(spec(DIGITS + DEEP))
-    for seconds, is_tried in ((600, True), (1e6, False)):
+    for seconds, is_tried in ((600, True), (1e9, False)):
         report = check(job, Options(engine="python", limits=Limits(seconds=seconds)))
         assert any(entry.reason == "smaller" for entry in report.attempts) == is_tried
 
@@ -417,17 +413,6 @@ def test_a_threshold_is_lowered_only_if_nothing_else_helps():
     assert follow((2, 2), lambda n, quorum: 10**n, 100, [1])[0][0] == (0, 2)
     tried = follow((2, 2), lambda n, bound: 100**bound, 100, [1])
     assert [(point, fits) for point, _, fits in tried[:2]] == [((0, 2), False), ((0, 0), True)]
-
-
-@pytest.mark.parametrize(
-    ("work", "growth", "is_tried"), [(20, 2.0, False), (40, 2.0, True), (40, 0.9, False)]
-)
-def test_instances_start_late_and_only_while_the_levels_grow(spec, work, growth, is_tried):
-    (job,) = load(spec(DIGITS + DEEP))
-    known = KnownResults(None, None)
-    known.system = derive(job).system
-    companion = schedule.Schedule(job, Options(), Runner(Limits()), known, lambda _: None)
-    assert (companion.advance(work, Snapshot(10**6, growth, work)) > 0) == is_tried
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.cache.store import cache
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import record_runs
-from dsmc.checker.plan import searches, supervisors
+from dsmc.checker.plan import safety
+from dsmc.checker.plan.hunts import BugHunter
 from dsmc.checker.plan.requests import (
     Attempt,
     Query,
@@ -16,7 +17,8 @@ from dsmc.checker.plan.requests import (
     Snapshot,
     follow,
 )
-from dsmc.checker.plan.supervisors import BugHunter
+from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.side_work import Scheduler
 from dsmc.checker.run.hunts import count_most_faults, restrict_faults
 from dsmc.engine import pumps
 from dsmc.engine.outcome import Run, SearchConfig
@@ -24,51 +26,50 @@ from dsmc.engine.stop import Cause, Stop
 from dsmc.released.search import explore
 from dsmc.reports.commands.check import report_text
 from tests.support.common import system_of
-from tests.support.hunts import hasten_hunts
+from tests.support.hunts import edit_share, hasten_hunts
 
 WANTED = frozenset({0, 1})
-QUERY = Query(WANTED, 2, most_faults=2)
+QUERY = Query(WANTED, 2, hunt=True, most_faults=2)
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 
 
-def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0, others=0.0):
-    """The requests during an invented search, and when it was abandoned."""
-    requests = []
+def supervise(query, result, seconds, decided=frozenset(), growth=1.0, others=0.0):
+    """The hunts during an invented search, and when it was abandoned."""
+    requests, scheduler = [], Scheduler(query, [BugHunter(query)])
+    scheduler._charged = others
     for second in range(1, seconds + 1):
-        hunted = sum(r.work for r in requests)
-        now = Snapshot(second * 10**6, growth, second, hunted, decided, side=hunted + others)
-        if follow(supervisor.advise(ATTEMPT, now), lambda r: requests.append(r) or result):
+        now = Snapshot(second * 10**6, growth, second, second, decided)
+        if follow(scheduler.advise(ATTEMPT, now), lambda r: requests.append(r) or result):
             return requests, second
     return requests, None
 
 
 @pytest.mark.parametrize("seconds", [5, 13, 60, 600])
 def test_fruitless_hunts_cost_at_most_12_percent(seconds):
-    hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds)
+    hunts, _ = supervise(QUERY, NOTHING, seconds)
     assert sum(hunt.work for hunt in hunts) <= 0.12 * seconds
 
 
 @pytest.mark.parametrize(("seconds", "least", "most"), [(6, 0, 0), (8, 1, 2.4), (60, 40, 60)])
 def test_fast_growth_earns_hunts_only_as_it_persists(seconds, least, most):
-    hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds, growth=2.0)
+    hunts, _ = supervise(QUERY, NOTHING, seconds, growth=2.0)
     assert least <= sum(hunt.work for hunt in hunts) <= most
 
 
 @pytest.mark.parametrize(("seconds", "least", "most"), [(2, 0, 0), (8, 5, 8), (60, 14, 16)])
 def test_hunts_start_early_if_one_violation_ends_the_check(seconds, least, most):
-    hunter = BugHunter(replace(QUERY, stop_at_any=WANTED))
-    hunts, _ = supervise(hunter, NOTHING, seconds)
+    hunts, _ = supervise(replace(QUERY, stop_at_any=WANTED), NOTHING, seconds)
     assert least <= sum(hunt.work for hunt in hunts) <= most
 
 
 def test_other_side_work_leaves_less_for_hunts():
-    hunts, _ = supervise(BugHunter(QUERY), NOTHING, 100, others=15.0)
+    hunts, _ = supervise(QUERY, NOTHING, 100, others=15.0)
     assert 0 < sum(hunt.work for hunt in hunts) <= 0.2 * 100 - 15
 
 
 def test_hunts_take_turns_and_leave_expected_lengths_alone():
-    hunts, _ = supervise(BugHunter(replace(QUERY, shortest=frozenset({1}))), NOTHING, 200)
+    hunts, _ = supervise(replace(QUERY, shortest=frozenset({1})), NOTHING, 200)
     assert {hunt.properties for hunt in hunts} == {frozenset({0})}
     assert {hunt.reason.name for hunt in hunts} == {
         "RANDOM",
@@ -80,9 +81,9 @@ def test_hunts_take_turns_and_leave_expected_lengths_alone():
 
 def test_a_search_goes_on_until_every_property_has_a_trace():
     found = NOTHING.add(record_runs({0: Run((1,))}))
-    assert supervise(BugHunter(QUERY), found, 50)[1] is None
-    assert supervise(BugHunter(QUERY), found, 50, frozenset({1}))[1] == 16
-    assert supervise(BugHunter(replace(QUERY, stop_at_any=WANTED)), found, 50)[1] == 3
+    assert supervise(QUERY, found, 50)[1] is None
+    assert supervise(QUERY, found, 50, frozenset({1}))[1] == 16
+    assert supervise(replace(QUERY, stop_at_any=WANTED), found, 50)[1] == 3
 
 
 WIDE = """spec wide
@@ -105,7 +106,7 @@ HUNTING = Options(threads=1, compiler="tcc", engine="c", reductions=Reductions(a
 
 @pytest.fixture
 def impatient(monkeypatch):
-    hasten_hunts(monkeypatch, SHORTEN_WORK=0)
+    hasten_hunts(monkeypatch, shorten=0)
 
 
 @pytest.mark.slow
@@ -150,8 +151,8 @@ invariant in_order { forall w in Worker: w.freed == {} or w.held == Lock }
 
 @pytest.mark.slow
 def test_random_runs_follow_a_large_search_of_an_unbounded_channel(spec, monkeypatch):
-    monkeypatch.setattr(supervisors, "HUNT_WORK", 0.05)
-    for module in (pumps, searches):
+    edit_share(monkeypatch, Kind.HUNTS, first=0.05)
+    for module in (pumps, safety):
         monkeypatch.setattr(module, "ENOUGH", 1_000)
     (job,) = load(spec(RETRANSMITS))
     reductions = HUNTING.reductions.without(("saturation",))
@@ -193,13 +194,13 @@ def test_hunts_use_monitors_and_confirm_their_alarms(spec, writes, word):
 @pytest.mark.slow
 @pytest.mark.usefixtures("impatient")
 def test_holding_with_fewer_faults_is_not_holding(spec, monkeypatch):
-    def interrupt_after_hunts(self, attempt, now):
-        if Reason.FEWER_FAULTS in self._exhausted:
+    def interrupt_after_hunts(self, pause):
+        if self._exhausted[Reason.FEWER_FAULTS]:
             raise KeyboardInterrupt
-        return advise(self, attempt, now)
+        return list_options(self, pause)
 
-    advise = BugHunter.advise
-    monkeypatch.setattr(BugHunter, "advise", interrupt_after_hunts)
+    list_options = BugHunter.list_options
+    monkeypatch.setattr(BugHunter, "list_options", interrupt_after_hunts)
     (job,) = load(spec(RESTARTS))
     result = check(job, HUNTING).result("bounded")
     assert (result.word, result.verified[-1]) == ("unknown", "with fault budgets of 1")

@@ -13,7 +13,7 @@ from dsmc.base.limits import LimitReached
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
-from dsmc.checker.run.runner import _Execution
+from dsmc.checker.run.searching import Searcher
 from dsmc.cli import main
 from dsmc.cli.process import progress
 from dsmc.engine.stop import Cause, Stop
@@ -23,7 +23,7 @@ from tests.cli.test_supervisor import TWO
 
 def list_events(path, monkeypatch, **options):
     """Return the announcements and the reasons of the searches in their order, and the report."""
-    events, search = [], _Execution._search
+    events, search = [], Searcher._search
 
     def record(self, attempt):
         events.append(attempt.reason.name)
@@ -31,7 +31,7 @@ def list_events(path, monkeypatch, **options):
         events.append("end")
         return found
 
-    monkeypatch.setattr(_Execution, "_search", record)
+    monkeypatch.setattr(Searcher, "_search", record)
     (job,) = dsmc.load(path)
     report = dsmc.check(
         job, dsmc.Options(**options), announce=lambda r: events.append(f"{r.name} {r.word}")
@@ -98,7 +98,7 @@ def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatc
     [
         "strategies.apart.Apart.check",
         "strategies.explicit.build_results",
-        "plan.searches.record_runs",
+        "plan.safety.audit_round",
     ],
 )
 def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monkeypatch):

@@ -29,17 +29,17 @@ invariant deep { x + y < 999 }
 SCRIPT = """
 import ctypes, os, signal, time
 from dsmc.base import limits
-from dsmc.checker.run import runner
+from dsmc.checker.run import searching
 from dsmc.cli import entry
 from dsmc.cli.process import supervisor
 supervisor._GRACE = supervisor._SHORT_GRACE = 0.5
-calls, search = [], runner._Execution._search
+calls, search = [], searching.Searcher._search
 @limits.no_overtime()
 def fail(self, attempt):
     if attempt.config.engine == "c":
         {}
     return search(self, attempt)
-runner._Execution._search = fail
+searching.Searcher._search = fail
 entry()
 """
 STUCK = "os.write(2, b'stuck\\n'); ctypes.PyDLL(None).sleep(600); ctypes.PyDLL(None).sleep(600)"

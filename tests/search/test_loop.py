@@ -154,7 +154,7 @@ def test_a_stop_in_the_last_level_gives_unknown(spec, monkeypatch, engine, error
         space.advance = lambda control: stop() if space.counts().states == 4 else advance(control)
         return explore(space, goal, limits, watch)
 
-    monkeypatch.setattr("dsmc.checker.run.runner.explore", stop_at_last_level)
+    monkeypatch.setattr("dsmc.checker.run.searching.explore", stop_at_last_level)
     report = run_check(path, engine)
     assert report.statistics.states == 4
     assert words(report)["small"] == "violated"

@@ -1,11 +1,31 @@
-"""Lets hunts start in searches that are too short to earn any."""
+"""Edits the schedule, so that side work starts in searches that are too short to earn any."""
 
-from dsmc.checker.plan import side_work, supervisors
+import math
+
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.schedule import Advance, Funding, Kind, Start
 
 
-def hasten_hunts(monkeypatch, share=2, **works):
-    """Give hunts a `share` of the expected work, whatever else the search is paused for."""
-    monkeypatch.setattr(side_work, "SHARE", share * 1e6)
-    monkeypatch.setattr(side_work, "MOST_FOR_ONE", 1e-6)
-    for name, work in {"HUNT_WORK": 0.01, **works}.items():
-        monkeypatch.setattr(supervisors, name, work)
+def edit_share(monkeypatch, kind, **fields):
+    """Replace fields in a row of the table."""
+    list_shares = schedule.list_shares
+
+    def list_edited(*arguments, **named):
+        shares = list_shares(*arguments, **named)
+        return shares | {kind: shares[kind]._replace(**fields)}
+
+    monkeypatch.setattr(schedule, "list_shares", list_edited)
+
+
+def run_at_once(monkeypatch, kind, **fields):
+    """Give a kind of side work a turn in every pause."""
+    edit_share(monkeypatch, kind, starts=(Start(),), funding=Funding.EXTRA, **fields)
+
+
+def hasten_hunts(monkeypatch, share=2, first=0.01, shorten=schedule.SHORTEN_WORK):
+    """Give hunts a `share` of the search's work, whatever else it is paused for."""
+    for kind in (Kind.HUNTS, Kind.VARIANT_HUNTS):
+        edit_share(
+            monkeypatch, kind, starts=(Start(),), first=first, advance=Advance(share, math.inf)
+        )
+    monkeypatch.setattr(schedule, "SHORTEN_WORK", shorten)

@@ -6,11 +6,15 @@ from contextlib import contextmanager
 from itertools import chain, repeat
 from unittest import mock
 
+import pytest
+
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task, enter_workspace
 from tests.support import oracle
+from tests.support.hunts import run_at_once
 
 #: Small specs need few samples, and with few the learner guesses more wrong lemmas.
 _FIRST_STEPS, _AUDIT_STEPS = 1_000, 1_000
@@ -32,8 +36,9 @@ def prove_at_once():
     with (
         sample_briefly(),
         mock.patch("dsmc.engine.progress._LEAST", 2),
-        mock.patch.multiple("dsmc.checker.plan.invariants", HOPELESS=((0, 0),), PROOF_WORK=WORK),
+        pytest.MonkeyPatch.context() as patch,
     ):
+        run_at_once(patch, Kind.PROOF, first=WORK)
         yield
 
 

@@ -4,13 +4,15 @@ import pytest
 
 from dsmc import Limits, Options, check, load
 from dsmc.backends.symbolic.paths import Explorer, UnsupportedError
-from dsmc.checker.plan import wide_hunts
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.schedule import Kind, Start
 from dsmc.checker.run import boundaries
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.search.symbolic import space
 from tests.support.common import words
+from tests.support.hunts import edit_share
 from tests.support.interrupts import interrupted
 
 HEAD = "const TOP = 1000000000\ntype Money = 0..TOP\nvar x: Money = 0\nvar n: 0..2 = 0\n"
@@ -133,9 +135,9 @@ invariant p { rounds < 60 }
 
 @pytest.fixture
 def hunts_early(monkeypatch):
-    monkeypatch.setattr(wide_hunts, "START_WORK", 0.0)
-    monkeypatch.setattr(wide_hunts, "_HUNT_WORK", 1e-4)
-    monkeypatch.setattr(wide_hunts, "SHORTEN_WORK", 0.0)
+    for kind in (Kind.STALLS, Kind.BOUNDARIES):
+        edit_share(monkeypatch, kind, starts=(Start(),), first=1e-4)
+    monkeypatch.setattr(schedule, "SHORTEN_WORK", 0.0)
 
 
 @pytest.mark.slow
@@ -150,7 +152,7 @@ def test_a_hunt_ends_a_slow_search_repeatably(run, hunts_early):
 
 @pytest.mark.slow
 def test_the_search_may_still_find_the_shortest_run(run, hunts_early, monkeypatch):
-    monkeypatch.setattr(wide_hunts, "SHORTEN_WORK", 100.0)
+    monkeypatch.setattr(schedule, "SHORTEN_WORK", 100.0)
     report = run(SLOW)
     assert list_hunts(report)
     assert (report.result("p").shortest, report.result("p").note) == (True, "")
@@ -222,7 +224,7 @@ def test_without_fairness_any_state_is_a_stall(run):
 
 def test_a_stall_ends_an_endless_search_for_range_errors(run, hunts_early, monkeypatch):
     monkeypatch.setattr(space, "BATCH", 1)
-    monkeypatch.setattr(wide_hunts, "_HUNT_WORK", 0.02)
+    edit_share(monkeypatch, Kind.STALLS, first=0.02)
     endless = "var count: Money = 0\naction up when count < TOP { count += 1 }\n"
     report = run(STALLS + endless + "eventually p { n == 2 }", hunt=False)
     assert words(report) == {"p": "violated"}

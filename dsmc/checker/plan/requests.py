@@ -44,12 +44,11 @@ class Query(Frozen):
     #: 0 if there are no faults, otherwise the largest fault budget or 1.
     most_faults: int = 0
     supervisors: tuple[Supervisor, ...] = ()
-    #: Uses the pauses of the reduced safety searches, besides their own supervisors.
-    guest: Supervisor | None = None
     #: The one hunt to run in place of all searches.
     only_hunt: Hunt | None = None
-    #: The name of each property, by number. The runner fills them in.
+    #: The name of each property, by number, and those that a run makes hold. The runner fills them in.
     names: tuple[str, ...] = ()
+    witnesses: frozenset[int] = frozenset()
     #: The name of a property, once for each of its monitors that has proved too coarse.
     false_alarms: tuple[str, ...] = ()
     #: Why the searches are repeated, if the log should say so.
@@ -88,6 +87,16 @@ class Query(Frozen):
     def stays_explicit(self) -> bool:
         """Whether it asks for something that only the explicit engines give."""
         return self.is_counted or bool(self.config.checkpoint)
+
+    @property
+    def may_reduce(self) -> bool:
+        """Whether its searches may leave out states."""
+        return self.reductions.any and not self.exhaustive
+
+    def make_first_attempt(self, states: int | None = None) -> Attempt:
+        """Return the search of the unreduced system, perhaps for only so many states."""
+        budget, supervisors = Budget(states), self.supervisors
+        return Attempt(Reason.INITIAL, self.wanted, self.config, budget, supervisors=supervisors)
 
     def make_goal(self, properties: frozenset[int], *, exhaustive: bool = False) -> Goal:
         """Return the goal of a search for some of the properties."""
@@ -163,6 +172,8 @@ class Prepared(Frozen):
     groups: tuple[frozenset[int], ...] = ()
     #: Why the symbolic engine cannot decide some of the temporal properties, even if every run ends.
     refusals: Ledger = Ledger()
+    #: The work that it took.
+    work: float = 0.0
 
 
 class Auditing(Frozen):
@@ -253,23 +264,21 @@ class TurnResult(Frozen):
 
 
 class Snapshot(Frozen):
-    """How far a running search is. `work` adds up all searches of its query, `hunted` all hunts."""
+    """How far a running search is."""
 
     states: int
     #: The size of the current level, relative to the one before.
     growth: float
+    #: The work of all searches of its query, and of this one alone.
     work: float
-    hunted: float = 0.0
-    #: The properties that this search has hit, and those for which hunts have found a run.
+    own_work: float = 0.0
+    #: The properties that this search has hit.
     decided: frozenset[int] = frozenset()
-    caught: frozenset[int] = frozenset()
-    #: All work in the pauses of those searches, hunts included.
-    side: float = 0.0
     #: The time that a limit had left when the first of those searches began, and the time of the pauses.
     seconds_allowed: float = math.inf
     seconds_paused: float = 0.0
-    #: The properties that an invariant has proved.
-    proved: frozenset[int] = frozenset()
+    #: The share of the check's time limit that has passed.
+    time_used: float = 0.0
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
@@ -278,7 +287,8 @@ Steps: TypeAlias = Generator[
     Any,
     T,
 ]
-Advice: TypeAlias = Generator[Hunt | Preparation | SymbolicTurn | Proving | Announcement, Any, bool]
+Advice: TypeAlias = Steps[bool]
+Plan: TypeAlias = Steps[Outcome]
 
 
 class Supervisor(Protocol):

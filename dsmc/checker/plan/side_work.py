@@ -1,47 +1,205 @@
-"""The one budget for the work that pauses a search: hunts, analyses, checks of fewer properties and
-smaller instances.
+"""Gives tasks their turns in the pauses of a search, and decides whether the search is still needed.
 
-It is a share of the work that the search is expected to take, and also pays for their lowering,
-analysis and compilation. Work is counted, never timed (see `base.work` and `run.costs`), so the
-decisions are the same under any load. Only a time limit brings in the clock: the search may never
-reach its forecast, so its pauses end when they have taken a share of the time.
+`schedule` has the table that says when each is due. Like the rest of the plan, the scheduler is pure.
 """
 
 from __future__ import annotations
 
-from dsmc.checker.plan.requests import Snapshot
+import math
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple, Protocol
 
-#: The share of all side work, and the part of that which one kind of it may take.
-SHARE, MOST_FOR_ONE = 0.2, 0.6
-#: If each level is this much larger than the one before, the search is expected to take this many
-#: times as much work as it has so far. Level sizes usually follow a bell curve.
-FAST_GROWTH = 1.5
-_FORECASTS = ((FAST_GROWTH, 8), (1.2, 4), (1.0, 2))
-#: For the budget, the factor of the forecast may rise by one each time the search has done this much work.
-_TRUST_WORK = 3.0
-#: The share of a time limit that pauses may take. Each kind of side work may exceed it for its first
-#: units of work, so that none is left out.
-TIME_SHARE, FIRST_WORK = 1 / 3, 4.0
-#: If one violation ends the check, hunts get as much work as the search, up to this amount.
-FIRST_VIOLATION_WORK = 16.0
+from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import Ledger
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.requests import Advice, Attempt, Query, Snapshot, Steps
+from dsmc.checker.plan.schedule import Funding, Kind, Share
+from dsmc.checker.plan.supervisors import Shortening
+from dsmc.engine.doubts import Doubt
+from dsmc.engine.stop import FIRST_FOUND, Cause
 
-
-def forecast(now: Snapshot) -> float:
-    """Return the work that a search is expected to take in all."""
-    return now.work * next((times for growth, times in _FORECASTS if now.growth > growth), 1)
+#: A first violation is reported in place of these stops.
+_GIVEN_UP = (Cause.ABANDONED, Cause.UNBOUNDED_CHANNEL, Cause.UNSUPPORTED)
 
 
-def find_spare(now: Snapshot, had: float) -> float:
-    """Return what the budget has left for a kind of side work that has `had` some.
+class Pause(NamedTuple):
+    """A search, the properties that it has hit, and those that it or a task has decided."""
 
-    Levels can grow fast until shortly before the end, so a young search's forecast counts less.
+    attempt: Attempt
+    hit: frozenset[int]
+    decided: frozenset[int]
+
+
+class Turn(NamedTuple):
+    """One of a task's options, the work for it, and the number of earlier turns that tried it."""
+
+    option: Any
+    work: float
+    number: int
+
+
+class Gain(NamedTuple):
+    """What a turn has found."""
+
+    ledger: Ledger = Ledger()
+    #: The evidence from checks of other variants. Its task adds it to the report after the plan has ended.
+    transferred: Ledger = Ledger()
+    doubts: tuple[Doubt, ...] = ()
+    #: Whether the search must begin again: for a better system, or because of a doubt.
+    restarts: bool = False
+    #: The work to charge, if it is known to differ from that of the turn.
+    work: float | None = None
+
+
+class Task(Protocol):
+    """Work that may decide a property sooner than the search, or make the search smaller."""
+
+    @property
+    def kind(self) -> Kind:
+        """Its row in the table."""
+
+    def list_options(self, pause: Pause, /) -> Iterable[object]:
+        """Return what it could try now. The option with the fewest turns gets the next."""
+
+    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+        """Take a turn."""
+
+
+class DirectTask(NamedTuple):
+    """A task from outside the plan, which makes no requests but performs its turns itself."""
+
+    kind: Kind
+    list_options: Callable[[Pause], Iterable[object]]
+    perform: Callable[[Pause, Turn], Gain]
+
+    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+        """See `Task`."""
+        yield from ()
+        return self.perform(pause, turn)
+
+
+def find_stop(query: Query, waiting: frozenset[int], gained: Ledger) -> str | None:
+    """Return None if a search for the `waiting` properties is still needed after what tasks have `gained`.
+
+    Otherwise return the stop to report, which is empty if all are decided.
     """
-    budget = SHARE * min(forecast(now), now.work * max(1, now.work / _TRUST_WORK))
-    in_time = max(TIME_SHARE * now.seconds_allowed - now.seconds_paused, FIRST_WORK - had)
-    return min(budget - now.side, MOST_FOR_ONE * budget - had, in_time)
+    waiting -= query.probes | query.temporal_probes | gained.decided
+    temporal = query.temporal - query.temporal_probes
+    if temporal and temporal <= gained.with_run:  # range errors were sought only for their proofs
+        waiting -= {query.error} - query.wanted
+    if gained.decided and not (waiting or query.exhaustive):
+        return ""
+    return None if query.stop_at_any.isdisjoint(gained.with_run) else FIRST_FOUND
 
 
-def may_hunt(now: Snapshot, work: float, had: float, *, is_urgent: bool) -> bool:
-    """Return whether a hunt is due. It is urgent, and may overdraw, if one violation ends the check."""
-    is_early = now.work >= _TRUST_WORK and had + work <= min(now.work, FIRST_VIOLATION_WORK)
-    return work <= find_spare(now, had) or (is_urgent and is_early)
+class Scheduler:
+    """The `Supervisor` that owns the side work of one query. Its `tasks` accompany every search."""
+
+    def __init__(self, query: Query, tasks: Iterable[Task] = ()) -> None:
+        self._query = query
+        self._tasks = self._active = tuple(tasks)
+        #: The work that each task was given, and the turns that each of its options had.
+        self.given = defaultdict[Task, float](float)
+        self._turns = Counter[tuple[Task, object]]()
+        #: The work of the searches, and that which was charged to the budget.
+        self.searched = self._charged = 0.0
+        self.ledger = self._transferred = Ledger()
+        self._doubts: list[Doubt] = []
+        self._shortening = Shortening(query)
+
+    def attach(self, attempt: Attempt, *own: Task) -> Attempt:
+        """Return the next search, with pauses for the scheduler's tasks and for its `own`."""
+        self._active, self._shortening = (*self._tasks, *own), Shortening(self._query)
+        supervisors = (*attempt.supervisors, self) if self._active else attempt.supervisors
+        return replace(attempt, supervisors=supervisors)
+
+    def require(self, properties: frozenset[int]) -> None:
+        """Keep searches going for further properties, on which the proofs of others rest."""
+        self._query = replace(self._query, wanted=self._query.wanted | properties)
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`. A search that is no longer needed gets a little work to find shorter runs."""
+        query, self.searched = self._query, now.work
+        hit = now.decided if attempt.traces else frozenset()  # otherwise its hits give no runs
+        waiting = attempt.properties.union(query.temporal if attempt.liveness else ())
+        waiting -= hit | query.probes
+        if not waiting:
+            return False
+        is_urgent = not query.stop_at_any.isdisjoint(waiting)
+        for kind, share in schedule.list_shares(query.reductions, is_urgent=is_urgent).items():
+            task = next((task for task in self._active if task.kind is kind), None)
+            if task and self._is_needed(waiting):
+                pause = Pause(attempt, now.decided, hit | self.ledger.decided)
+                if (yield from self._offer_turn(task, share, pause, now)):
+                    return True
+        if self._is_needed(waiting):
+            return False
+        runs = self.ledger.with_run & (attempt.properties - hit)
+        is_enough = not query.stop_at_any.isdisjoint(runs | self._transferred.with_run)
+        return is_enough or not (runs and attempt.traces) or self._shortening.is_over(runs, now)
+
+    def _is_needed(self, waiting: frozenset[int]) -> bool:
+        """The plan cannot go on from transferred evidence, so that must also decide liveness."""
+        query, both = self._query, Ledger({**self._transferred.entries, **self.ledger.entries})
+        is_open = find_stop(query, waiting, self.ledger) is None
+        return is_open and find_stop(query, waiting | query.temporal, both) is None
+
+    def _offer_turn(self, task: Task, share: Share, pause: Pause, now: Snapshot) -> Advice:
+        """Run a task if it is due. Return whether the search must begin again."""
+        applies = schedule.classify_search(pause.attempt) in share.during
+        turn = self._plan_turn(task, pause) if applies else None
+        if turn is None or not share.is_due(now, turn.work, self.given[task], self._charged):
+            return False
+        if share.funding is Funding.EXTRA:
+            turn = turn._replace(work=min(turn.work, schedule.TIME_SHARE * now.seconds_allowed))
+        gain = yield from self._run_turn(task, pause, turn)
+        if share.funding is not Funding.EXTRA:
+            self._charged += turn.work if gain.work is None else gain.work
+        return gain.restarts
+
+    def run_after(
+        self,
+        task: Task,
+        attempt: Attempt,
+        found: Outcome,
+        turns: float = math.inf,
+        most: float = math.inf,
+    ) -> Steps[None]:
+        """Give a task some turns, each of at `most` some work, after a search has given up."""
+        while turns and self._query.stop_at_any.isdisjoint(self.ledger.runs):
+            pause = Pause(attempt, frozenset(), found.ledger.decided | self.ledger.decided)
+            turn, turns = self._plan_turn(task, pause), turns - 1
+            if (
+                not turn
+                or turn.work > most
+                or (yield from self._run_turn(task, pause, turn)).restarts
+            ):
+                return
+
+    def _plan_turn(self, task: Task, pause: Pause) -> Turn | None:
+        """Return the next turn of a task, or None if it has nothing to try."""
+        option = min(task.list_options(pause), key=lambda o: self._turns[task, o], default=None)
+        share = schedule.list_shares(self._query.reductions, is_urgent=False)[task.kind]
+        number = self._turns[task, option]
+        work = share.size_turn(number, self.given[task])
+        return None if option is None else Turn(option, work, number)
+
+    def _run_turn(self, task: Task, pause: Pause, turn: Turn) -> Steps[Gain]:
+        gain = yield from task.run(pause, turn)
+        self._turns[task, turn.option] += 1
+        self.given[task] += turn.work
+        self.ledger += gain.ledger
+        self._transferred = Ledger({**self._transferred.entries, **gain.transferred.entries})
+        self._doubts += gain.doubts
+        return gain
+
+    def conclude(self, needed: frozenset[int], found: Outcome) -> Outcome:
+        """Add the tasks' runs and doubts to the outcome of a search, as if that had found them."""
+        cause = found.statistics.cause
+        stop = find_stop(self._query, needed - found.ledger.decided, self.ledger)
+        if stop is not None and (cause in _GIVEN_UP if stop else cause is not Cause.INTERRUPTED):
+            found = found.with_stop(stop)
+        doubts, self._doubts = self._doubts, []
+        return found.add(self.ledger.select(self.ledger.runs)).doubt(*doubts)

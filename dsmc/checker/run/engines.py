@@ -1,4 +1,4 @@
-"""Decides which engines search a system. This is the only place that does.
+"""Decides whether the explicit engines or the symbolic one search a system.
 
 A system is *wide* if it has a wide choice or a wide duration (see `ir.width.NARROW`). The explicit engines
 take a system that is not. They race with the symbolic engine on a wide one (see `plan.race`), unless they

@@ -1,29 +1,18 @@
-"""Pauses searches at their milestones for side work, and counts what that costs."""
+"""Counts the work of searches, and consults their supervisors at each milestone."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
-from typing import Any, Protocol
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
 
-from dsmc.base.frozen import replace
-from dsmc.base.work import measure_work
-from dsmc.checker.plan.requests import (
-    Announcement,
-    Attempt,
-    Hunt,
-    Preparation,
-    Proving,
-    Snapshot,
-    Supervisor,
-    SymbolicTurn,
-    follow,
-)
-from dsmc.checker.results import LogEntry
-from dsmc.checker.run.costs import estimate_overhead, make_meter
-from dsmc.checker.run.pacing import Pacer
-from dsmc.engine.progress import Progress, WideProgress
-from dsmc.ir.system import System
+from dsmc.checker.plan.requests import Attempt, Snapshot, Supervisor, follow
+from dsmc.checker.plan.schedule import Search, classify_search
+from dsmc.checker.plan.side_work import Scheduler
+from dsmc.checker.run.context import Context, Cost, measure_cost
+from dsmc.checker.run.costs import make_meter
+from dsmc.engine.progress import Progress, WideProgress, list_milestones
 
 #: The largest budget of states that is kept exactly.
 MOST_ON_ONE_THREAD = 200_000
@@ -41,127 +30,76 @@ def ends_at_milestone(attempt: Attempt) -> bool:
     return is_large and not (attempt.liveness or attempt.budget.is_exact)
 
 
-class Totals(Protocol):
-    """The attempts of a whole check, and the work of their transitions."""
-
-    searched: float
-
-    @property
-    def log(self) -> Sequence[LogEntry]:
-        """The attempts that have ended."""
-
-    def seconds_left(self) -> float | None:
-        """Return the time until the limit, if there is one."""
+def is_supervised(attempt: Attempt) -> bool:
+    """Return whether later decisions depend on a search's work. A resumed check may skip the first."""
+    is_first = classify_search(attempt) is Search.FIRST
+    return any(not (is_first and isinstance(one, Scheduler)) for one in attempt.supervisors)
 
 
 class Pauses:
-    """The work of the searches for one query, and of their pauses. `run` runs a supervisor's requests.
+    """The pauses of the searches for one query. `run` runs the requests of their supervisors."""
 
-    If the system `is_wide`, even the last level of a search can take very long.
-    """
+    def __init__(self, context: Context, run: Callable[[Any], Any]) -> None:
+        self._context, self._run = context, run
+        self._allowed = context.runner.seconds_left() or math.inf
+        #: The work of all supervised searches, and the time of all pauses.
+        self._searched = self.seconds = 0.0
 
-    def __init__(
-        self,
-        totals: Totals,
-        system: System,
-        run: Callable[[Hunt | Preparation | SymbolicTurn | Proving | Announcement], Any],
-        *,
-        is_wide: bool = False,
-    ) -> None:
-        self._totals, self._system, self._run = totals, system, run
-        self._is_wide = is_wide
-        self._searched = self._solved = self._hunted = self._side = 0.0
-        self._turns = 0
-        self._allowed = totals.seconds_left() or math.inf
-        #: The wall time of all pauses so far. The runner adds to it.
-        self.seconds = 0.0
-        #: The same for the solver's work in them, and the work of the last search's transitions.
-        self.metered = self.transitions = 0.0
-        #: The properties for which hunts have found a run.
-        self._caught: frozenset[int] = frozenset()
-        #: Those that an invariant has proved, and the time that this has taken.
-        self._proved: frozenset[int] = frozenset()
-        self._proving_seconds = 0.0
-        #: Whether the last search has passed its budget of states at a milestone.
-        self.is_over_budget = False
+    def begin(self, attempt: Attempt) -> None:
+        """Start counting for another search."""
+        self._attempt, self._earlier = attempt, self._searched
+        self._meter = make_meter(attempt, self._context.machine.system)
+        self._growth, self._level = 1.0, Progress(0, 0, 0, 0, 0.0)
+        #: The work of its transitions, the cost of its pauses, and whether it has passed its budget.
+        self.work, self.paused, self.is_over_budget = 0.0, Cost(), False
 
-    def add_hunt(self, work: float, caught: frozenset[int]) -> None:
-        """Count a hunt with the work that it was given, also if a checkpoint had its result."""
-        self._hunted += work
-        self._caught |= caught
+    @contextmanager
+    def measure(self) -> Iterator[None]:
+        """Count a block as a pause."""
+        began = measure_cost()
+        yield
+        cost = measure_cost(began)
+        self.seconds += cost.seconds
+        self.paused = Cost(self.paused.seconds + cost.seconds, self.paused.work + cost.work)
 
-    def add_turn(self) -> None:
-        """Count a turn of the symbolic engine. It is no side work, so it leaves that budget alone."""
-        self._turns += 1
+    def consult(self, now: Progress) -> bool:
+        """Return whether to abandon the search. A cluster is polled, so its milestones would be missed."""
+        milestones = (now,) if self._attempt.config.cluster else list_milestones(now)
+        return any(map(self._pause, milestones))
 
-    def add_proof(self, proved: frozenset[int], seconds: float) -> None:
-        """Count an attempt to learn an invariant. Like a turn, it has a budget of its own."""
-        self.add_turn()
-        self._proved |= proved
-        self._proving_seconds += seconds
-
-    def supervise(
-        self, attempt: Attempt, needed: frozenset[int] | None, pacer: Pacer | None
-    ) -> Callable[[Progress], bool]:
-        """Return the function that acts at each milestone of a search, and says whether to abandon it.
-
-        Its supervisors are consulted until it has hit the `needed` properties, or with None to its end.
-        """
-        growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
-        before, solved, measure = self._searched, self._solved, make_meter(attempt, self._system)
-        has_levels, self.is_over_budget = not attempt.config.depth_first, False
-
-        def pause(now: Progress) -> bool:
-            nonlocal growth, level
-            if has_levels and not now.frontier and not self._is_wide:
-                return False  # it is about to end
-            if has_levels and now.frontier and now.depth > level.depth:
-                growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
-                level = now
-            if ends_at_milestone(attempt) and (level is now or not has_levels):
-                self.is_over_budget = now.states >= _OVERESTIMATE * (attempt.budget.states or 0)
-                if self.is_over_budget:
-                    return True
-            work = measure(now)
-            self.transitions = max(self.transitions, work)
-            if attempt.supervisors:  # a resumed check may skip the first attempt, which has none
-                self._totals.searched += before + work - self._searched
-                self._searched = before + work
-                self._solved = solved + (now.effort.solving if isinstance(now, WideProgress) else 0)
-            if pacer:
-                snapshot = replace(self._take_snapshot(now, growth), work=before + work)
-                self._side += pacer.pause(work, snapshot)
-                if pacer.ends_search(now.decided):
-                    return True
-            supervisors = (
-                () if needed is not None and needed <= now.decided else attempt.supervisors
-            )
-            return any(self._consult(one, attempt, now, growth) for one in supervisors)
-
-        return pause
-
-    def _take_snapshot(self, now: Progress, growth: float) -> Snapshot:
-        return Snapshot(
-            now.states,
-            growth,
-            self._searched + self._solved,
-            self._hunted,
-            now.decided,
-            self._caught,
-            self._side,
-            self._allowed,
-            max(0.0, self.seconds - self._proving_seconds),
-            self._proved,
+    def _pause(self, now: Progress) -> bool:
+        attempt, level, has_levels = (
+            self._attempt,
+            self._level,
+            not self._attempt.config.depth_first,
         )
+        if has_levels and not now.frontier and not self._context.query.width:
+            return False  # it is about to end; with wide choices, even the last level can take long
+        if has_levels and now.frontier and now.depth > level.depth:
+            self._growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
+            self._level = now
+        if ends_at_milestone(attempt) and (self._level is now or not has_levels):
+            self.is_over_budget = now.states >= _OVERESTIMATE * (attempt.budget.states or 0)
+            if self.is_over_budget:
+                return True
+        snapshot, supervisors = self._take_snapshot(now), self._list_supervisors(now)
+        return any(follow(one.advise(attempt, snapshot), self._run) for one in supervisors)
 
-    def _consult(self, one: Supervisor, attempt: Attempt, now: Progress, growth: float) -> bool:
-        """Follow a supervisor's advice, and return whether to abandon the search."""
-        totals, hunted, turns = self._totals, self._hunted, self._turns
-        logged, before = len(totals.log), totals.searched + measure_work()
-        abandons = follow(one.advise(attempt, self._take_snapshot(now, growth)), self._run)
-        if self._hunted > hunted:
-            self._side += self._hunted - hunted + estimate_overhead(self._system, ())
-        elif self._turns == turns and (entries := totals.log[logged:]):
-            self._side += totals.searched + measure_work() - before
-            self._side += estimate_overhead(self._system, entries)
-        return abandons
+    def _take_snapshot(self, now: Progress) -> Snapshot:
+        runner, added = self._context.runner, max(0.0, self._meter(now) - self.work)
+        self.work += added
+        runner.on_work(added)
+        own = self.work + (now.effort.solving if isinstance(now, WideProgress) else 0)
+        if is_supervised(self._attempt):
+            runner.searched += added
+            self._searched = self._earlier + own
+        times = self._allowed, max(0.0, self.seconds), runner.measure_time_used()
+        return Snapshot(now.states, self._growth, self._earlier + own, own, now.decided, *times)
+
+    def _list_supervisors(self, now: Progress) -> list[Supervisor]:
+        """A search that has hit all its safety properties is not cut short, unless it is a wide one."""
+        attempt, query = self._attempt, self._context.query
+        is_wide = query.width or attempt.config.engine == "symbolic"
+        visits_all = is_wide and (query.exhaustive or attempt.liveness or attempt.after)
+        is_limited = visits_all or attempt.properties - query.probes - now.decided
+        return [one for one in attempt.supervisors if is_limited or isinstance(one, Scheduler)]

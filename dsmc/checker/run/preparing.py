@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.base.work import limit_work
 from dsmc.checker.plan.requests import Preparation, Prepared, Query, Reason
-from dsmc.checker.plan.supervisors import SOLVER_WORK
+from dsmc.checker.plan.schedule import SOLVER_WORK
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import blame
 from dsmc.engine.growing import some_of

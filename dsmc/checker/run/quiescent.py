@@ -76,7 +76,6 @@ def check_quiescence(
         temporal_probes=frozenset(),
         shortest=frozenset(),
         shorten=False,
-        guest=None,
         is_variant=True,
     )
     found = decide(machine, safety)

@@ -49,7 +49,7 @@ def search_remotely(
             try:
                 actor, share = _start_actor(cluster, threads, query.limits.memory)
                 limits = replace(query.limits.with_left(seconds_left()), memory=share.memory)
-                own = replace(query, limits=limits, supervisors=(), guest=None)
+                own = replace(query, limits=limits, supervisors=())
                 there = replace(config, cluster="", threads=cluster.count_threads(share, threads))
                 attempt = replace(attempt, config=there, supervisors=())
                 task = pickle.dumps(partial(_search_task, search, machine.system, own, attempt))

@@ -3,30 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Protocol
+from typing import Any
 
 from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
-from dsmc.checker.plan.requests import (
-    Advice,
-    Announcement,
-    Attempt,
-    Snapshot,
-    Steps,
-    TurnResult,
-)
+from dsmc.checker.plan.requests import Advice, Announcement, Attempt, Snapshot, Steps, TurnResult
 from dsmc.checker.results import LogEntry
+from dsmc.checker.run.context import RunState
 from dsmc.engine.outcome import PausedSearches
 from dsmc.engine.stop import Cause
-
-
-class Accounts(Protocol):
-    """The attempts of a whole check, and the work of their transitions."""
-
-    log: list[LogEntry]
-    searched: float
 
 
 class SymbolicTurns:
@@ -35,7 +22,7 @@ class SymbolicTurns:
     It announces no proof, because the explicit plan may go on and find a range error.
     """
 
-    def __init__(self, plan: Steps[Outcome], run: Callable[[Any], Any], accounts: Accounts) -> None:
+    def __init__(self, plan: Steps[Outcome], run: Callable[[Any], Any], accounts: RunState) -> None:
         self._plan, self._run, self._accounts = plan, run, accounts
         self._request: object = next(plan)
         #: The work of all turns so far, and the reading of the meter at which the present one ends.

@@ -1,24 +1,23 @@
-"""When smaller instances are checked: beside a search that promises to be long, and after a limit.
+"""Checks smaller instances in the turns that `plan.schedule` gives them, and after a limit.
 
 A check that never comes to that loads no other module of this package.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce_instead
-from dsmc.base.work import measure_work
 from dsmc.checker.known import KnownResults
-from dsmc.checker.ledger import Ledger
+from dsmc.checker.ledger import Ledger, record_runs
 from dsmc.checker.options import Options, Report, SmallerInstance, count_most_states
-from dsmc.checker.plan.requests import Snapshot
-from dsmc.checker.plan.side_work import find_spare
+from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Task, Turn
 from dsmc.checker.results import Result
-from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import Run, Statistics
@@ -30,12 +29,6 @@ from dsmc.ir import system as y
 if TYPE_CHECKING:
     from dsmc.checker.smaller.trials import Trials
 
-#: The work of a check before its first instance, unless a time limit is near.
-_START_WORK = 30.0
-#: A check whose work and time have both reached this share of its time limit gets at least this allowance.
-_EARLY_SHARE, _EARLY_WORK = 0.5, 2.5
-#: A time limit brings no instance forward in a check with less work.
-_LEAST_WORK = 3.2
 #: The least allowance after a limit.
 _FINAL_WORK = 8.0
 #: A check that stopped with fewer states and within fewer seconds was only a quick look.
@@ -47,7 +40,7 @@ _UNCONFIRMED = (y.NoError, *y.APART)
 
 
 class Schedule:
-    """The `Companion` of a check. `announce` receives each instance that says more than those before."""
+    """The `SmallerInstances` of a check. `announce` receives each one that says more than those before."""
 
     def __init__(
         self,
@@ -60,40 +53,45 @@ class Schedule:
         self._job, self._options, self._runner = job, options, runner
         self._known, self._announce = known, announce
         self._trials: Trials | None = None
-        self._searched = self._allowance = 0.0
-        self._metered = measure_work()
+        self._allowance, self._has_tried_three = 0.0, False
         self._has_ended = False
         # An exhaustive or unreduced search is left alone, as by hunts. A resumed one would repeat the
         # instances of every earlier run before it made progress.
         self._may_pause = options.reductions.any and not (options.to_the_end or options.resume)
 
-    def advance(self, work: float, now: Snapshot | None) -> float:
-        """See `Companion`. Once its levels shrink, a search is likely to end without help."""
-        self._searched += work
-        if now is None or now.growth < 1 or not (self._may_pause and self._known.system):
-            return 0.0
-        done = self._searched + estimate_overhead(self._known.system, self._runner.log)
-        done += measure_work() - self._metered
-        had = self._trials.spent if self._trials else 0.0
-        allowance = had + find_spare(now, had) if done >= _START_WORK else 0.0
-        if done >= _LEAST_WORK and self._is_limit_near(done):
-            allowance = max(allowance, _EARLY_WORK)
-        if allowance <= had:
-            return 0.0
-        self._allowance, trials = allowance, self._load()
-        self._runner.notice(trials.proceed(allowance, self._runner.seconds_left))
-        return trials.spent - had
+    def list_tasks(self, machine: PythonMachine, query: Query) -> list[Task]:
+        """See `SmallerInstances`. Hunts and explanations get none: they have a deadline or no audit."""
+        if query.supervisors or not (self._may_pause and query.audit and self._known.system):
+            return []
 
-    def _is_limit_near(self, work: float) -> bool:
-        limit, left = self._options.limits.seconds, self._runner.seconds_left()
-        return bool(limit and left is not None and min(work, limit - left) >= _EARLY_SHARE * limit)
+        def replay(pause: Pause) -> dict[int, Run]:
+            lassos = () if query.config.engine == "symbolic" else query.temporal
+            sought = pause.attempt.properties.union(lassos) - query.probes - pause.decided
+            return self._trials.confirmed.list_runs(machine, sought) if self._trials else {}
 
-    def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
-        """See `Companion`."""
-        return self._trials.confirmed.list_runs(machine, numbers) if self._trials else {}
+        three = [Kind.THREE_NODES]
+        return [
+            DirectTask(
+                Kind.THREE_NODES, lambda _: [] if self._has_tried_three else three, self._try_three
+            ),
+            DirectTask(Kind.SMALLER, lambda _: [Kind.SMALLER], self._proceed),
+            DirectTask(Kind.REPLAY, replay, lambda pause, _: Gain(record_runs(replay(pause)))),
+        ]
+
+    def _try_three(self, pause: Pause, turn: Turn) -> Gain:
+        self._has_tried_three = True
+        self._runner.notice(self._load().try_three_nodes(turn.work, self._runner.seconds_left))
+        return Gain()
+
+    def _proceed(self, pause: Pause, turn: Turn) -> Gain:
+        """What a turn leaves unused is saved for a larger instance."""
+        trials = self._load()
+        self._allowance, before = self._allowance + turn.work, trials.spent
+        self._runner.notice(trials.proceed(self._allowance, self._runner.seconds_left))
+        return Gain(work=trials.spent - before)
 
     def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
-        """See `Companion`. If a limit or a refusal has left a property open, check more instances first."""
+        """See `SmallerInstances`. If a limit or a refusal has left a property open, check more first."""
         stops = (statistics.stopped, *(entry.note for entry in ledger.open.values()))
         if ledger.open and any(cause_of(stop) in RESUMABLE for stop in stops):
             states = count_most_states(statistics, self._runner.log)

@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from typing import NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.base.work import measure_work
 from dsmc.checker.configuration import format_flags
 from dsmc.checker.findings import skip_search
 from dsmc.checker.known import KnownResults
-from dsmc.checker.ledger import Ledger
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Policy, Purpose
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
-from dsmc.checker.plan.requests import Snapshot
 from dsmc.checker.results import Result
 from dsmc.checker.review.instances import label_traces
 from dsmc.checker.review.needs import find_vacuous_guarantees
@@ -25,8 +22,7 @@ from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.smaller.sizes import Size
 from dsmc.checker.strategies.explicit import ProgramVariant
-from dsmc.checker.verdicts import Evidence
-from dsmc.engine.outcome import Run, Statistics
+from dsmc.engine.outcome import Statistics
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job, Overrides
@@ -50,7 +46,7 @@ class Precedent(NamedTuple):
 
 
 class Trial:
-    """The check of one instance, and the `Companion` that counts its work. Raises `Mistakes`.
+    """The check of one instance. Raises `Mistakes`.
 
     If it `resizes`, the large roles whose sizes no constant sets get three nodes.
     """
@@ -119,23 +115,13 @@ class Trial:
 
     def decide(self, check: Check, policy: Policy) -> Report:
         """See `NestedVariant`."""
-        self._runner, check.runner.companion = check.runner, self
+        self._runner, check.runner.on_work = check.runner, self._count_work
         return self._variant.decide(check, policy)
 
-    def advance(self, work: float, now: Snapshot | None) -> float:
-        """See `Companion`."""
+    def _count_work(self, work: float) -> None:
         self._searched += work
         if self.work > self._most:
             self._runner.abandon()
-        return 0.0
-
-    def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
-        """See `Companion`."""
-        return {}
-
-    def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
-        """See `Companion`."""
-        return ledger
 
     def _show(self, now: Progress) -> None:
         if self._watch:

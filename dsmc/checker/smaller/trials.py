@@ -216,7 +216,8 @@ class Trials:
             found, size = retracted, size._replace(attempts=(), is_degenerate=True)
         s = found.statistics
         entry = LogEntry("smaller", found.flags, "smaller instance", s.seconds, s, work=self._last)
-        self._log.append(entry)
+        carried = tuple(r.name for r in found.results if r.name in self.confirmed)
+        self._log.append(replace(entry, decided=carried))
         self._instances[point] = found
         self._pass_on(found, is_largest=point in review.list_largest(self._instances))
         if is_late:

@@ -32,6 +32,7 @@ from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
 from dsmc.checker.options import Options, Report, Shortcut
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.requests import Query, follow
+from dsmc.checker.plan.side_work import Task
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_check, plan_variants
 from dsmc.checker.results import Result, Surprise, refuse_no_start
@@ -226,8 +227,8 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
     cited = {own, *(e.source for e in ledger.entries.values() if isinstance(e, Transferred))}
     notes = _explain(check, [one for one in done if one.checked.evidence in cited])
     statistics = decision.reported.evidence.statistics
-    if check.runner.companion and not check.optional:
-        ledger = check.runner.companion.conclude(ledger, own, statistics)
+    if check.runner.smaller and not check.optional:
+        ledger = check.runner.smaller.conclude(ledger, own, statistics)
     results = _finish_replay(check, lambda: build_results(ledger, own))
     if check.options.first and (settled := end_at_first(results)) != results:
         results, statistics = settled, replace(statistics, stopped=FIRST_FOUND)
@@ -391,11 +392,16 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
         previous = memory.still_violated() if memory and (runner.watch or options.first) else {}
     query = _make_query(target, options)
     unwanted = _list_unwanted(target.system, variant)
-    query = replace(query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted)
+    query = replace(
+        query,
+        wanted=query.wanted - unwanted,
+        stop_at_any=query.stop_at_any - unwanted,
+        may_prove=step.may_pause,
+    )
     side = SideChecks(variant, target.system, query, step.decide_side)
-    query = replace(query, guest=side if step.has_side_checks else None, may_prove=step.may_pause)
     watcher = announcer if known and known.has_listener else None
-    searched = _search(check, target, variant, query, previous, watcher)
+    tasks = side.tasks if step.has_side_checks and query.may_reduce else ()
+    searched = _search(check, target, variant, query, previous, watcher, tasks)
     if announcer:
         announcer.announce_verdicts(searched.ledger.runs)
     if watcher:
@@ -437,6 +443,7 @@ def _search(
     query: Query,
     previous: dict[int, Run],
     announcer: Announcer | None,
+    tasks: Sequence[Task],
 ) -> Outcome:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
     if shortcut := variant.shortcut:
@@ -457,7 +464,7 @@ def _search(
         names = ", ".join(target.system.properties[number].name for number in previous)
         steps = max(run.length for run in previous.values())
         note = f"{names} still violated in {steps} steps: looking for fewer"
-    found = check.runner.decide(target.machine, query, variant.label, note, announcer)
+    found = check.runner.decide(target.machine, query, variant.label, note, announcer, tasks)
     if found.statistics.complete:
         refuse_no_start(found.statistics.initial, found.ledger.runs)
     return found

@@ -6,8 +6,6 @@ checked without them, as `--property` would.
 
 Hunts. The runs of an over-approximation may be spurious, so its hunts look in the original program and in
 an under-approximation.
-
-Both draw on the budget for side work (see `plan.side_work`).
 """
 
 from __future__ import annotations
@@ -18,20 +16,17 @@ from collections.abc import Callable, Collection, Iterable
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Relation, Skipped, Source, Transferred, record_stop
-from dsmc.checker.plan import supervisors
+from dsmc.checker.plan.hunts import LAST_HUNTS
 from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Query, Reason, Snapshot
-from dsmc.checker.plan.side_work import FIRST_VIOLATION_WORK, find_spare, may_hunt
-from dsmc.checker.plan.supervisors import Deadline, list_undecided
+from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Turn, find_stop
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import FIRST_FOUND, Cause, cause_of
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, list_names, list_switches
 
-#: The work of the first check with fewer properties, and the factor from each to the next.
-ALONE_WORK, _ALONE_GROWTH = 4.0, 3
-#: The factor from the work of each hunt to that of the next. Each repeats the static reductions.
-_HUNT_GROWTH = 1.5
 #: Every so many hunts, one searches the under-approximation.
 _TURNS = 3
 #: Every search checks these kinds of property.
@@ -39,7 +34,7 @@ _SHARED = (y.Assertion, y.NoError)
 
 
 class SideChecks:
-    """Supervises the searches of one variant. `decide` checks another variant."""
+    """The `tasks` for the searches of one variant, and their evidence. `decide` checks another variant."""
 
     def __init__(
         self,
@@ -51,10 +46,8 @@ class SideChecks:
         self._variant, self._system, self._query, self._decide = variant, system, query, decide
         #: The system that was searched last, once there is one.
         self._part: Reduced | None = None
-        #: The work of the last turn of each group of properties. It is infinite if none should follow.
-        self._turns: dict[frozenset[str], float] = {}
-        self._spent = self._hunted = 0.0
-        self._hunts = 0
+        #: The groups of properties that need no further turn.
+        self._finished: set[frozenset[str]] = set()
         self._ledger = Ledger()
         self._real: set[Source] = set()
         #: The properties that no side check has shown to be free of range errors.
@@ -62,33 +55,26 @@ class SideChecks:
         self._notes: list[str] = []
         #: Why a search was abandoned: empty if it had nothing left to decide, None if none was.
         self.stop: str | None = None
-
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`."""
-        yield from ()
-        query = self._query
-        if attempt.traces or self._part is None:
-            self._part = attempt.part or Reduced(self._system)
-        asked = list_undecided(attempt, now) - query.probes - now.caught
-        asked |= query.temporal - query.temporal_probes
-        has_hunted = not self._has_enough() and self._hunt(asked - query.temporal, now)
-        # If one violation ends the check, the hunts for it come first.
-        if not (has_hunted or (query.stop_at_any and now.work < FIRST_VIOLATION_WORK)):
-            self._check_alone(asked, find_spare(now, self._spent))
-        # Proofs without a search may rest on this one's proof that there is no range error.
-        has_all = bool(asked) and asked <= self._ledger.decided - {query.error}
-        if not (has_all or self._has_enough()):
-            return False
-        self.stop = FIRST_FOUND if self._has_enough() else ""
-        return True
+        self.tasks = (
+            DirectTask(Kind.VARIANT_HUNTS, self._list_hunts, self._hunt),
+            DirectTask(Kind.FEWER_PROPERTIES, self._offer_groups, self._take_turn),
+        )
 
     def finish(self, found: Outcome) -> Outcome:
         """Say why the search was abandoned. After a limit on its size, check every group without a budget."""
-        if found.statistics.cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
-            undecided = self._query.wanted - self._query.probes - found.ledger.decided
-            while self._check_alone(undecided, math.inf):
-                pass
-        if self.stop is None or found.statistics.cause is not Cause.ABANDONED:
+        query, cause = self._query, found.statistics.cause
+        undecided = query.wanted - query.probes - found.ledger.decided
+        while cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
+            groups, is_enough = (
+                self._list_groups(undecided),
+                query.stop_at_any & self._ledger.with_run,
+            )
+            if is_enough or not groups or self._check_alone(groups[0], math.inf).is_interrupted:
+                break
+        if cause is Cause.ABANDONED:
+            waiting = (undecided | query.temporal) - found.ledger.decided
+            self.stop = find_stop(query, waiting, self._make_gain().transferred)
+        if self.stop is None:
             return found
         cut = (n for n, e in found.ledger.open.items() if cause_of(e.note) is Cause.ABANDONED)
         return found.with_stop(self.stop).add(record_stop(cut, self.stop))
@@ -104,9 +90,13 @@ class SideChecks:
             checked, ledger=ledger, notes=(*checked.notes, *notes), real=frozenset(self._real)
         )
 
-    def _has_enough(self) -> bool:
-        sought = self._ledger.select(self._query.stop_at_any).entries.values()
-        return any(isinstance(e, Transferred) and e.source.find_trace(e.number) for e in sought)
+    def _make_gain(self) -> Gain:
+        """Proofs without a search may rest on the paused search's own proof that there is no range error."""
+        usable = (self._ledger.decided - {self._query.error}) | self._ledger.with_run
+        return Gain(transferred=self._ledger.select(usable))
+
+    def _list_open(self, pause: Pause) -> frozenset[int]:
+        return pause.attempt.properties - pause.decided - self._query.probes - self._ledger.decided
 
     def _name(self, numbers: Iterable[int]) -> frozenset[str]:
         return list_names(self._system.properties[number] for number in numbers)
@@ -120,53 +110,54 @@ class SideChecks:
         self._ledger = Ledger({**known, **new})
         return Ledger(new)
 
-    def _hunt(self, targets: frozenset[int], now: Snapshot) -> bool:
-        """Hunt for the targets that are still open, if that is due. Return whether it was."""
-        targets -= self._ledger.decided
-        work = supervisors.HUNT_WORK * _HUNT_GROWTH**self._hunts
-        is_due = may_hunt(
-            now, work, self._hunted, is_urgent=bool(targets & self._query.stop_at_any)
-        )
-        if not (self._variant.hunted and targets and is_due):
-            return False
+    def _list_hunts(self, pause: Pause) -> list[Kind]:
+        return [Kind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(pause) else []
+
+    def _hunt(self, pause: Pause, turn: Turn) -> Gain:
+        assert self._variant.hunted
         original, under = self._variant.hunted
-        self._hunts, self._hunted = self._hunts + 1, self._hunted + work
-        if self._hunts % _TURNS:
-            seed = supervisors.LAST_HUNTS + self._hunts - 1
-            side = replace(original, hunt=Hunt(Reason.RANDOM, frozenset(), work, seed))
+        if (turn.number + 1) % _TURNS:
+            hunt = Hunt(Reason.RANDOM, frozenset(), turn.work, seed=LAST_HUNTS + turn.number)
+            side = replace(original, hunt=hunt)
         else:
-            side = replace(under, deadline=Deadline(work))
-        side = replace(side.select(self._name(targets)), label=side.label or "hunt")
+            side = replace(under, deadline=Deadline(turn.work))
+        side = replace(side.select(self._name(self._list_open(pause))), label=side.label or "hunt")
         other = self._decide(side)
         new = self._adopt(other, Relation.UNDER_APPROXIMATION, other.list_spurious(side))
         if original.parent is None:  # otherwise its runs are those of another approximation
             self._real.update(e.source for e in new.entries.values() if isinstance(e, Transferred))
-        return True
+        return self._make_gain()
 
-    def _check_alone(self, undecided: frozenset[int], allowance: float) -> bool:
-        """Check the group of properties whose turn it is, if that is allowed. Return whether it was."""
-        if self._part is None or allowance < ALONE_WORK or self._has_enough():
-            return False
-        groups = list_groups(self._system, self._part, self._name(undecided - self._ledger.decided))
-        group = min(groups, key=lambda one: self._turns.get(one, 0), default=None)
-        if group is None or self._turns.get(group) == math.inf:
-            return False
-        work = max(ALONE_WORK, _ALONE_GROWTH * self._turns.get(group, 0))
-        if work > allowance:
-            return False
-        deadline = _Comparison(self._part, work if allowance < math.inf else allowance)
+    def _offer_groups(self, pause: Pause) -> list[frozenset[str]]:
+        if pause.attempt.traces or self._part is None:
+            self._part = pause.attempt.part or Reduced(self._system)
+        temporal = self._query.temporal - self._query.temporal_probes
+        return self._list_groups(self._list_open(pause) | temporal)
+
+    def _list_groups(self, undecided: frozenset[int]) -> list[frozenset[str]]:
+        names = self._name(undecided - self._ledger.decided)
+        groups = list_groups(self._system, self._part, names) if self._part else []
+        return [group for group in groups if group not in self._finished]
+
+    def _take_turn(self, pause: Pause, turn: Turn) -> Gain:
+        self._check_alone(turn.option, turn.work)
+        return self._make_gain()
+
+    def _check_alone(self, group: frozenset[str], work: float) -> Decision:
+        """Check a group of properties without the others."""
+        assert self._part is not None
+        deadline = _Comparison(self._part, work)
         names = ", ".join(p.name for p in self._system.properties if p.name in group)
         side = replace(self._variant.select(group), deadline=deadline, label=f"{names} alone")
         other = self._decide(side)
         s = other.reported.evidence.statistics
-        may_go_on = s.cause is Cause.ABANDONED and deadline.is_smaller
-        self._turns[group] = work if may_go_on else math.inf
-        self._spent += work
+        if not (s.cause is Cause.ABANDONED and deadline.is_smaller and work < math.inf):
+            self._finished.add(group)
         if self._adopt(self._qualify_error_proof(other, group), Relation.REFINEMENT).entries:
             self._notes.append(
                 f"{names}: checked without the other properties, {s.states:,} states"
             )
-        return not other.is_interrupted
+        return other
 
     def _qualify_error_proof(self, other: Decision, group: frozenset[str]) -> Decision:
         """Withdraw a proof of `no_range_error` until such proofs have covered all properties.

@@ -30,9 +30,8 @@ if TYPE_CHECKING:
 HEAD_START = 0.5
 #: A shape with so many regions in C is a sign of a loop.
 _MANY_REGIONS = 64
-#: Python's share of the work that C does on regions, without that sign and with it.
-_SHARE, _SHARE_IN_LOOP = 0.125, 1.0
-#: Its share while C saves little, because that work exceeds what Python would need for the steps.
+#: Python gets as much work as C does on regions. It gets this multiple while C saves little, because
+#: that work exceeds what Python would need for the steps.
 _SHARE_IF_SOLVING = 4.0
 #: C is not judged before this much work on regions, since none of its first questions has a known answer.
 _WARM_UP = 0.5
@@ -184,8 +183,7 @@ class TurnSpace(StateSpace):
         """Return the work that Python may have done by now."""
         if self._compiled is None:
             return HEAD_START
-        usual = _SHARE_IN_LOOP if self._may_loop() else _SHARE
-        share = _SHARE_IF_SOLVING if self._is_mostly_solving() else usual
+        share = _SHARE_IF_SOLVING if self._is_mostly_solving() else 1
         last = _WORK_PER_STATE * self._compiled.counts().states if self._is_full else 0
         return HEAD_START + share * self._compiled.measure_region_work() + last
 

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from unittest import mock
 
+import pytest
+
 from dsmc.analyses.prove import prove
 from dsmc.backends.c.codegen.support import find_obstacle
 from dsmc.backends.python.forms import forms
@@ -18,6 +20,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, program_of
+from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.smaller import schedule
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, SearchConfig, Verdict
@@ -35,6 +38,7 @@ from tests.support.encoding import assert_same_steps, remove_channels
 from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
+from tests.support.hunts import run_at_once
 from tests.support.skips import NotCompared
 from tests.support.symbolic.compare import Mismatch, compare_engines, compare_handles
 
@@ -164,11 +168,12 @@ def force_pauses(*, side_checks):
     """Start smaller instances, and perhaps side checks, which wait for work that no small spec takes."""
     with (
         mock.patch("dsmc.engine.progress._LEAST", 2),
-        mock.patch(
-            "dsmc.checker.strategies.side_checks.find_spare", return_value=1e12 * side_checks
-        ),
+        pytest.MonkeyPatch.context() as patch,
         mock.patch.multiple(schedule, _LEAST_STATES=0, _FINAL_WORK=1.5),
     ):
+        run_at_once(patch, Kind.THREE_NODES)
+        if side_checks:
+            run_at_once(patch, Kind.FEWER_PROPERTIES)
         yield
 
 

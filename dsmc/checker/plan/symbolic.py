@@ -1,0 +1,99 @@
+"""The plan for the symbolic engine, with hunts for the runs that it is slow to find or cannot find."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import Ledger, record_stop
+from dsmc.checker.plan import totals
+from dsmc.checker.plan.attempts import (
+    PYTHON_STATES,
+    search_with_tasks,
+)
+from dsmc.checker.plan.hunts import WideHunter
+from dsmc.checker.plan.liveness import (
+    announce_safety,
+    reduce_liveness,
+)
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Plan,
+    Query,
+    Reason,
+)
+from dsmc.checker.plan.safety import check_safety
+from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.side_work import Scheduler, Task
+from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of
+
+#: These reductions need an explicit engine, or samples of its states.
+_NOT_SYMBOLIC = ("partial_order", "saturation")
+#: After the search, stalls are sought with up to this much work, or this multiple of the search's.
+#: A query with a deadline gets less.
+STALL_WORK, _STALL_FACTOR, _BRIEF_STALL_WORK = 10.0, 4, 2.0
+
+
+def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
+    """Check safety with the static reductions, and liveness only where it reduces to quiescence."""
+    if query.only_hunt:
+        return skip_search(Stop(Cause.ABANDONED))
+    reductions = replace(
+        query.reductions.without(_NOT_SYMBOLIC),
+        after=min(query.reductions.after, PYTHON_STATES),
+        keep_lengths=query.reductions.keep_lengths or bool(query.shortest),
+    )
+    temporal = query.temporal - query.temporal_probes
+    needed = (query.wanted - query.probes) | temporal or frozenset({query.error})
+    may_cut = query.hunt and query.reductions.any and not query.is_counted
+    boundaries = WideHunter(Kind.BOUNDARIES, query, needed - temporal if may_cut else frozenset())
+    stalls = WideHunter(Kind.STALLS, query, temporal)
+    query = replace(query, reductions=reductions, hunt=False)
+    scheduler = Scheduler(query, (*tasks, boundaries, stalls))
+    wanted = query.wanted | ({query.error} if temporal else set())
+    safety = replace(query, wanted=wanted, temporal=frozenset())
+    if query.may_reduce:
+        found = yield from check_safety(safety, scheduler)
+    else:
+        found = yield from search_with_tasks(safety, safety.make_first_attempt(), scheduler)
+    rest = replace(query, temporal=query.temporal - found.ledger.decided)
+    found = yield from _add_liveness(rest, found, scheduler)
+    if found.statistics.cause not in (None, Cause.UNSUPPORTED, Cause.STATE_LIMIT):
+        return found
+    attempt = Attempt(Reason.INITIAL, needed, query.config)
+    if Cause.UNSUPPORTED in map(cause_of, found.list_stops()):
+        yield from scheduler.run_after(boundaries, attempt, found, turns=len(boundaries.options))
+    most = max(STALL_WORK, _STALL_FACTOR * scheduler.searched)
+    yield from scheduler.run_after(
+        stalls, attempt, found, most=_BRIEF_STALL_WORK if query.supervisors else most
+    )
+    return scheduler.conclude(needed, found)
+
+
+def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
+    """Decide the temporal properties if every run ends, and otherwise record why they are open."""
+    needs_liveness = bool(query.temporal - query.temporal_probes)
+    # Widening may exclude range errors, and give up on another property.
+    may_go_on = found.statistics.cause is Cause.UNSUPPORTED and query.error in found.ledger.proved
+    if not needs_liveness or (found.statistics.stopped and not may_go_on):
+        return found.add(record_stop(query.temporal, found.statistics.stopped))
+    if query.error in found.ledger.runs:
+        return found.add(record_stop(query.temporal, CUT_OFF))
+    yield from announce_safety(query, found)
+    last = yield from reduce_liveness(replace(query, wanted=frozenset()), scheduler)
+    if last.statistics.depth:
+        found = totals.join_liveness(found, last)
+    reasons = record_stop(query.temporal, _explain_no_liveness(query)) + Ledger(last.ledger.open)
+    return found.add(reasons.select(query.temporal))
+
+
+def _explain_no_liveness(query: Query) -> Stop:
+    """Say why the symbolic engine leaves a temporal property open, if no attempt has given a reason."""
+    if not query.fair:
+        detail = "liveness without fairness"
+    elif not query.reductions.quiescence:
+        detail = "liveness without the reduction `quiescence`"
+    else:
+        detail = "liveness, unless every run is proved to end"
+    return Stop(Cause.UNSUPPORTED, detail=detail)

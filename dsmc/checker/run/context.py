@@ -1,0 +1,148 @@
+"""What the requests of one check share: its deadline, its stop, and the log of their costs."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
+from dsmc.base.work import measure_work
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import (
+    Ledger,
+)
+from dsmc.checker.options import Report
+from dsmc.checker.plan.requests import (
+    Query,
+    Reason,
+)
+from dsmc.checker.plan.side_work import Task
+from dsmc.checker.results import LogEntry
+from dsmc.checker.run.costs import estimate_setup
+from dsmc.checker.verdicts import Evidence
+from dsmc.engine.doubts import ReductionError
+from dsmc.engine.outcome import Limits, Statistics
+from dsmc.engine.progress import Watcher
+from dsmc.engine.stop import (
+    INTERRUPTED,
+    Cause,
+    Stop,
+    cause_of,
+    raise_stop,
+)
+from dsmc.engine.time_left import TimeLeft
+
+if TYPE_CHECKING:
+    from dsmc.checker.checkpoints.checkpointing import CheckFolder
+
+
+class SmallerInstances(Protocol):
+    """The side work that lasts for a whole check, whichever variant or slice is searched."""
+
+    def list_tasks(self, machine: PythonMachine, query: Query) -> Sequence[Task]:
+        """Return the tasks for the searches of a query."""
+
+    def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
+        """Return the ledger with which the searches have ended, with the runs that were carried over."""
+
+
+class RunState:
+    """The limits and the log of one check."""
+
+    def __init__(self, limits: Limits, watch: Watcher | None = None) -> None:
+        self._limits, self.watch = limits, watch
+        self.smaller: SmallerInstances | None = None
+        #: Receives the work of a search's transitions at each milestone.
+        self.on_work: Callable[[float], None] = lambda _: None
+        self.seconds_left = TimeLeft(limits.seconds)
+        self.log: list[LogEntry] = []
+        #: About the reductions that failed, each once.
+        self.warnings: dict[Diagnostic, None] = {}
+        #: Why the whole check must end, if it must. Nothing new is started after that.
+        self.stopped = ""
+        #: The work of the transitions of all searches, up to their last milestones.
+        self.searched = 0.0
+        #: A check tries to learn an invariant only once.
+        self.may_prove = True
+        #: Saves the queries whose configuration names a checkpoint.
+        self.folder: CheckFolder | None = None
+
+    def measure_time_used(self) -> float:
+        """Return the share of the time limit that has passed."""
+        return 1 - (self.seconds_left() or 0) / self._limits.seconds if self._limits.seconds else 0
+
+    def restrict(self, limits: Limits) -> Limits:
+        """Return the limits with the time that is left."""
+        given = self._limits.given or self._limits.seconds
+        return replace(limits, seconds=self.seconds_left(), given=given, memory=self._limits.memory)
+
+    def add_log(self, report: Report) -> Report:
+        """Return the report with the attempts, and the warnings about reductions that failed."""
+        warnings = (*report.warnings, *self.warnings)
+        return replace(report, attempts=(*report.attempts, *self.log), warnings=warnings)
+
+    def notice(self, *stops: str) -> None:
+        """End the whole check if a phase was ended by Ctrl-C."""
+        if Cause.INTERRUPTED in map(cause_of, stops):
+            self.stopped = INTERRUPTED
+
+    def abandon(self) -> None:
+        """End the whole check because its budget is used up. It keeps what it has found."""
+        self.stopped = self.stopped or Stop(Cause.ABANDONED)
+
+    @property
+    def interrupted(self) -> bool:
+        """Whether Ctrl-C was pressed."""
+        return cause_of(self.stopped) is Cause.INTERRUPTED
+
+    def raise_if_stopped(self) -> None:
+        """Raise the stop that has ended the whole check, if there is one."""
+        if self.stopped:
+            raise_stop(self.stopped)
+
+
+class Cost(NamedTuple):
+    """Wall time, and the work on the thread's meter (see `base.work`)."""
+
+    seconds: float = 0.0
+    work: float = 0.0
+
+
+def measure_cost(since: Cost = Cost()) -> Cost:  # noqa: B008
+    """Return the readings of the clock and of the meter, or how much they have risen since earlier ones."""
+    return Cost(time.perf_counter() - since.seconds, measure_work() - since.work)
+
+
+class Context(NamedTuple):
+    """A query within its check. `variant` labels its log entries, and `note` its progress."""
+
+    runner: RunState
+    machine: PythonMachine
+    query: Query
+    variant: str = ""
+    note: str = ""
+
+    @property
+    def folder(self) -> CheckFolder | None:
+        """The checkpoint, if the query is saved in one."""
+        return self.runner.folder if self.query.config.checkpoint else None
+
+    def extend_label(self, detail: str) -> str:
+        """Return the label for a nested query."""
+        return ", ".join(filter(None, (self.variant, detail)))
+
+    def log(self, reason: Reason, cost: Cost, ledger: Ledger = Ledger(), **fields: Any) -> LogEntry:  # noqa: B008
+        """Log an attempt that has ended, with further fields of its `LogEntry`."""
+        work = cost.work + estimate_setup(self.machine.system, is_search="statistics" in fields)
+        names = tuple(self.machine.system.properties[n].name for n in sorted(ledger.decided))
+        entry = LogEntry(reason.name.lower(), reason.value, self.variant, cost.seconds, **fields)
+        self.runner.log.append(replace(entry, work=work, decided=names))
+        return self.runner.log[-1]
+
+    def log_failure(self, reason: Reason, cost: Cost, error: ReductionError) -> Outcome:
+        """Log an attempt that a defect has ended, and return its outcome."""
+        self.log(reason, cost, prepared=f"failed: {error.doubt.detail}")
+        return skip_search(doubts=(error.doubt,))

@@ -1,0 +1,118 @@
+"""Runs the hunts of a plan. `hunts`, `boundaries` and `stalls` have their ingredients."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import no_overtime
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import (
+    record_runs,
+    record_stop,
+)
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Hunt,
+    Query,
+    Reason,
+)
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.run.context import Context
+from dsmc.checker.run.hunts import choose_hunted, minimise_runs, restrict_faults
+from dsmc.checker.run.searching import Searcher
+from dsmc.engine.doubts import Doubt, DoubtKind
+from dsmc.engine.stop import (
+    catch_stop,
+)
+
+
+class Hunter:
+    """Runs the hunts for one query. `decide` follows the plan for a nested one, as `Runner.decide` does."""
+
+    def __init__(self, context: Context, decide: Callable[..., Outcome]) -> None:
+        self._context, self._decide = context, functools.partial(decide, note=context.note)
+        self._runner, self._machine, self._query = context.runner, context.machine, context.query
+        #: For each property, the faults under which it was checked exhaustively.
+        self.safe_faults: dict[int, str] = {}
+
+    def hunt(self, hunt: Hunt) -> Outcome:
+        """Run a hunt, unless a checkpoint has its result."""
+        if folder := self._context.folder:
+            return folder.hunt(self._machine, self._query, hunt, self._run_hunt)
+        return self._run_hunt(hunt)
+
+    def _run_hunt(self, hunt: Hunt) -> Outcome:
+        """Run a hunt. Its traces are minimised at once: the paused search may use all remaining time."""
+        found = self._find_runs(hunt)
+        if self._query.minimise:
+            return minimise_runs(self._machine, found, self._runner.notice)
+        return found
+
+    def _find_runs(self, hunt: Hunt) -> Outcome:
+        query = replace(
+            self._query,
+            wanted=hunt.properties,
+            config=replace(self._query.config, checkpoint=""),
+            temporal=frozenset(),
+            hunt=False,
+            audit=False,
+            supervisors=(Deadline(hunt.work),),
+            width=0,
+        )
+        if hunt.cut or hunt.reason is Reason.STALLS:
+            return self._hunt_widely(query, hunt)
+        if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
+            found = self._search_with_fewer_faults(query, hunt)
+        else:
+            attempt = Attempt(
+                hunt.reason,
+                query.wanted,
+                replace(query.config, engine="c", depth_first=True),
+                part=hunt.part and choose_hunted(hunt.part, hunt.reason),
+                supervisors=query.supervisors,
+                seed=hunt.seed,
+            )
+            found = Searcher(self._context._replace(query=query)).explore(attempt)
+        return replace(found, ledger=record_runs(found.ledger.select(hunt.properties).runs))
+
+    def _hunt_widely(self, query: Query, hunt: Hunt) -> Outcome:
+        """Hunt for stalls, or among boundary values. A stop makes further hunts pointless."""
+        from dsmc.checker.run.boundaries import hunt_boundaries
+        from dsmc.checker.run.stalls import find_stalls
+
+        runner, label = self._runner, self._context.extend_label((hunt.cut or hunt.reason).value)
+
+        def explore(machine: PythonMachine, query: Query, attempt: Attempt) -> Outcome:
+            context = self._context._replace(machine=machine, query=query, variant=label)
+            found = Searcher(context).explore(attempt)
+            runner.log[-1] = replace(runner.log[-1], too_large=None)  # its size explains nothing
+            return found
+
+        with catch_stop(runner.notice) as caught, no_overtime():
+            runner.raise_if_stopped()
+            if hunt.cut:
+                found = hunt_boundaries(self._machine, query, hunt, explore)
+            else:
+                decide = functools.partial(self._decide, variant=label)
+                found = find_stalls(self._machine, replace(query, hunt=self._query.hunt), decide)
+        if caught.reason:
+            return skip_search(caught.reason).add(record_stop(hunt.properties, caught.reason))
+        return found
+
+    def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
+        reason = hunt.reason
+        part = hunt.part and choose_hunted(hunt.part, reason)
+        alarms = part.number_claims(query.names).stop_at if part else frozenset()
+        system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
+        static = query.reductions.without(("partial_order", "saturation"))
+        static = replace(static, after=0) if alarms else static  # observers would use up its time
+        query = replace(query, reductions=static, config=replace(query.config, engine="c"))
+        found = self._decide(self._machine.for_system(system), query, reason.value)
+        runs = found.ledger.runs
+        if query.error not in runs:
+            self.safe_faults |= dict.fromkeys(query.wanted & found.ledger.proved, reason.value)
+        rings = bool(alarms.intersection(query.wanted, runs))
+        return replace(found, doubts=(Doubt(DoubtKind.ALARM),) * rings)

@@ -1,0 +1,217 @@
+"""Runs the searches of a plan on their engines, and logs them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import no_overtime, overtime
+from dsmc.checker.findings import Outcome, skip_search, summarise
+from dsmc.checker.ledger import (
+    record_runs,
+    record_search,
+    record_temporal,
+)
+from dsmc.checker.plan.placement import find_obstacle, note_obstacle
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Query,
+    Reason,
+)
+from dsmc.checker.run.context import Context, Cost, RunState, measure_cost
+from dsmc.checker.run.hunts import run_randomly
+from dsmc.checker.run.pauses import Pauses, ends_at_milestone, is_supervised
+from dsmc.engine.doubts import DoubtKind, ReductionError
+from dsmc.engine.outcome import Engine, Limits, Statistics
+from dsmc.engine.progress import Progress, Watcher
+from dsmc.engine.stop import (
+    RESUMABLE,
+    Abandoned,
+    Cause,
+    Stop,
+    catch_stop,
+)
+from dsmc.search.api import open_space
+from dsmc.search.loop import explore
+from dsmc.search.result import Exhausted
+from dsmc.search.temporal.result import TemporalResults
+
+if TYPE_CHECKING:
+    from dsmc.checker.checkpoints.inherited import SavedSearch
+
+
+class Searcher:
+    """Runs the attempts for one query. During their pauses, `announce` gets their progress, and `run`
+    the requests of their supervisors.
+    """
+
+    def __init__(
+        self,
+        context: Context,
+        run: Callable[[Any], Any] = lambda _: None,
+        announce: Callable[[Progress], None] = lambda _: None,
+    ) -> None:
+        self._context, self._announce = context, announce
+        self._runner, self._machine, self._query = context.runner, context.machine, context.query
+        self.pauses = Pauses(context, run)
+        #: For each property, the length up to which all runs were checked.
+        self.safe_steps: dict[int, int] = {}
+        self.searched_until = time.perf_counter()
+
+    def explore(self, attempt: Attempt) -> Outcome:
+        """Make an attempt. Its cost does not include that of its pauses."""
+        began = measure_cost()
+        self.pauses.begin(attempt)
+        if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
+            attempt = replace(attempt, config=replace(attempt.config, cluster=""))
+        try:
+            with catch_stop() as caught:
+                self._runner.raise_if_stopped()
+                is_remote = obstacle and obstacle.on_worker
+                found = self._search_remotely(attempt) if is_remote else self._search(attempt)
+        except ReductionError as error:
+            return self._context.log_failure(attempt.reason, measure_cost(began), error)
+        if caught.reason:
+            found = skip_search(caught.reason)
+        found = note_obstacle(found, obstacle) if obstacle else found
+        s, paused = found.statistics, self.pauses.paused
+        self._runner.notice(*found.list_stops())
+        if attempt.after is None:
+            self.searched_until = began.seconds + s.preparation + s.seconds
+            self._note_depth(attempt, found)
+        if attempt.config.depth_first and s.engine.name == "c":
+            runs = found.ledger.runs
+            others = found.ledger.select(found.ledger.entries.keys() - runs)
+            found = replace(found, ledger=others + record_runs(runs))
+        s = replace(s, seconds=max(0.0, s.seconds - paused.seconds))
+        is_alarm = s.cause is Cause.FIRST_FOUND and any(
+            doubt.kind is DoubtKind.ALARM for doubt in found.doubts
+        )
+        logged = replace(s, stopped=Stop(Cause.ALARM)) if is_alarm else s
+        part = attempt.part
+        system = replace(part.system, within=part.within) if part else self._machine.system
+        whole, too_large = measure_cost(began), system if s.cause in RESUMABLE else None
+        cost = Cost(whole.seconds - paused.seconds, whole.work - paused.work + self.pauses.work)
+        self._context.log(
+            attempt.reason, cost, found.ledger, statistics=logged, too_large=too_large
+        )
+        return replace(found, statistics=s)
+
+    def _note_depth(self, attempt: Attempt, found: Outcome) -> None:
+        claims = attempt.part and attempt.part.number_claims(self._query.names)
+        if not attempt.traces:
+            return  # its levels are not the lengths of runs
+        doubts = [doubt.properties for doubt in found.doubts if doubt.kind is not DoubtKind.ALARM]
+        if None in doubts:
+            return
+        hit = found.ledger.entries.keys() - found.ledger.proved  # with or without a run
+        for n in attempt.properties.difference(hit, *filter(None, doubts)):
+            if claims is None or n in claims.shortest:
+                self.safe_steps[n] = max(
+                    self.safe_steps.get(n, 0), found.statistics.complete_depth - 1
+                )
+
+    def _watch(self, now: Progress) -> None:
+        """Report progress, and pause the search."""
+        if self._runner.watch is not None:
+            note = "; ".join(filter(None, (self._context.note, now.note)))
+            self._runner.watch(replace(now, note=note, find_run=None))  # it may be pickled
+        with self.pauses.measure():
+            self._announce(now)
+            abandons = self.pauses.consult(now)
+        self._runner.raise_if_stopped()
+        if abandons:
+            raise Abandoned
+
+    def _search(self, attempt: Attempt) -> Outcome:
+        if (folder := self._context.folder) is None:
+            return self._run_engine(attempt, self._watch)
+        search = (
+            self._search_again if self._context.variant in ("", Reason.QUIESCENCE.value) else None
+        )
+        return folder.search(
+            self._machine, self._query, attempt, self._watch, self._run_engine, search
+        )
+
+    def _search_again(self, attempt: Attempt) -> Outcome:
+        self.pauses.begin(attempt)
+        return self._search(attempt)
+
+    @no_overtime()
+    def _run_engine(
+        self, attempt: Attempt, watch: Watcher, saved: SavedSearch | None = None
+    ) -> Outcome:
+        query, budget = self._query, attempt.budget
+        limits = self._runner.restrict(query.limits)
+        most = None if ends_at_milestone(attempt) else budget.states
+        states = min(filter(None, (most, limits.states)), default=limits.states)
+        limits = replace(limits, states=states)
+        if most and (attempt.liveness or is_supervised(attempt)):
+            # The search is short. With threads, the milestones within its budget would vary.
+            attempt = replace(attempt, config=replace(attempt.config, threads=1))
+        if saved is not None:
+            found = saved.resume(query, attempt, limits, watch)
+        elif attempt.part is not None:
+            from dsmc.checker.run.reduced.search import search_reduced
+
+            found = search_reduced(self._machine, query, attempt, attempt.part, limits, watch)
+        elif attempt.after is not None:
+            found = self._check_graph(attempt.after, limits, watch)
+        else:
+            found = self._search_unreduced(attempt, limits, watch)
+        if found.statistics.cause is Cause.ABANDONED and self.pauses.is_over_budget:
+            return found.with_stop(Stop(Cause.STATE_BUDGET, budget.states or 0))
+        if found.statistics.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
+            return found.with_stop(Stop(Cause.STATE_BUDGET, states))
+        return found
+
+    def _search_unreduced(self, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
+        """Search the system itself, and check liveness on its states if the attempt asks for that."""
+        query, checked = self._query, TemporalResults({})
+        goal = query.make_goal(attempt.properties, exhaustive=query.exhaustive or attempt.liveness)
+        if attempt.reason is Reason.RANDOM:
+            found = run_randomly(self._machine, goal, attempt.seed, limits, watch)
+        else:
+            with open_space(self._machine, goal, attempt.config, limits) as space:
+                found = explore(space, goal, limits, watch)
+                if attempt.liveness:
+                    from dsmc.search.temporal.api import check_temporal
+
+                    found, checked = check_temporal(space, found, limits, fair=query.fair)
+        with overtime():
+            lassos = record_temporal(checked.found, shortest=isinstance(found.end, Exhausted))
+            return summarise(found, record_search(found) + lassos, checked.note)
+
+    def _check_graph(self, before: Statistics, limits: Limits, watch: Watcher) -> Outcome:
+        """Check liveness in Python, on as many states as the search `before` has visited."""
+        limits = replace(limits, states=before.states) if before.stopped else limits
+        from dsmc.search.temporal.api import check_temporal_in_python
+
+        checked = check_temporal_in_python(
+            self._machine.exact,
+            fair=self._query.fair,
+            limits=limits,
+            watch=watch,
+            stopped=before.stopped,
+        )
+        with overtime():
+            ledger = record_temporal(checked.found, shortest=before.complete)
+            statistics = replace(before, engine=Engine(), seconds=0.0)
+            return Outcome(ledger, statistics, graph_note=checked.note)
+
+    def _search_remotely(self, attempt: Attempt) -> Outcome:
+        from dsmc.checker.run.remote import search_remotely
+
+        query = replace(self._query, limits=self._runner.restrict(self._query.limits))
+        return search_remotely(self._search_on_worker, self._machine, query, attempt, self._watch)
+
+    @staticmethod
+    def _search_on_worker(
+        machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
+    ) -> Outcome:
+        return Searcher(Context(RunState(query.limits, watch), machine, query))._search_again(
+            attempt
+        )
