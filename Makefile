@@ -117,6 +117,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.wide
 	$(BIN)/python -m bench.waits
 	$(BIN)/python -m bench.side_work
+	$(BIN)/python -m bench.baseline
 	$(BIN)/python -m bench.audit
 	$(BIN)/python -m bench.planted
 

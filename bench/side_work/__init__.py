@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import multiprocessing
 import os
+import resource
 import shutil
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
@@ -15,8 +16,13 @@ from unittest.mock import patch
 
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
 from dsmc import Limits, Options, Report, Verdict, check, load
+from dsmc.checker.plan.schedule import Kind, Share, list_shares
+from dsmc.engine.stop import Cause
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
-_FOLDER = Path(__file__).parent
+_BENCH = Path(__file__).parents[1]
+#: With equal verdicts, a mechanism must improve a figure by this factor.
+LEAST_GAIN = 1.25
 
 
 @dataclass(frozen=True)
@@ -24,54 +30,90 @@ class Mechanism:
     """A mechanism, and a model that needs it."""
 
     name: str
-    #: For each function that starts the mechanism, a replacement that does nothing.
-    replacements: Mapping[str, Callable[..., object]]
+    #: For each function or table that starts the mechanism, a replacement that does nothing.
+    replacements: Mapping[str, object]
     case: Case
     #: The limit of states. Without one, the check gets a time limit and two threads.
     states: int | None = None
+    reductions: Reductions = Reductions()  # noqa: RUF009 - immutable
 
 
+def _unschedule(*kinds: Kind) -> dict[str, object]:
+    """Return the replacement of the schedule in which some kinds of side work never start."""
+
+    def list_others(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
+        shares = list_shares(allowed, is_urgent=is_urgent)
+        return shares | {kind: shares[kind]._replace(starts=()) for kind in kinds}
+
+    return {"dsmc.checker.plan.schedule.list_shares": list_others}
+
+
+_RAFT = Case(
+    "raft_log with a bug", _BENCH / "field/raft_log_bug.dsm", body="expect commits_agree violated"
+)
+_MUTEX = Case(
+    "ricart_agrawala",
+    PRODUCTION / "untuned/ricart_agrawala.dsm",
+    body="const PEERS = 5; expect all hold",
+)
 MECHANISMS = (
     Mechanism(
         "lookahead",
         {"dsmc.search.native.lookahead.Lookahead.run": lambda *_: nullcontext()},
-        Case("dynamo_handoff", _FOLDER / "dynamo_handoff.dsm", "target"),
+        _MUTEX,
     ),
     Mechanism(
         "hunts",
-        {
-            "dsmc.checker.plan.supervisors.BugHunter._hunt": lambda *_: iter(()),
-            "dsmc.checker.strategies.side_checks.SideChecks._hunt": lambda *_: False,
-        },
+        _unschedule(Kind.HUNTS, Kind.VARIANT_HUNTS),
         Case(
             "multi_paxos with a bug",
             SHIPPED / "multi_paxos.dsm",
             body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false;"
             " explore until first violation; expect agreement violated",
         ),
-        states=5_000_000,
+        states=3_000_000,
     ),
     Mechanism(
         "boundary values",
-        {"dsmc.checker.plan.wide_hunts.WideHunter._list_targets": lambda *_: frozenset()},
-        Case("payments with a bug", _FOLDER / "payments.dsm", "bug"),
-        states=20_000,
+        _unschedule(Kind.BOUNDARIES),
+        Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
+    ),
+    Mechanism("three nodes", _unschedule(Kind.THREE_NODES), _RAFT, states=3_000_000),
+    Mechanism(
+        "scaling a run up",
+        {"dsmc.checker.smaller.confirming.scale_up": lambda *_: None},
+        _RAFT,
+        states=100_000,
     ),
     Mechanism(
-        "smaller instances",
-        {"dsmc.checker.api.Schedule": lambda *_: None},
-        Case(
-            "ricart_agrawala",
-            PRODUCTION / "untuned" / "ricart_agrawala.dsm",
-            body="const PEERS = 5; expect all hold",
-        ),
-        states=500_000,
+        "smaller instances", {"dsmc.checker.api.Schedule": lambda *_: None}, _MUTEX, states=500_000
     ),
     Mechanism(
         "fewer properties",
         {"dsmc.checker.strategies.side_checks.list_groups": lambda *_: []},
-        Case("skeen_multicast", _FOLDER / "skeen_multicast.dsm", "target"),
-        states=3_000_000,
+        Case(
+            "resting_paxos",
+            _BENCH / "side_work/resting_paxos.dsm",
+            body="const BALLOTS = 3; const SLOTS = 2",
+        ),
+        states=1_000_000,
+    ),
+    Mechanism(
+        "FIFO links as unordered",
+        {"dsmc.checker.plan.unordered.collects_from_queues": lambda *_: False},
+        Case(
+            "paxos_fifo",
+            PRODUCTION / "styles/paxos_fifo.dsm",
+            body="const PROPOSERS = 3; const ACCEPTORS = 5; faults { lose }",
+        ),
+        states=300_000,
+    ),
+    Mechanism(
+        "liveness shortcuts",
+        {"dsmc.search.temporal.shortcuts.SHORTCUTS": ()},
+        Case("twophase_ends, unreduced", _BENCH / "liveness/twophase_ends.dsm", body="const N = 8"),
+        states=5_000_000,
+        reductions=NO_REDUCTIONS,
     ),
 )
 
@@ -81,11 +123,25 @@ class Run:
     """What one check decided, and its cost."""
 
     verdicts: str
+    #: The number of decided properties, and whether the report has a smaller instance.
+    progress: tuple[int, bool]
     #: The states of its largest search.
     states: int
     cpu_seconds: float
+    peak_mib: int
     #: Whether a verdict contradicts the model's `expect` lines.
     is_wrong: bool
+    is_out_of_time: bool = False
+
+
+def has_gain(enabled: Run, disabled: Run) -> bool:
+    """Return whether a mechanism decides more, or the same at a lower cost, or gets further in the time."""
+    if enabled.progress != disabled.progress:
+        return enabled.progress > disabled.progress
+    if enabled.is_out_of_time:
+        return disabled.is_out_of_time and enabled.states >= LEAST_GAIN * disabled.states
+    is_faster = LEAST_GAIN * enabled.cpu_seconds <= disabled.cpu_seconds
+    return is_faster or LEAST_GAIN * enabled.peak_mib <= disabled.peak_mib
 
 
 @contextmanager
@@ -112,9 +168,20 @@ def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
     (job,) = (job for job in load(case.write(folder)) if job.name == case.model)
     limits = Limits(states=states) if states else Limits(seconds=seconds)
     with nullcontext() if is_enabled else disable(mechanism):
-        report = check(job, Options(limits=limits, threads=1 if states else 2))
+        report = check(
+            job, Options(limits=limits, threads=1 if states else 2, reductions=mechanism.reductions)
+        )
     is_wrong = any(not surprise.unknown for surprise in report.surprises)
-    return Run(describe_verdicts(report), report.most_states, sum(os.times()[:4]), is_wrong)
+    decided = sum(result.verdict is not Verdict.UNKNOWN for result in report.results)
+    return Run(
+        describe_verdicts(report),
+        (decided, bool(report.smaller)),
+        report.most_states,
+        sum(os.times()[:4]),
+        resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10,
+        is_wrong,
+        report.statistics.cause is Cause.TIME_LIMIT,
+    )
 
 
 def describe_verdicts(report: Report) -> str:

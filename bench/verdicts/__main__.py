@@ -8,6 +8,7 @@ property, this version gets a second try with more time.
 from __future__ import annotations
 
 import json
+import math
 import os
 import subprocess
 import sys
@@ -18,6 +19,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TypeAlias
 
+from bench.baseline.records import TOLERANCE
 from bench.ladder.cases import Case, list_verdict_cases
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
@@ -26,12 +28,10 @@ from bench.peers.workloads import ROOT, workloads
 from bench.reductions.systems import CASES
 from dsmc import Mistakes, load
 
-#: The second try gets this many times the limit.
-_RETRY = 4
 DECIDED, LOST, OPEN = "decided", "lost", "unknown, and no better in the other version"
 _NOTES = f"""\
 * A model is *lost* if the other version decides a property within the limit, and this one does not
-  within {_RETRY} times the limit. The table lists every model that was not decided at the first try."""
+  within {TOLERANCE} times the limit. The table lists every model that was not decided at the first try."""
 
 #: Checks a case within some CPU seconds. Returns the verdicts, if any, and the seconds used.
 Decide: TypeAlias = Callable[[Case, int], tuple[dict[str, str] | None, float]]
@@ -73,7 +73,7 @@ def compare(case: Case, ours: Decide, other: Decide, limit: int) -> tuple[str, l
         return any(found is None or found.get(name) == "unknown" for name in decided)
 
     if is_lost():
-        found, spent[0] = ours(case, _RETRY * limit)
+        found, spent[0] = ours(case, math.ceil(TOLERANCE * limit))
     is_decided = found is not None and "unknown" not in found.values()
     return LOST if is_lost() else DECIDED if is_decided else OPEN, spent
 

@@ -22,8 +22,8 @@ _GRACE = 3
 _FIRST = "spec first\nvar x: bool\naction flip { x := not x }\ninvariant off { not x }\n"
 
 
-def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str, str] | None:
-    """Return the verdict on each property, or None if the spec is rejected or there is no report."""
+def limit_cpu(seconds: int) -> None:
+    """Interrupt this process as Ctrl-C does, once it has used some CPU time."""
     resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds + _GRACE))
 
     def interrupt(*_: object) -> None:
@@ -32,6 +32,11 @@ def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGXCPU, interrupt)
+
+
+def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str, str] | None:
+    """Return the verdict on each property, or None if the spec is rejected or there is no report."""
+    limit_cpu(seconds)
     options = Options(tuple(selected), threads=1, minimise=False, handler_coverage=False)
     try:
         job = next((job for job in load(path) if job.name == model), None)

@@ -1,15 +1,19 @@
 """The benchmark of side work turns each mechanism off, and reports what a check decided."""
 
+from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
 
-from bench.side_work import MECHANISMS, Run, describe_verdicts, disable
+from bench.side_work import MECHANISMS, Run, describe_verdicts, disable, has_gain
 from bench.side_work.__main__ import render_row
 from dsmc import Limits, Options, Reductions, check, load
-from dsmc.checker.plan import supervisors
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.schedule import Kind
 from dsmc.search.native import lookahead, space
+from tests.support.hunts import run_at_once
 
+RUN = Run("safe holds", (1, False), 1_000, 2.0, 100, False)
 BY_NAME = {mechanism.name: mechanism for mechanism in MECHANISMS}
 #: `full` needs all 10 ** DIGITS states of the digits, and `easy` none of them.
 DIGITS = """spec digits
@@ -47,8 +51,8 @@ def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
 
 @pytest.mark.slow
 def test_hunts_can_be_disabled(check_digits, monkeypatch):
-    monkeypatch.setattr(supervisors, "may_hunt", lambda _now, _work, had, **_: not had)
-    monkeypatch.setattr(supervisors, "HUNT_WORK", 0.001)
+    run_at_once(monkeypatch, Kind.HUNTS, first=0.001, factor=1)
+    monkeypatch.setattr("bench.side_work.list_shares", schedule.list_shares)
 
     def list_reasons():
         return {attempt.reason for attempt in check_digits(50_000, on_smaller=None).attempts}
@@ -75,20 +79,24 @@ def test_the_lookahead_can_be_disabled(check_digits, monkeypatch):
 @pytest.mark.parametrize("name", BY_NAME)
 def test_a_row_compares_the_two_runs(name):
     mechanism = BY_NAME[name]
-    runs = Run("safe holds", 1_000, 2.0, False), Run("nothing", 9_000, 30.0, False)
+    runs = RUN, Run("nothing", (0, False), 9_000, 30.0, 200, False)
     _, model, limit, *cells = render_row(mechanism, 30, *runs)
     assert model.startswith(mechanism.case.name)
-    assert limit == "30 s" if name == "lookahead" else limit.endswith(",000 states")
-    assert cells == ["safe holds", "nothing", "1,000", "9,000", "2.0", "30.0"]
+    assert limit == "30 s" if mechanism.states is None else limit.endswith(",000 states")
+    assert cells == ["safe holds", "nothing", "1,000", "9,000", "2.0", "30.0", "100", "200"]
 
 
-@pytest.mark.slow
-def test_boundary_values_can_be_disabled(spec):
-    text = """const SQUARES = [k: k * k for k in 0..299]
-        var x: 0..2**30 = 0
-        action put(d in 1..2**30) { x := SQUARES[d mod 300] }
-        invariant p { x != 1 }"""
-    (job,) = load(spec(text))
-    assert describe_verdicts(check(job, Options(threads=1), on_smaller=None)) == "p violated"
-    with disable(BY_NAME["boundary values"]):
-        assert describe_verdicts(check(job, Options(threads=1), on_smaller=None)) == "nothing"
+@pytest.mark.parametrize(
+    ("enabled", "disabled", "gains"),
+    [
+        ({"cpu_seconds": 99}, {"progress": (0, True)}, True),
+        ({"progress": (0, True)}, {"cpu_seconds": 99}, False),
+        ({}, {"cpu_seconds": 2.2, "states": 9_000}, False),
+        ({}, {"cpu_seconds": 3}, True),
+        ({}, {"peak_mib": 300}, True),
+        ({"is_out_of_time": True}, {"is_out_of_time": True, "states": 500}, True),
+        ({"is_out_of_time": True}, {"is_out_of_time": True, "cpu_seconds": 9}, False),
+    ],
+)
+def test_a_row_needs_a_gain(enabled, disabled, gains):
+    assert has_gain(replace(RUN, **enabled), replace(RUN, **disabled)) == gains

@@ -1,0 +1,1 @@
+"""Compares the counted work of the benchmark models with a recorded baseline."""

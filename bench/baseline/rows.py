@@ -1,0 +1,81 @@
+"""The rows of the baseline, and how one is measured."""
+
+from __future__ import annotations
+
+import multiprocessing
+import re
+from collections.abc import Iterable, Iterator
+from concurrent.futures.process import BrokenProcessPool, ProcessPoolExecutor
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from bench.baseline.records import Record
+from bench.invariants.__main__ import LARGE, SHIPPED
+from bench.ladder.cases import Case, list_verdict_cases
+from bench.peers.workloads import ROOT
+from bench.verdicts.worker import limit_cpu
+from bench.wide.__main__ import FILES, MODELS
+from dsmc import Options, Report, Result, Verdict, check, load
+from dsmc.analyses.prove import prove
+from dsmc.base.work import measure_work
+
+#: The rows of `dsmc prove`. All others are checked.
+_PROOFS = [Case(f"prove {name}", ROOT / "specs" / f"{name}.dsm", model="") for name in SHIPPED]
+
+
+def list_rows() -> Iterator[Case]:
+    """Yield the models of the ladder, of `bench.wide` and `bench.invariants`, and the first drafts."""
+    yield from list_verdict_cases(quick=False)
+    for design, path in sorted(FILES.items()):
+        yield from (Case(f"wide {design} {model}", path, model) for model in MODELS)
+    for name, arguments in LARGE.items():
+        models, constants, selected = (re.findall(rf" -{flag} (\S+)", arguments) for flag in "mDp")
+        body = "; ".join(f"const {constant}" for constant in constants)
+        path = ROOT / arguments.split()[0]
+        yield Case(f"invariant {name}", path, *models, body=body, selected=" ".join(selected))
+    yield from _PROOFS
+    for path in sorted(ROOT.glob("bench/field/*.dsm")):
+        yield Case(f"field {path.stem}", path, model="")
+
+
+def measure_row(case: Case, seconds: int) -> Record:
+    """Check a row in a process of its own, for at most some CPU seconds."""
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+        try:
+            return pool.submit(_measure, case, seconds).result()
+        except BrokenProcessPool:  # it did not report soon after its limit
+            return Record(None, "", {})
+
+
+def _measure(case: Case, seconds: int) -> Record:
+    """A time limit in the options would change the schedule, so the check is interrupted instead."""
+    limit_cpu(seconds)
+    with TemporaryDirectory(prefix="bench-") as folder:
+        path = case.write(Path(folder)) if case.body else case.spec
+        job = next(job for job in load(path) if case.model in ("", job.name))
+    selected, before = tuple(case.selected.split()), measure_work()
+    try:
+        if case in _PROOFS:
+            verdicts = _list_verdicts(prove(job).results)
+            return Record(round(measure_work() - before, 2), "induction", verdicts)
+        report = check(job, Options(selected, threads=1, minimise=False, handler_coverage=False))
+    except KeyboardInterrupt:
+        return Record(None, "", {})
+    work = None if report.interrupted else round(sum(entry.work for entry in report.attempts), 2)
+    return Record(work, _name_techniques(report), _list_verdicts(report.results))
+
+
+def _list_verdicts(results: Iterable[Result]) -> dict[str, str]:
+    return {one.name: one.verdict.value for one in results if one.verdict is not Verdict.UNKNOWN}
+
+
+def _name_techniques(report: Report) -> str:
+    """Name the last attempt that decided each property. Shortening a run decides nothing."""
+    techniques = {}
+    for entry in report.attempts:
+        if entry.reason != "shortest_trace":
+            engine = entry.statistics.engine.name if entry.statistics else ""
+            parts = filter(None, (entry.variant, entry.description, engine))
+            techniques |= dict.fromkeys(entry.decided, ", ".join(parts))
+    decided = _list_verdicts(report.results).keys() & techniques.keys()
+    return "; ".join(sorted({techniques[name] for name in decided}))
