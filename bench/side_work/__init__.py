@@ -9,7 +9,7 @@ import shutil
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
@@ -56,6 +56,11 @@ _MUTEX = Case(
     PRODUCTION / "untuned/ricart_agrawala.dsm",
     body="const PEERS = 5; expect all hold",
 )
+_PAXOS = Case(
+    "multi_paxos with a bug",
+    SHIPPED / "multi_paxos.dsm",
+    body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
+)
 MECHANISMS = (
     Mechanism(
         "lookahead",
@@ -65,14 +70,10 @@ MECHANISMS = (
     Mechanism(
         "hunts",
         _unschedule(Kind.HUNTS, Kind.VARIANT_HUNTS),
-        Case(
-            "multi_paxos with a bug",
-            SHIPPED / "multi_paxos.dsm",
-            body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false;"
-            " explore until first violation; expect agreement violated",
-        ),
+        replace(_PAXOS, body=f"{_PAXOS.body}; explore until first violation"),
         states=3_000_000,
     ),
+    Mechanism("a hunt before a proof", _unschedule(Kind.FIRST_HUNT), _PAXOS, states=3_000_000),
     Mechanism(
         "boundary values",
         _unschedule(Kind.BOUNDARIES),

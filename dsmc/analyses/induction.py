@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.base.work import RESOURCE_UNITS, measure_work
+from dsmc.base.work import measure_work
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.values import narrow_choices
@@ -37,8 +37,7 @@ from dsmc.ir.width import most_choices
 from dsmc.smt.bounded import Bounded, Found
 from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
-from dsmc.smt.solving import Clock, GaveUp, Solver, count_resources
-from dsmc.smt.translation import make_solver
+from dsmc.smt.solving import Clock, GaveUp, Solver
 from dsmc.smt.values import Unsupported
 from dsmc.smt.workspace import new_workspace
 from dsmc.traces.model import Trace
@@ -226,23 +225,19 @@ class Inductions:
 
 
 class _Budget(Clock):
-    """A clock that runs out after some `work` in the current workspace, of which a part is `spent`."""
+    """A clock that runs out after some `work`, of which a part is `spent`."""
 
     def __init__(self, outer: Clock, work: float, spent: float) -> None:
         super().__init__()
         self._outer, self._most_seconds = outer, _SECONDS_PER_WORK * work
-        self._meter = make_solver()
-        self._end = self._measure() + work - spent
-
-    def _measure(self) -> float:
-        return measure_work() + count_resources(self._meter) / RESOURCE_UNITS
+        self._end = measure_work() + work - spent
 
     def left(self) -> float:
         seconds = self._most_seconds
         if (remaining := self._outer.left()) is not None:
             seconds = min(seconds, _TIME_SHARE * (self.gone + remaining))
         seconds -= self.gone
-        if seconds <= 0 or self._measure() >= self._end:
+        if seconds <= 0 or measure_work() >= self._end:
             raise GaveUp("the budget of k-induction ran out")
         return seconds
 

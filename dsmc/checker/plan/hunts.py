@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan.requests import Cut, Hunt, Query, Reason, Steps
 from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.plan.side_work import Gain, Pause, Turn
+from dsmc.checker.plan.side_work import Gain, Pause, Task, Turn
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.stop import Cause
 
@@ -53,6 +53,21 @@ class BugHunter:
 
     def _list_targets(self, pause: Pause) -> frozenset[int]:
         return pause.attempt.properties - pause.decided - self._query.probes - self._query.shortest
+
+
+class FirstHunter(BugHunter):
+    """Takes random runs, but only when a `proof` is about to be tried."""
+
+    kind = Kind.FIRST_HUNT
+
+    def __init__(self, query: Query, proof: Task) -> None:
+        super().__init__(query)
+        self._proof, self._methods = proof, itertools.cycle((Reason.RANDOM,))
+
+    def list_options(self, pause: Pause) -> Iterator[Kind]:
+        """See `Task`."""
+        if any(self._proof.list_options(pause)):
+            yield from super().list_options(pause)
 
 
 class WideHunter:

@@ -13,7 +13,7 @@ from dsmc.checker.plan.attempts import (
 )
 from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.escalation import Escalation, list_settled
-from dsmc.checker.plan.hunts import LAST_HUNTS, BugHunter
+from dsmc.checker.plan.hunts import LAST_HUNTS, BugHunter, FirstHunter
 from dsmc.checker.plan.invariants import InvariantFinder
 from dsmc.checker.plan.requests import (
     Attempt,
@@ -79,6 +79,7 @@ class _ReducedSearches:
     def __init__(self, query: Query, first: Outcome, scheduler: Scheduler) -> None:
         self.first, self._scheduler = first, scheduler
         self.finder, self._hunter = InvariantFinder(query, first.ledger), BugHunter(query)
+        self._tasks = (FirstHunter(query, self.finder), self.finder, self._hunter)
         self._slow = SlowProperties()
         #: The work of preparing the static reductions, which a search for shorter runs would repeat.
         self._preparation = 0.0
@@ -110,7 +111,7 @@ class _ReducedSearches:
             replace(query, supervisors=(*query.supervisors, self._slow)),
             self._scheduler,
         )
-        escalation = Escalation(watched, scheduler, (self.finder, self._hunter))
+        escalation = Escalation(watched, scheduler, self._tasks)
         last = yield from escalation.plan()
         found, self._preparation = last.found, max(self._preparation, escalation.preparation)
         if found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not found.doubts:

@@ -44,6 +44,7 @@ class Kind(enum.Enum):
     THREE_NODES = "check the same spec with three nodes"
     SMALLER = "check ever larger instances, to explain an unknown result"
     REPLAY = "take over the runs that were carried over from those instances"
+    FIRST_HUNT = "take a few random runs, since the proof of a false property fails only late"
     PROOF = "learn an inductive invariant"
     HUNTS = "take random runs, search depth-first, or search with fewer faults"
     VARIANT_HUNTS = "hunt in the original while an abstraction is searched"
@@ -164,7 +165,8 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
         Kind.THREE_NODES:      Share(Search.ANY,      HOPELESS,    Funding.EXTRA,  8),
         Kind.SMALLER:          Share(Search.ANY,      late,        Funding.SAVED,  2.5, 1.2, Advance(2, 2.5)),
         Kind.REPLAY:           Share(Search.ANY,      at_once,     Funding.EXTRA,  0),
-        Kind.PROOF:            Share(Search.EXPLICIT, proving,     Funding.EXTRA,  12),
+        Kind.FIRST_HUNT:       Share(Search.EXPLICIT, proving,     Funding.EXTRA,  0.5),
+        Kind.PROOF:            Share(Search.EXPLICIT, proving,     Funding.EXTRA,  18),
         Kind.HUNTS:            Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.2, hunting),
         Kind.VARIANT_HUNTS:    Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.5, hunting),
         Kind.FEWER_PROPERTIES: Share(Search.EXPLICIT, after_hunts, Funding.SAVED,  4, 3),
