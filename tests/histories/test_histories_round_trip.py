@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import struct
 import tempfile
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -95,19 +94,18 @@ def dbcop(history: Transactions) -> bytes:
     return b"".join(parts)
 
 
-@pytest.mark.parametrize("write", [polysi, edn, dbcop])
-def test_round_trip(write: Callable[[Transactions], bytes]) -> None:
-    @settings(max_examples=75)
-    @given(histories())
-    def same(history: Transactions) -> None:
+@pytest.mark.slow
+@settings(max_examples=75)
+@given(histories())
+def test_round_trip(history: Transactions) -> None:
+    expected = {level: decide(history, level) for level in LEVELS}
+    for write in (polysi, edn, dbcop):
         with tempfile.TemporaryDirectory() as folder:
             path = Path(folder) / "history"
             path.write_bytes(write(history))
             found = read_transactions(path)
-            assert has_transactions(read_record(path))
-        for level in LEVELS:
-            one, other = decide(history, level), decide(found, level)
-            assert type(one) is type(other) or LEVELS[level].orders.real_time, (level, one, other)
-            assert not isinstance(other, Undecided) or isinstance(one, Undecided)
-
-    same()
+            assert has_transactions(read_record(path)), write
+        for level, one in expected.items():
+            other, case = decide(found, level), (write, level)
+            assert type(one) is type(other) or LEVELS[level].orders.real_time, case
+            assert not isinstance(other, Undecided) or isinstance(one, Undecided), case
