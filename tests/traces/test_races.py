@@ -10,6 +10,7 @@ from dsmc.checker.api import Options, check
 from dsmc.ir import types as t
 from dsmc.ir.types import rank
 from dsmc.traces.explanation import races
+from dsmc.traces.explanation.moves import MovedStep
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.findings import Race
 from dsmc.traces.record.locations import describe_value
@@ -302,7 +303,8 @@ def test_a_step_that_would_write_another_row_is_not_moved(text):
 
 
 def test_the_law_rejects_a_moved_step_that_writes_another_row(monkeypatch):
-    monkeypatch.setattr(races, "list_moved_accesses", lambda *_: {Location("outbox.rows")})
+    rows = {Location("outbox.rows")}
+    monkeypatch.setattr(races, "follow_moved_step", lambda *_: MovedStep(rows, rows, set()))
     outcomes = confirm_causes(load_text(f"spec s\n{CLAIMS}"), explain(CLAIMS))
     kinds = [difference.kind for outcome in outcomes for difference in outcome.differences]
     assert kinds == ["Race: the moved step writes another place"]
