@@ -59,9 +59,8 @@ def test_what_is_told(spec: Callable[..., object]) -> None:
     report = verdict(spec, f"{REPLICAS}model m {{ const GOSSIPS = false }}\n")
     trace = report.result("convergent").trace
     assert trace is not None
-    assert trace.reasons[0] == "`the updates of reg end` is true in the initial state"
-    assert "an even number of times` is false after step" in trace.reasons[1]
-    assert trace.reasons[1].endswith("and again in every iteration of the cycle")
+    assert trace.render().startswith("Divergence: after the last update, ")
+    assert "number of times" not in trace.render()
 
 
 KEYS = """spec keys

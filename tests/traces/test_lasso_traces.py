@@ -162,7 +162,7 @@ def test_a_call_whose_number_is_reused_still_has_its_handler(spec: Write) -> Non
     trace = trace_of(spec(ABANDONED), "p")
     assert any(m.renumbered and m.ended is None for m in trace.messages)
     reasons = [one.partition("never delivered: ")[2] for one in trace.reasons if "never" in one]
-    assert reasons == ["Store does not reach a matching `receive`"] * 2
+    assert reasons == ["Store has no thread that is ready to take it"] * 2
 
 
 FLIPS = """spec flips

@@ -14,6 +14,7 @@ its quorum handlers always run as separate steps.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.patterns import accepts, bind_all, rebind, wildcard
 from dsmc.ir import expr as x
@@ -220,9 +221,9 @@ class _Quorum:
         everything = self.collection.all_with(handler.element, handler.bound_type)
         fires = guard_quorum(handler, self.collection.enough(handler.count, 1), everything)
         completes = conj(self._is_new, fires)
-        waits, add = conj(self._is_new, x.negation(fires)), self._add
+        waits, add = conj(self._is_new, negate_quorum(fires)), self._add
         if decl.discards_repeats:
-            waits, add = x.negation(completes), s.If(self._is_new, (add,))
+            waits, add = negate_quorum(completes), s.If(self._is_new, (add,))
         progress = s.Mark("set", (self.collection.number(),), "collected")
         run = (s.Let(handler.bound, everything), self._clear, *handler.body)
         return [
@@ -294,6 +295,11 @@ class _Arrival:
         taken = {*s.pattern_binds(pattern), *outer}
         code = tuple(quorum.count(pattern) for quorum in self._group)
         return s.map_exprs(code, lambda e: x.avoid_names(e, taken))
+
+
+def negate_quorum(condition: x.Expr) -> x.Expr:
+    """Return the negation without a span, or explanations would quote it as the handler's guard."""
+    return x.negation(condition).at(NOWHERE)
 
 
 def guard_quorum(handler: QuorumHandler | s.Collect, enough: x.Expr, everything: x.Expr) -> x.Expr:

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, TypeAlias
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression
 from dsmc.frontend.typecheck.program import Checked
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -120,7 +121,8 @@ class Decisions:
             deciding = dict(filter(None, map(self._find_constant, _list_deciding(e))))
             constants = tuple(deciding.items())
             switch = Switch(e, bool(known.value), constants, whole, owner, holds, overruled)
-            return self._mark(e, switch) if constants else e
+            is_in_component = isinstance(find_expression(e.span), ast.Ident)  # it cannot be quoted
+            return self._mark(e, switch) if constants and not is_in_component else e
         if not (used and isinstance(e, x.Apply) and e.op in _CONNECTIVES):
             return self._visit(e)  # type: ignore[no-any-return]
         is_positive ^= e.op is Op.NOT

@@ -7,16 +7,19 @@ from collections.abc import Iterator
 from typing import NamedTuple, assert_never
 
 from dsmc.base.aliases import forward
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression
 from dsmc.ir import temporal as f
 from dsmc.ir.evaluate import World
-from dsmc.ir.expr import Expr, Let, Lit, Local, substitute, walk
+from dsmc.ir.expr import Apply, Expr, Let, Lit, Local, substitute, walk
 from dsmc.ir.names import written
+from dsmc.ir.ops import Op
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
 from dsmc.traces.explanation.why import Binding, Condition, Fact, Names, Why
 from dsmc.traces.record.changes import Values
 from dsmc.traces.record.code import list_names, replace_spans, write_span
-from dsmc.traces.record.phrases import Argument
+from dsmc.traces.record.phrases import Argument, fill
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import Lasso, States
 
@@ -86,12 +89,21 @@ def find_goal(system: System, formula: Formula, states: States, start: int) -> G
 
 def quote_formula(formula: Formula) -> str:
     """Return the code of a formula, or nothing if the spec does not contain it."""
-    if not isinstance(formula, f.Now) or write_span(formula.span):
+    if not isinstance(formula, f.Now):
         return write_span(formula.span)
     e = formula.expr
     while isinstance(e, Let):
         e = e.body
-    return write_span(e.span)
+    return _quote_trigger(e) or write_span(formula.span) or write_span(e.span)
+
+
+def _quote_trigger(e: Expr) -> str:
+    """Return `(w) and (p)` for one value of `forall x in S where w: p leads to …`; else nothing."""
+    match e, find_expression(e.span):
+        case Apply(Op.AND, (where, body)), ast.Quantified():
+            rest = _quote_trigger(body) or fill("({})", write_span(body.span))
+            return fill("({}) and {}", write_span(where.span), rest)
+    return ""
 
 
 def list_given(formula: Formula) -> Iterator[Argument]:
@@ -109,9 +121,9 @@ class _Refuter(Lasso):
         """Yield the claims that make a formula false at a time."""
         match formula:
             case f.Now():
-                yield Claim(
-                    time, formula, Truth.FALSE, self._explain(formula, self._get_state(time))
-                )
+                is_undefined = self.holds(formula, time, undefined=True)
+                truth = Truth.UNDEFINED if is_undefined else Truth.FALSE
+                yield Claim(time, formula, truth, self._explain(formula, self._get_state(time)))
             case f.Both(left, right):
                 yield from self.refute(right if self.holds(left, time) else left, time)
             case f.Either(left, right):

@@ -164,9 +164,12 @@ class Why:
         restricted = restrict_quantifier(e, self._world.functions)
         every = list(self._bind(restricted.binders, names))
         shown = every[: _MOST if restricted is e else 1]
-        facts: list[Fact] = [self._explain_body(e, one, wanted=False) for one in shown]
+        bindings = [self._explain_body(e, one, wanted=False) for one in shown]
+        if not any(one.details for one in bindings):  # lowering has written the body
+            return []
+        facts = list[Fact](bindings)
         if restricted is not e:
-            facts += [Likewise(None)] if shown else []
+            facts.append(Likewise(None))
         elif len(every) > _MOST:
             facts.append(Likewise(len(every) - _MOST))
         return facts
@@ -259,7 +262,7 @@ class Why:
 
     def _show_operand(self, e: x.Expr, names: Names) -> list[Operand]:
         """Return an operand unless its code gives its value, and the sums and arguments inside it."""
-        if isinstance(e, x.Convert) or (isinstance(e, x.Field) and is_sparse(e.of.type)):
+        if isinstance(e, x.Convert) or _is_generated_field(e):
             return self._show_operand(e.of, names)
         if isinstance(e, x.Make) and isinstance(e.type, Option) and e.args:
             return self._show_operand(e.args[0], names)
@@ -267,12 +270,15 @@ class Why:
             return self._show_operand(of, names)
         code, value, found = write_expression(e), self._evaluate(e, names), []
         is_known = isinstance(e, x.Lit) or (isinstance(e, x.Local) and self._depth == 0)
-        if value is not None and code not in ("", str(value)) and not is_known:
+        is_pattern = isinstance(find_expression(e.span), ast.Pattern)  # of a callback's parameter
+        if value is not None and code not in ("", str(value)) and not (is_known or is_pattern):
             summands = self._list_summands(e, names) if _is_sum(e) else ()
             found.append(Operand(e, code, value, summands))
         if isinstance(e, x.Call) or (isinstance(e, x.Apply) and any(map(_is_sum, x.walk(e)))):
             # The parts into which lowering splits a sum have the code of the whole sum.
-            found += [one for one in self._list_operands(e, names) if one.code != code]
+            # The sum of an inlined function has code whose parameters mean nothing here.
+            parts = (one for one in self._list_operands(e, names) if one.code != code)
+            found += (p for p in parts if not _is_sum(p.expr) or is_inside(p.expr.span, e.span))
         return found
 
     def _list_summands(self, e: x.Fold, names: Names) -> tuple[Summand, ...]:
@@ -307,6 +313,11 @@ def _find_map(e: x.Fold) -> x.Expr | None:
     """Return the partial map whose keys a set holds, if the spec has written only the map."""
     inside = (one for one in x.walk(e) if one is not e and isinstance(one.type, Map))
     return next((one for one in inside if one.span == e.span), None)
+
+
+def _is_generated_field(e: x.Expr) -> TypeGuard[x.Field]:
+    """Is it a part of a value that has the code of the whole, as where two tuples are compared?"""
+    return isinstance(e, x.Field) and (is_sparse(e.of.type) or e.span == e.of.span)
 
 
 def _is_sum(e: x.Expr) -> TypeGuard[x.Fold]:

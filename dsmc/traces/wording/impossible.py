@@ -46,10 +46,13 @@ def impossible(system: System, world: World, action: Action, names: Names) -> li
 
 
 def list_obstacles(system: System, world: World, action: Action, names: Names) -> list[Fact | str]:
-    """Return where the body of a disabled action blocks, or else that it would change nothing."""
+    """Return where the body of an action blocks, or else that it would change nothing."""
     blocks, found = _Blocks(system), dict[str, list[Fact | str]]()
     with suppress(RangeError, KeyError):  # the second: a wide parameter has no value
-        if any(blocks.run(action.body, Path(world.state, names))):
+        is_enabled = Tracer(system).can_change(action.body, world.state, names)
+        ends = blocks.run(action.body, Path(world.state, names))
+        # An enabled action may still block on some of its paths, so all of them are followed.
+        if any(list(ends) if is_enabled else ends) and not (is_enabled and blocks.found):
             return [Phrase(quote(write_statement(action.origin)), " would not change the state")]
         for (statement, _), paths in blocks.found.items():
             reasons = [*_explain_block(system, world, action, statement, paths)]

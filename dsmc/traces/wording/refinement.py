@@ -272,8 +272,8 @@ class _Explainer:
             obstacles = list_obstacles(self._system, world, step.action, names)
             lines = list(map(describe_fact, obstacles))
         name = fill("{} ({})", quote(self._name(step)), where)
-        enabled = self._machine.steps_from(self._machine.encode(values)) if further else ()
-        if any((one.action.name, one.labels) == (step.action.name, step.labels) for one in enabled):
+        is_enabled = bool(self._machine.follow_key(self._machine.encode(values), step.key))
+        if further and is_enabled:
             yield Phrase(name, " would make it, but also changes:")
             yield from (Phrase("  ", change) for change in further)
             return
@@ -284,7 +284,8 @@ class _Explainer:
                 [*first, describe_binding(last) if isinstance(last, Binding) else last]
             )
             self.obstacle = Phrase("would be ", quote(self._name(step)), Contrast(), guard)
-        yield fill("{} {}is disabled{}", name, would, ":" * bool(lines))
+        how = "only on a blocked path" if would and is_enabled else "is disabled"
+        yield fill("{} {}{}{}", name, would, how, ":" * bool(lines))
         yield from (Phrase("  ", line) for line in lines)
         if further:
             yield Phrase("  it would also change ", join(", ", further))

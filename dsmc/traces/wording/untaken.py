@@ -22,7 +22,14 @@ from dsmc.ir.types import NodeId, node_role
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.why import Names, Why, decide, is_bound
 from dsmc.traces.record.accesses import Tracer
-from dsmc.traces.record.code import is_inside, is_quotable, is_written, write_span, write_statement
+from dsmc.traces.record.code import (
+    is_inside,
+    is_quotable,
+    is_written,
+    list_enclosing,
+    write_span,
+    write_statement,
+)
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.phrases import Phrase, fill, join, quote
 from dsmc.traces.record.terms import Shown
@@ -51,7 +58,9 @@ def untaken(system: System, worlds: Mapping[int, World], message: Message, sende
         text, number = said.popitem()
         return text if len({*found.values()}) == 1 else fill("{}, {}", describe_time(number), text)
     if any(text is not None for text in found.values()):
-        return Phrase(receiver, " does not reach a matching `receive`")
+        if _has_receive(system, message):
+            return Phrase(receiver, " does not reach a matching `receive`")
+        return Phrase(receiver, " has no thread that is ready to take it")
     if dead := _find_dead_code(system, message):
         return fill("{} does not accept it: {} can never run", receiver, dead)
     return Phrase(receiver, " has no handler or `receive` that can accept it")
@@ -68,6 +77,14 @@ def _explain_state(system: System, world: World, message: Message, sender: str) 
         receiver = Shown(NodeId(system.roles), message.receiver)
         return fill("{} does not accept it: {}", receiver, text)
     return "" if reasons else None
+
+
+def _has_receive(system: System, message: Message) -> bool:
+    """Does the receiver take the message in a `receive`, and not only in handlers or components?"""
+    wanted = node_role(NodeId(system.roles), message.receiver)[0].name, message.kind
+    origins = (one.origin for one in system.actions)
+    spans = (one.span for one in origins if (one.role, one.receives) == wanted)
+    return any(isinstance(one, ast.Receive) for span in spans for one in list_enclosing(span))
 
 
 def _find_dead_code(system: System, message: Message) -> str:
@@ -110,7 +127,7 @@ def list_refusals(
 
 def _list_refusals(system: System, world: World, message: Message) -> list[_Refusal]:
     """Return the obstacle of each step whose pattern fits a message, or none if one of them is enabled."""
-    found = []
+    found: list[_Refusal] = []
     for action in system.actions:
         receipt = _find_receipt(action)
         if receipt is None or action.origin.kind is Kind.FAULT:

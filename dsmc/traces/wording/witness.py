@@ -120,7 +120,7 @@ def _describe_lasso(
     assert trace.loop is not None
     goal = find_goal(system, prop.shown or prop.formula, trace.states, trace.loop)
     if goal is None:
-        failures = [claim for claim in claims if claim.truth is Truth.FALSE]
+        failures = [claim for claim in claims if claim.truth in (Truth.FALSE, Truth.UNDEFINED)]
         return Witness(describe_claim((failures or claims)[0]))
     endings = set()
     for state in trace.states[trace.loop :]:

@@ -16,6 +16,7 @@ from dsmc.frontend.lower.quorums import (
     Collection,
     grouped_type,
     guard_quorum,
+    negate_quorum,
     said_type,
     select,
     store,
@@ -474,10 +475,10 @@ class Builder:
         every = s.Let(statement.bound, collection.all_with(statement.element, statement.bound_type))
         new = collection.new_from(sender)
         enough = guard_quorum(guarded, collection.enough(statement.count, 1), every.value)
-        waits, number = conj(new, x.negation(enough)), collection.number(1)
+        waits, number = conj(new, negate_quorum(enough)), collection.number(1)
         more = collection.with_one(sender, statement.element)
         if self._program.message(pattern.kind).discards_repeats:
-            waits, more = x.negation(conj(new, enough)), x.Cond(new, more, held, held.type)
+            waits, more = negate_quorum(conj(new, enough)), x.Cond(new, more, held, held.type)
             number = Collection(more, pattern).number()
         kept = tuple((name.name, name) for name in bound)
         stored = ((groups.name, store(groups, same, more)),)

@@ -20,6 +20,7 @@ from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_invers
 from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request, list_refusals
 from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
 from dsmc.traces.wording.diagnosis.of_transactions import diagnose_transactions
+from dsmc.traces.wording.formulas import describe_claims
 
 _OF_EVENTS = ("broadcast", "commit", "replicas", "saga")
 
@@ -51,12 +52,11 @@ def diagnose(
     for history in histories.values():
         if trace.loop is not None and f"{history.name}.{trace.name}" in temporal:
             subject = f"{history.name}.{trace.name}"
-            trace = replace(
-                trace, reasons=(*trace.reasons, *list_refusals(trace, subject, entries))
-            )
-            return diagnose_liveness(
-                trace, Recording(history, story), find_request(subject, claims)
-            )
+            request = find_request(subject, claims)
+            # The formula of `convergent` is about its own flags, and not about the run.
+            reasons = trace.reasons[0 if request else len(describe_claims(claims)) :]
+            trace = replace(trace, reasons=(*reasons, *list_refusals(trace, subject, entries)))
+            return diagnose_liveness(trace, Recording(history, story), request)
     recordings = [Recording(history, story) for history in histories.values()]
     bars = [bar for recording in recordings for bar in recording.bars]
     for name in histories:

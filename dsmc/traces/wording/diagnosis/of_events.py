@@ -68,7 +68,7 @@ def diagnose_events(
         world = make_world(system, trace.states[-1])
         lines = explain_standstill(system, world, str(breach.absent[0]))
         blocked = [Phrase("  ", line) for line in lines]
-        details += ("No further step is enabled:", *blocked) if blocked else ()
+        details += ("No further step has to run:", *blocked) if blocked else ()
     events = list_events(entries)
     if isinstance(checker, SagaEffects):
         events = tuple(_describe_effect(trace, e) for e in entries)
