@@ -1,4 +1,6 @@
-"""The law that each sentence on what would have avoided a violation is true. See also `conditions`.
+"""The law that each sentence on what would have avoided a violation is true.
+
+Its other parts are `conditions`, `sentences`, and the comparison of a picture with its run.
 
 A finding offers an alternative run as its evidence. The law reads the change from the sentence, and runs
 that alternative like a scenario on a fresh reference engine: the change must really happen, no other
@@ -45,6 +47,8 @@ from tests.support.laws.evidence import (
     require,
 )
 from tests.support.laws.law import AGREES, Law, differ, skip
+from tests.support.laws.sentences.reading import confirm_sentences
+from tests.support.pictures.facts import find_falsehoods
 
 _CONCLUSION = re.compile(
     r"would not have occurred$|could have (avoided|ended without) this violation$"
@@ -142,7 +146,10 @@ class Claim:
         self.check_order(moves, len(moved), rest)
 
     def check_place(self, move, original):
-        """If the late step of a race changes an entry of a map, it changes no other one in its stead."""
+        """If the late step of a race no longer changes the place, it must have found another value there.
+
+        Nor may it change another entry of the map instead.
+        """
         name, keys = self.finding.location
         variable = self.system.variable(name)
 
@@ -151,7 +158,11 @@ class Claim:
             before, after = (read_entry(variable, keys, state) for state in states)
             return before != after
 
-        if keys and changes(original, keys) and not changes(move, keys):
+        if not changes(original, keys) or changes(move, keys):
+            return
+        found, expected = (self.machine.decode(one.source)[name] for one in (move, original))
+        require(self.finding.late_reads or found != expected, "the race is about another place")
+        if keys:
             of = variable.type
             for _ in keys[1:]:
                 of = of.value
@@ -487,10 +498,15 @@ def confirm_report(job, report):
         for trace in filter(None, (result.trace, result.faultless)):
             yield from confirm_causes(job, trace)
             yield from confirm_conditions(job, trace)
+            yield from confirm_sentences(job, trace)
 
 
 def confirm_subject(subject, _):
     yield from confirm_report(subject.job, subject.ordinary_report)
+    for result in subject.ordinary_report.results:
+        if result.shown and result.shown.execution:
+            found = find_falsehoods(result.shown)
+            yield differ("a picture is false", f"{result.name}: {found}") if found else AGREES
 
 
 LAWS = (Law("causes", confirm_subject, max_skipped=0.05, rate=2.0),)

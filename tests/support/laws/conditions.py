@@ -9,17 +9,16 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from dsmc.backends.python.wide import needs_sampling
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.phrases import Code, Equation, Name, list_parts
 from dsmc.traces.record.terms import Shown, Term
-from tests.reference import TooLarge, Unsupported
+from tests.reference import Unsupported
 from tests.reference.dispatch import walk
 from tests.reference.expressions import evaluate
 from tests.reference.values import as_node, export
-from tests.support.laws.following import Follower, Lost, find_node
+from tests.support.laws.following import Unfollowed, find_node, follow
 from tests.support.laws.law import AGREES, differ, skip
 from tests.support.meaning.values import convert
 
@@ -136,7 +135,7 @@ def _is_confirmed(sentence, evaluated, now, later):
     used_in = now
     for claim in _CLAIM.finditer(sentence.pattern):
         before = sentence.pattern[: claim.start()]
-        states = later if re.search(r"(^|; )then ", before) else now
+        states = later if re.search(r"(^|[;:] )then ", before) else now
         if before.endswith("there is no "):
             used_in = states
             continue
@@ -160,24 +159,27 @@ def _is_confirmed(sentence, evaluated, now, later):
     return True
 
 
+def _list_evaluated(trace, logs, step, line):
+    """Return what the node of a line evaluates in a step: the acting node, unless it names another."""
+    named = (n for n, lane in enumerate(trace.lanes) if line.startswith(f"at {lane.name}: "))
+    node, evaluated = find_node(trace, next(named, step.lane)), logs[step.number].evaluated
+    if node and not step.fault:
+        evaluated = [e for e in evaluated if not e.context.node or repr(e.context.node) == node]
+    # A thread computes a name with a fixed value at the end of an earlier step.
+    spans = {one.node.span for one in evaluated}
+    earlier = (one for log in logs[: step.number] for one in log.evaluated if step.thread)
+    own = (one for one in earlier if repr(one.context.node) == node)
+    return [*evaluated, *(one for one in own if one.node.span not in spans)]
+
+
 def _list_refuted(trace, logs):
     """Yield the sentences with a claim that the interpreter does not confirm."""
     for step in (step for step in trace.recorded if step.branches):
         sources, evaluated = logs[step.number]
-        lanes = (step.lane, *(trace.message(n).receiver for n in step.received))
-        nodes = {find_node(trace, lane) for lane in lanes}
-        if step.lane is not None and not step.fault:
-            evaluated = [
-                e for e in evaluated if not e.context.node or repr(e.context.node) in nodes
-            ]
         later = {one.context.state for one in evaluated} - {None, *sources}
-        # A thread computes a name with a fixed value at the end of an earlier step.
-        spans = {one.node.span for one in evaluated}
-        earlier = (one for log in logs[: step.number] for one in log.evaluated if step.thread)
-        own = (one for one in earlier if repr(one.context.node) in nodes)
-        evaluated = [*evaluated, *(one for one in own if one.node.span not in spans)]
         for line in step.branches:
-            if not _is_confirmed(Sentence(line), evaluated, sources, later):
+            own = _list_evaluated(trace, logs, step, line)
+            if not _is_confirmed(Sentence(line), own, sources, later):
                 yield f"step {step.number}: {line}"
     starts = (one.alternative.start for one in trace.findings if isinstance(one, Reversal))
     decisions = (one.decision for one in trace.culprits if one.decision)
@@ -198,21 +200,16 @@ def _list_refuted(trace, logs):
 
 
 def confirm_conditions(job, trace):
-    """Yield an outcome for a trace that quotes conditions: all its claims about them must be true.
-
-    The interpreter cannot enumerate wide choices, and runs only the instance that the job names.
-    """
+    """Yield an outcome for a trace that quotes conditions: all its claims about them must be true."""
     lines = [line for step in trace.steps for line in step.branches]
     lines += [one.decision for one in trace.culprits]
     lines += trace.reasons if trace.headline.startswith("an assertion") else ()
     if not any(_CLAIM.search(Sentence(line).pattern) for line in lines):
         return
-    if trace.is_in_smaller_instance or needs_sampling(trace.execution.system):
-        return
     try:
-        logs = Follower(job, trace).logs
-    except (Lost, TooLarge, Unsupported) as error:
-        yield skip(f"the interpreter cannot follow the trace: {type(error).__name__}")
+        logs = follow(job, trace).logs
+    except Unfollowed as reason:
+        yield skip(str(reason))
         return
     refuted = list(_list_refuted(trace, logs))
     yield from (differ("a quoted condition is false", f"{trace.name}: {one}") for one in refuted)

@@ -2,30 +2,38 @@
 
 from __future__ import annotations
 
+import functools
 from collections import defaultdict
 from contextlib import contextmanager
 from itertools import pairwise
 from typing import Any, NamedTuple
 from unittest import mock
 
+from dsmc.backends.python.wide import needs_sampling
 from dsmc.base.source import COMMAND_LINE
 from dsmc.frontend.syntax import ast
 from dsmc.traces.record.findings import Reversal
 from tests import reference
 from tests.reference import expressions, roles
 from tests.reference.declarations import Spec
-from tests.reference.dispatch import EXPRESSIONS, TooLarge
+from tests.reference.dispatch import EXPRESSIONS, STATEMENTS, TooLarge, Unsupported, walk
 from tests.reference.processes import FRAMES, Run
+from tests.reference.state import FAULT
 from tests.support.meaning.lowered import Observer
 
 _MOST_STATES = 200
 #: The interpreter builds a range as a set.
 _WIDEST_RANGE = 100_000
 _CUT = "<cut>"
+_LATEST = {}
 
 
 class Lost(Exception):
     """The interpreter has no run with the values of the trace, which may be that of an abstraction."""
+
+
+class Unfollowed(Exception):
+    """The interpreter cannot follow a trace, for the given reason."""
 
 
 class Evaluated(NamedTuple):
@@ -45,6 +53,7 @@ class Log(NamedTuple):
 class Follower:
     """`logs` has an entry for the start, one for each step, and one for a decision after the last step.
 
+    `reached` has the states with the trace's values at the start and after each step.
     The interpreter may need several steps for one of the trace, so those that change nothing count too.
     Raises `Lost`, `TooLarge` or `Unsupported`.
     """
@@ -52,23 +61,56 @@ class Follower:
     def __init__(self, job, trace):
         given = job.instance.constants
         overrides = {n.text: v.span.text for n, v in given if n.span.source.name == COMMAND_LINE}
-        self._spec = roles.prepare(
+        self.spec = roles.prepare(
             Spec().load(job.path, None, job.name or None, overrides).connect()
         )
-        self._expanded = {}
+        self._expanded, self._closures = {}, {}
         #: All evaluations, those that no statement has claimed yet, and those of the runs to each state.
         self._all, self._loose, self._by_target = [], [], defaultdict(list)
         with self._listen():
-            runs = [run for run in roles.list_initial_runs(self._spec) if not run.has_failed]
+            runs = [run for run in roles.list_initial_runs(self.spec) if not run.has_failed]
             valuations = list(_list_valuations(trace))
             runs = [run for run in runs if self._agrees(run.state, valuations[0])]
             states = list(dict.fromkeys(run.state for run in runs))
             self.logs = [Log([], [one for run in runs for one in getattr(run, "evaluated", ())])]
+            self.reached, self._valuations = [states], valuations
             for step, (before, after) in zip(trace.steps[1:], pairwise(valuations), strict=False):
                 node = find_node(trace, step.lane)
                 states = self._advance(states, before, after, node, logs_all=bool(step.crashed))
+                self.reached.append(states)
+            if not states:
+                raise Lost
             if any(isinstance(one, Reversal) and one.is_after_end for one in trace.findings):
                 self._advance(states, valuations[-1], None, None, logs_all=True)
+
+    @functools.cached_property
+    def syntax(self):
+        """All nodes of the spec's syntax trees."""
+        return list(walk(tuple(self.spec.files)))
+
+    def list_states(self, number):
+        """Return the states after a step, and those that follow by steps that change no value."""
+        if number not in self._closures:
+            found = {_drop_histories(state): state for state in self.reached[number]}
+            self._closures[number] = states = list(found.values())
+            for state in states:
+                for step in roles.list_steps(self.spec, state):
+                    is_new = step.state and _drop_histories(step.state) not in found
+                    if (
+                        is_new
+                        and step.kind != FAULT
+                        and self._agrees(step.state, self._valuations[number])
+                    ):
+                        found[_drop_histories(step.state)] = step.state
+                        states.append(step.state)
+                if len(states) > _MOST_STATES:
+                    del self._closures[number]
+                    raise Unfollowed("too many states have the same values")
+        return self._closures[number]
+
+    def list_views(self, number):
+        """Return those of the states that a property can tell apart, as by the places of threads."""
+        return list({reference.observe(self.spec, s): s for s in self.list_states(number)}.values())
 
     def _advance(self, states, before, after, node, *, logs_all):
         """Log a step, and return the states that it leads to.
@@ -101,12 +143,12 @@ class Follower:
             if len(self._expanded) > _MOST_STATES:
                 raise TooLarge
             self._all, self._loose, self._by_target = [], [], defaultdict(list)
-            steps = [step for step in roles.list_steps(self._spec, state) if step.state]
+            steps = [step for step in roles.list_steps(self.spec, state) if step.state]
             self._expanded[state] = steps, self._loose, self._by_target, self._all
         return self._expanded[state]
 
     def _agrees(self, state, valuation):
-        own = dict(reference.observe(self._spec, state))
+        own = dict(reference.observe(self.spec, state))
         own[_CUT] = {(repr(sender), repr(receiver)) for sender, receiver in state.cut}
         return all(own.get(name, value) == value for name, value in valuation.items())
 
@@ -145,6 +187,54 @@ class Follower:
             mock.patch.object(Run, "make_step", make_step),
         ):
             yield
+
+
+def follow(job, trace):
+    """Return the `Follower` of a trace, or raise `Unfollowed`. The parts of the law share the latest."""
+    if _LATEST.get("trace") is not trace:
+        _LATEST.update(trace=trace, result=_try_following(job, trace))
+    if isinstance(_LATEST["result"], Unfollowed):
+        raise _LATEST["result"]
+    return _LATEST["result"]
+
+
+def _try_following(job, trace):
+    """The interpreter cannot enumerate wide choices, and runs only the instance that the job names."""
+    if trace.is_in_smaller_instance or needs_sampling(trace.execution.system):
+        return Unfollowed("the interpreter cannot run the instance")
+    try:
+        return Follower(job, trace)
+    except (Lost, TooLarge, Unsupported) as error:
+        return Unfollowed(f"the interpreter cannot follow the trace: {type(error).__name__}")
+
+
+@contextmanager
+def log_contexts():
+    """Collect the contexts in which the interpreter evaluates code, each once apart from its state."""
+    contexts = {}
+
+    def log(evaluate, node, context):
+        contexts.setdefault((context.scope, context.node, id(context.locals)), context)
+        return evaluate(node, context)
+
+    with mock.patch.dict(
+        EXPRESSIONS, {k: functools.partial(log, f) for k, f in EXPRESSIONS.items()}
+    ):
+        yield contexts.values()
+
+
+@contextmanager
+def log_blocks():
+    """Collect the statements that the interpreter cannot pass, each with its context."""
+    blocks = []
+
+    def log(execute, run, node, context, *rest):
+        if not (runs := execute(run, node, context, *rest)):
+            blocks.append(Evaluated(node, context))
+        return runs
+
+    with mock.patch.dict(STATEMENTS, {k: functools.partial(log, f) for k, f in STATEMENTS.items()}):
+        yield blocks
 
 
 def _list_valuations(trace):

@@ -5,6 +5,7 @@ from collections import Counter
 
 from dsmc.ir.names import written
 from dsmc.ir.stmt import binds, walk
+from dsmc.ir.system import Purpose
 from tests.support.pictures.conditions import list_claims
 from tests.support.pictures.reading import Picture
 from tests.support.pictures.repetitions import is_repetition, list_repeated
@@ -36,7 +37,8 @@ class Comparison:
 
     def __init__(self, trace, svg):
         self.picture, self.run = Picture(svg), Run(trace.execution, trace.loop)
-        self._constants = dict(trace.constants)
+        varying = {v.subject for v in Purpose.SETTING.select(self.run.system.variables).values()}
+        self._constants = {name: text for name, text in trace.constants if name not in varying}
         self.falsehoods, self.counts = [], Counter()
         self._steps = self._assign_steps()
         for line in self.picture.lines:

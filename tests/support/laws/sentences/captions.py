@@ -1,0 +1,46 @@
+"""The remarks on causes that only a picture has. Each repeats a finding beside its step."""
+
+from __future__ import annotations
+
+from dsmc.traces.record import findings as f
+from tests.support.laws.sentences.counterfactuals import is_unfinished, list_findings
+from tests.support.laws.sentences.grammar import Category
+from tests.support.laws.sentences.messages import list_in_flight
+
+CAPTION = Category("caption")
+
+
+@CAPTION("trigger: without this failure, the run <avoids|could avoid> the violation")
+def is_trigger(scene, verb):
+    own = (one for one in list_findings(scene, f.Failure) if one.step == scene.number)
+    return any(one.alternative.is_certain or verb == "could avoid" for one in own)
+
+
+@CAPTION(
+    "race: <reads|writes|takes a snapshot with> {value}[ = {expression}] before step {n}"
+    " <reads|writes|takes a snapshot of> it"
+)
+def is_race(scene, *parts):
+    """`pictures.facts` confirms the accesses and the value."""
+    steps = scene.number, parts[-2]
+    return any((one.step, one.late) == steps for one in list_findings(scene, f.Race))
+
+
+@CAPTION("race: comes before {code} at {node} (enabled since step {n})")
+def overtakes(scene, title, name, since):
+    return is_unfinished(scene, title, name, since, scene.number)
+
+
+@CAPTION("cause: <|after this step, >{rest}")
+def repeats_cause(scene, is_after, text):
+    trace, number = scene.run.trace, scene.number
+    opening = f"after step {number}, " if is_after else f"step {number} "
+    needs = (one for one in trace.needs if one.verdict == "holds" and number in one.steps)
+    is_needed = any(text == f"{one.restriction}, {trace.name} would hold" for one in needs)
+    return is_needed or any(one.startswith(f"{opening}{text}; with") for one in trace.causes)
+
+
+@CAPTION("{value} from {node} to {node} is <cut off|still in flight>")
+def is_late(scene, text, sender, receiver, fate):
+    cases = list_in_flight(scene, text, sender, receiver)
+    return any((one.letter[:2] in one.state.cut) == (fate == "cut off") for one in cases)

@@ -1,0 +1,338 @@
+"""Sentences on the single events of a history: broadcasts, votes, replicas and sagas."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from dsmc.backends.observing import plain
+from dsmc.histories import words
+from tests.support.laws.evidence import is_failing
+from tests.support.laws.sentences.grammar import Category, check_all
+from tests.support.laws.sentences.scene import REASON
+
+#: What has happened in an anomaly. Its checker gets a `History`.
+ANOMALY = Category("anomaly")
+#: Their checkers return what they have read.
+KEY, STEPS, SAGA = Category("key"), Category("steps"), Category("saga")
+KEY("[key ]{value}")(lambda text: text.lower() if text in ("True", "False") else text)
+STEPS("step[s] {value+}")(set)
+SAGA("the saga of {client}")(lambda node: (node, 0))
+SAGA("saga {n} of {client}")(lambda number, node: (node, number))
+LINK = Category("link")
+_METHODS = {
+    "broadcasts": "send",
+    "sent": "send",
+    "delivers": "deliver",
+    "delivered": "deliver",
+    "performs step": "step",
+    "compensates step": "compensate",
+    "ends the saga": "end",
+    "applies": "apply",
+    "shows": "show",
+    "forgets its updates": "forget",
+    "begins a transaction": "begin",
+    "commits": "commit",
+    "aborts": "abort",
+}
+_OUTCOME = "<committed|aborted>"
+
+
+class Event(NamedTuple):
+    """An event of a history. Events compare by their `position`."""
+
+    position: int
+    step: int
+    kind: str
+    node: str
+    thread: int
+    method: str
+    texts: tuple[str, ...]
+    source: object
+
+
+@words.use_spec_notation()
+def write(value):
+    return words.value(value)
+
+
+class History:
+    """The events of the history that a run's property is about, or else of all histories."""
+
+    def __init__(self, run):
+        self.run, self.events = run, []
+        owners = (one.history for one in run.system.observers if run.prop.name in one.properties)
+        self.declaration = next(owners, None)
+        for step, events in enumerate(run.events):
+            for one in events:
+                name, _, method = one.text.rpartition(".")
+                is_own = name == self.declaration.name if self.declaration else name
+                if is_own and one.kind in ("does", "begin", "end", "refused", "unknown"):
+                    node, thread, *texts = map(write, map(plain, one.types, one.values))
+                    fields = step, one.kind, node, int(thread), method, tuple(texts), one
+                    self.events.append(Event(len(self.events), *fields))
+
+    def find(self, client, method, *texts):
+        """Return the events of a node, a (node, thread) or anyone, whose arguments begin with some texts."""
+        return [
+            one
+            for one in self.events
+            if client in (None, "the system", one.node, (one.node, one.thread))
+            if one.method == method and one.texts[: len(texts)] == texts
+        ]
+
+
+def is_before(earlier, later):
+    """Does one of some events precede one of some others?"""
+    return bool(earlier and later) and min(earlier) < max(later)
+
+
+@REASON("[{expression}: ]{anomaly+}[ (AC{n})].")
+def has_anomaly(scene, _, clauses, __):
+    return check_all(History(scene.run), clauses)
+
+
+@REASON(f"[{{client}} ]<{'|'.join(_METHODS)}>[ {{value}}]")
+def has_event(scene, client, verb, text):
+    return History(scene.run).find(client, _METHODS[verb], *filter(None, [text]))
+
+
+# ---------------------------------------------------------------- broadcast
+
+
+@REASON("{client} multicasts {value} to {value}")
+def multicasts(scene, client, *texts):
+    return History(scene.run).find(client, "send", *texts)
+
+
+@ANOMALY("{client} delivered {value} twice")
+def is_delivered_twice(history, client, text):
+    return history.find(client, "deliver", text)[1:]
+
+
+@ANOMALY("{client} delivered {value}, which had not been sent<| to it>")
+def is_spurious(history, client, text, to_it):
+    sends = history.find(None, "send", text)
+    if to_it:
+        sends = [one for one in sends if client in one.texts[1][1:-1].split(", ")]
+    return any(not is_before(sends, [one]) for one in history.find(client, "deliver", text))
+
+
+@ANOMALY("{client} never delivers {value}, which {client+} <delivered|sent>")
+def is_lost(history, client, text, others, verb):
+    is_known = all(history.find(one, _METHODS[verb], text) for one in others)
+    return is_known and not history.find(client, "deliver", text)
+
+
+@ANOMALY("{client} delivered {value} before {value}[, although {link+}]")
+def is_delivered_before(history, client, first, second, links=None):
+    early, late = (history.find(client, "deliver", one)[:1] for one in (first, second))
+    return early and not is_before(late, early) and check_all(history, links)
+
+
+@LINK("{client} had <sent|delivered> {value} before it sent {value}")
+def is_sent_after(history, client, verb, cause, effect):
+    causes = history.find(client, _METHODS[verb], cause)
+    return is_before(causes, history.find(client, "send", effect))
+
+
+@ANOMALY(
+    "{client} delivered {value} before {value}, but {client} delivered them in the opposite order"
+)
+def are_opposite(history, one, first, second, other):
+    orders = (one, first, second), (other, second, first)
+    return all(is_delivered_before(history, *order) for order in orders)
+
+
+@ANOMALY(
+    "<|of the messages to both nodes, >delivery number {n} was {value} at {client}"
+    ", but {value} at {client}"
+)
+def differ_at(history, is_partial, number, first, one, second, other):
+    sends = (e.texts for e in history.find(None, "send") if is_partial and e.texts[1:])
+    private = {text for text, to in sends if not {one, other} <= set(to[1:-1].split(", "))}
+    logs = (
+        [e.texts[0] for e in history.find(node, "deliver") if e.texts[0] not in private]
+        for node in (one, other)
+    )
+    return [log[number - 1 : number] for log in logs] == [[first], [second]]
+
+
+@REASON(
+    "The {name} that {node} sent to {node} in step {n} is still in flight.",
+    "The {name} that {node} sent to {node} in step {n} was <lost|dropped> in step {n}.",
+)
+def has_fate(scene, kind, sender, receiver, sent, fate=None, ended=None):
+    def count(numbers, *events):
+        found = (one for n in numbers for one in scene.run.list_transfers(n, *events))
+        route = kind, sender, receiver
+        return sum((one.content.head, one.sender, one.receiver) == route for one in found)
+
+    if not count([sent], "send", "duplicate"):
+        return False
+    if fate:
+        is_forgotten = any(one.kind == "forget" for one in scene.run.events[ended])
+        return count([ended], "lose") if fate == "lost" else is_forgotten or count([ended], "drop")
+    numbers = range(scene.number + 1)
+    return count(numbers, "send", "duplicate") > count(numbers, "receive", "lose", "drop")
+
+
+# ---------------------------------------------------------------- atomic commit
+
+
+@REASON("{client} <vote>s <yes|no>", "{client} <decide>s to <commit|abort>")
+def has_choice(scene, client, method, word):
+    return History(scene.run).find(client, method, write(word in ("yes", "commit")))
+
+
+@ANOMALY(f"{{client}} {_OUTCOME}")
+def list_decisions(history, client, outcome):
+    return history.find(client, "decide", write(outcome == "committed"))
+
+
+@ANOMALY(f"{{client}} {_OUTCOME} after it had {_OUTCOME}")
+def is_reversed(history, client, second, first):
+    return is_before(*(list_decisions(history, client, one) for one in (first, second)))
+
+
+@ANOMALY("{client} committed, although {client} had <voted no|not voted>")
+def lacks_vote(history, client, voter, how):
+    commits = list_decisions(history, client, "committed")
+    if how == "voted no":
+        return is_before(history.find(voter, "vote", "false"), commits)
+    return commits and not is_before(history.find(voter, "vote"), commits[:1])
+
+
+@ANOMALY("{client} aborted, although all voted yes and nothing failed")
+def is_needless(history, client):
+    has_excuse = history.find(None, "vote", "false") or any(map(is_failing, history.run.steps[1:]))
+    return list_decisions(history, client, "aborted") and not has_excuse
+
+
+@ANOMALY("{client} <|voted yes but >never decides")
+def is_undecided(history, client, has_voted):
+    is_voter = not has_voted or history.find(client, "vote", "true")
+    return is_voter and not history.find(client, "decide")
+
+
+# ---------------------------------------------------------------- replicas
+
+
+@ANOMALY("[in the end ]{client} shows {value}", "{client} has never shown a value")
+def shows_last(history, client, *texts):
+    return tuple(one.texts[0] for one in history.find(client, "show")[-1:]) == texts
+
+
+@ANOMALY("{client} shows {value}, but the same updates, {value}, gave {value} before")
+def diverges(history, client, text, updates, earlier):
+    def has_updates(view):
+        start = max((e for e in history.find(view.node, "forget") if e < view), default=())
+        applied = {e.texts[0] for e in history.find(view.node, "apply") if start < e < view}
+        return f"{{{', '.join(sorted(applied))}}}".endswith(updates.removeprefix("…"))
+
+    views = history.find(None, "show", earlier), history.find(client, "show", text)
+    return is_before(*(list(filter(has_updates, one)) for one in views))
+
+
+# ---------------------------------------------------------------- sagas
+
+
+def _list_in_effect(history, saga, until=None):
+    """Return the steps of a saga that have not been compensated before an event, in order."""
+    steps = []
+    for one in sorted(history.find(saga, "step") + history.find(saga, "compensate")):
+        if until is None or one < until:
+            steps = [step for step in steps if step != one.texts[0]]
+            steps += one.texts[:1] if one.method == "step" else ()
+    return steps
+
+
+def _read_saga(part):
+    return part if isinstance(part, str) else part()
+
+
+@REASON("{node} <performs step|compensates step> {value} in {saga}")
+def has_effect(scene, actor, verb, text, saga):
+    events = History(scene.run).find(saga(), _METHODS[verb], text)
+    return any(actor == (scene.run.find_actor(one.step) or one.node) for one in events)
+
+
+@REASON("{node} ends {saga}")
+def ends_saga(scene, actor, saga):
+    events = History(scene.run).find(saga(), "end")
+    return any(actor == scene.run.find_actor(one.step) for one in events)
+
+
+@REASON("{node} had timed out in step {n}.")
+def has_timed_out(scene, name, number):
+    kind = scene.run.steps[number].action.origin.kind
+    return kind.value == "timeout" and scene.run.find_actor(number) == name
+
+
+@ANOMALY("{client} performed step {value} after it had <begun to compensate|ended the saga>")
+@ANOMALY(
+    "in {saga}, step {value} took effect <twice|again after it had been compensated"
+    "|after its compensation had already run|after the saga had ended>"
+)
+def is_late_step(history, saga, text, when):
+    saga = _read_saga(saga)
+    steps = history.find(saga, "step", text)
+    if when == "twice":
+        return steps[1:]
+    cause = ("end",) if "ended" in when else ("compensate", text)[: 1 if "begun" in when else 2]
+    return is_before(history.find(saga, *cause), steps) and len(steps) > ("again" in when)
+
+
+@ANOMALY("{client} compensated step {value}<, which was not in effect| twice>")
+def is_spurious_compensation(history, client, text, how):
+    events = history.find(client, "compensate", text)[how == " twice" :]
+    return any(text not in _list_in_effect(history, client, one) for one in events)
+
+
+@ANOMALY("{client} compensated step {value} after its saga had ended in success")
+def is_late_compensation(history, saga, text):
+    ends = history.find(saga, "end")
+    is_success = not is_before(history.find(saga, "compensate"), ends[:1])
+    return is_success and is_before(ends, history.find(saga, "compensate", text))
+
+
+@ANOMALY("step {value} was compensated after {saga} had ended in success")
+def is_late_effect(history, text, saga):
+    return is_late_compensation(history, saga(), text)
+
+
+@ANOMALY(
+    "{client} compensated step {value} before the later step {value}",
+    "in {saga}, step {value} was compensated while the later step {value} was still in effect",
+)
+def is_out_of_order(history, saga, *texts):
+    events = history.find(_read_saga(saga), "compensate", texts[0])
+    lists = (_list_in_effect(history, _read_saga(saga), one) for one in events)
+    return any(tuple(one for one in steps if one in texts) == texts for steps in lists)
+
+
+@ANOMALY(
+    "{client} ended its saga without {steps}, but with {steps} still in effect",
+    "{saga} ended without {steps}, but with {steps} still in effect",
+)
+def ends_partly(history, saga, missing, steps):
+    ends = history.find(_read_saga(saga), "end")
+    is_stated = any(steps() == {*_list_in_effect(history, _read_saga(saga), e)} for e in ends)
+    return is_stated and not missing() & steps()
+
+
+@ANOMALY(
+    "{client} ended a failed saga without compensating {steps}",
+    "{saga} ended after a compensation, but with {steps} still in effect",
+)
+def ends_failed(history, saga, steps):
+    return history.find(_read_saga(saga), "compensate") and ends_partly(history, saga, set, steps)
+
+
+@ANOMALY(
+    "{client} <neither> completes its saga nor compensates {steps}",
+    "{saga} <has failed|never ends>, and leaves {steps} in effect",
+)
+def is_unfinished(history, saga, how, steps):
+    saga = _read_saga(saga)
+    is_so = history.find(saga, "compensate") if "failed" in how else not history.find(saga, "end")
+    return is_so and steps() == set(_list_in_effect(history, saga))

@@ -1,0 +1,190 @@
+"""Sentences beside a step: what its conditions decide, its arithmetic, and what a fault does."""
+
+from __future__ import annotations
+
+import re
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir import system as y
+from dsmc.ir.show import show
+from dsmc.ir.stmt import EMIT, assigned
+from tests.reference.declarations import Spec
+from tests.reference.dispatch import walk
+from tests.reference.expressions import Context, bind_all
+from tests.support.laws.evidence import find_node
+from tests.support.laws.sentences.grammar import Category, check_all
+from tests.support.laws.sentences.lassos import is_titled
+from tests.support.laws.sentences.notation import compute, parse_code, squeeze
+from tests.support.laws.sentences.scene import REASON
+
+DECISION, CALCULATION, MARK = Category("decision"), Category("calculation"), Category("mark")
+#: A part of a decision, or of the reason for a failed assertion. `conditions` confirms its code and values.
+TEST, DEFINITION, INPUT = Category("test"), Category("definition"), Category("input")
+FAILURE, REMARK = Category("failure"), Category("remark")
+#: An equation or comparison of values.
+FORMULA = Category("formula")
+#: What a branch makes the code do. Its checker gets the statement, and the value of its condition.
+EFFECT = Category("effect")
+_OPENING = "[<when |then |at the assertion, >]"
+_NUMERIC = re.compile(r"([-+*<>=!(), \d]|div|mod|min\(|max\()+")
+_NO_NAMES = Context(Spec().scope)
+_BLOCKING = ast.AwaitStatement | ast.Require | ast.Pick | ast.Receive | ast.Lock
+
+
+@FORMULA("{expression}")
+def is_correct(_, text):
+    """Only formulas of numbers can be recomputed here."""
+    if not _NUMERIC.fullmatch(text):
+        return parse_code(re.sub(r"\d+ × ", "", text).replace(" = ", " == ")) is not None
+    values = {compute(side, _NO_NAMES) for side in text.split(" = ")}
+    return len(values) == 1 and values.pop() is not False
+
+
+@INPUT("{expression} = {value}")
+def is_input(_, code, __):
+    """Arithmetic on numbers alone is a formula."""
+    return not _NUMERIC.fullmatch(code)
+
+
+@FORMULA("both are {value}", "[{value} with ]{input+}")
+@INPUT("the new {code}")
+@DEFINITION("{code} is [the earlier ]{code}[: {formula}]", "{code} is {formula}")
+@REMARK(" (with {input+})[{remark}]", ", where {definition+}[{remark}]")
+@REMARK(" ([counting ]{value} = {expression+})[{remark}]", ", as [within the function ]{test}")
+@TEST(f"{_OPENING}{{code}}: {{formula}}[{{remark}}]", "…")
+@TEST(f"{_OPENING}{{code}} <is|was> <true|false>[: {{formula}}][ with {{input+}}][{{remark}}]")
+@FAILURE("{test+}", "{calculation}")
+@DECISION("{test+}", "[then ]{definition}")
+@CALCULATION("{definition}[, as {formula}][{remark}]", "{code} gives {formula}[{remark}]")
+@CALCULATION("… and {n} more calculations")
+def has_correct_formulas(scene, *parts):
+    lists = (part if type(part) is tuple else [part] for part in parts)
+    return all(one(scene) for part in lists for one in part if callable(one))
+
+
+@REASON("{code} is {expression} = {value}[ (with {input+})]")
+def is_calculated(scene, _, formula, value, __):
+    return is_correct(scene, f"{formula} = {value}")
+
+
+@DECISION("at {node}: {decision}")
+@CALCULATION("at {node}: {calculation}")
+def is_at_receiver(scene, name, clause):
+    receipts = scene.run.list_transfers(scene.number, "receive")
+    return any(one.receiver == name for one in receipts) and clause(scene)
+
+
+# ---------------------------------------------------------------- what a condition makes the code do
+
+
+def _list_tests(scene, kind, field):
+    """Yield each statement of a kind whose `field` the step evaluates, with the context."""
+    follower = scene.run.follower
+    owners = {id(getattr(n, field)): n for n in follower.syntax if isinstance(n, kind)}
+    for node, context in follower.logs[scene.number].evaluated:
+        if id(node) in owners:
+            yield owners[id(node)], context
+
+
+@DECISION("{test+}, so {effect}")
+def decides_branch(scene, tests, effect):
+    branches = _list_tests(scene, ast.IfStatement | ast.WhileStatement, "condition")
+    return check_all(scene, tests) and any(
+        effect(one, compute(one.condition, context)) for one, context in branches
+    )
+
+
+@DECISION("[then ]there is no {code}[: {formula}][{remark}], so {effect}")
+def is_empty_loop(scene, head, formula, remark, effect):
+    for loop, context in _list_tests(scene, ast.ForStatement, "domain"):
+        if _quotes(loop, head) and effect(loop, False):
+            binder = ast.Binder((loop.name,), loop.domain, loop.where)
+            if not any(bind_all([binder], context)):
+                return check_all(scene, formula, remark)
+    return False
+
+
+def _quotes(syntax, code):
+    return syntax is not None and squeeze(code) in squeeze(syntax.span.text)
+
+
+@EFFECT("<skips|goes on to> [the block with ]{code}")
+def chooses_block(statement, holds, verb, code):
+    is_if = isinstance(statement, ast.IfStatement)
+    yes, no = (statement.then, statement.orelse) if is_if else (statement.body, None)
+    return _quotes(no if holds == (verb == "skips") else yes, code)
+
+
+@EFFECT("enters the `<if|else|while>`", "the <loop> ends")
+def enters(statement, holds, word):
+    is_if = isinstance(statement, ast.IfStatement)
+    return is_if == (word in ("if", "else")) and holds == (word in ("if", "while"))
+
+
+@DECISION(
+    "after {n} ticks of this wait, {code} <can run|is due>[ the block with][ {code}]"
+    "[ if {code} is then true]"
+)
+def has_timeout(scene, ticks, head, verb, body, guard):
+    return any(
+        compute(arm.after, context) == ticks
+        and _quotes(arm, head)
+        and _quotes(arm.body, body or "")
+        and squeeze(guard or "") == squeeze(arm.when.span.text if arm.when else "")
+        and (verb == "is due" or not any(isinstance(n, _BLOCKING) for n in walk(arm.body)))
+        for arm, context in _list_tests(scene, ast.TimeoutArm, "after")
+    )
+
+
+# ---------------------------------------------------------------- faults and events
+
+
+@MARK("{node+} <is|are> <down|down permanently|byzantine|up again>")
+def changes_status(scene, names, _, word):
+    wanted = {"up again": ["up"], "down permanently": ["crashed"], "down": ["down", "crashed"]}
+    nodes = list(map(scene.run.find_node, names))
+    return any(
+        all(state.of(node).status in wanted.get(word, [word]) for node in nodes)
+        for state in scene.run.follower.reached[scene.number]
+    )
+
+
+@MARK("{node+} can still reach every node")
+def are_connected(scene, names):
+    run = scene.run
+    return not any(run.is_cut(one, other, scene.number) for one in names for other in run.nodes)
+
+
+@MARK("the crash erases this step's write to volatile {name+}")
+def erases(scene, names):
+    run = scene.run
+    written = assigned(run.steps[scene.number].action.body)
+    volatile = (v for v in run.system.variables if v.storage is y.Storage.VOLATILE)
+    lost = {v.short_name for v in volatile if v.name in written}
+    return run.stops_a_node(scene.number) and lost.issuperset(names)
+
+
+@MARK("before it can run {code}")
+def prevents(scene, title):
+    """A component's step is named by its instance."""
+    run, number = scene.run, scene.number
+    for step in run.list_moves(number - 1):
+        up = run.find_history("up", find_node(step))
+        is_operation = title.partition(": ")[0] in run.instances
+        if (
+            up
+            and up[number].head == "false"
+            and (is_operation or is_titled(step.action.origin, title))
+        ):
+            return True
+    return False
+
+
+@MARK("emits {value}[ at {node}]")
+def emits(scene, text, name):
+    for event in (one for one in scene.run.events[scene.number] if one.kind == EMIT):
+        node, *fields = map(show, event.types, event.values)
+        is_own = node == (name or scene.run.find_actor(scene.number))
+        if is_own and text == f"{event.text}({', '.join(fields)})".removesuffix("()"):
+            return True
+    return False
