@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
 
 from dsmc.backends.python.machine import PythonMachine
@@ -50,9 +51,8 @@ _SAMPLE, _MOST_CANDIDATES = 400, 3_000
 _MOST_CHOICES = 100_000
 #: The work for one candidate, besides that of its terms and of Z3.
 _CANDIDATE_WORK = 1e-3
-#: An attempt with a budget ends after this share of the remaining time. Work is counted only between
-#: queries, so it also ends after so many seconds for each unit, in case one query does not return.
-_TIME_SHARE, _SECONDS_PER_WORK = 0.25, 10
+#: An attempt with a budget also ends after this share of the remaining time.
+_TIME_SHARE = 0.25
 ONLY_WITHOUT_ERRORS = "proved, but only for runs without a range error"
 
 
@@ -229,15 +229,16 @@ class _Budget(Clock):
 
     def __init__(self, outer: Clock, work: float, spent: float) -> None:
         super().__init__()
-        self._outer, self._most_seconds = outer, _SECONDS_PER_WORK * work
+        self._outer = outer
         self._end = measure_work() + work - spent
 
-    def left(self) -> float:
-        seconds = self._most_seconds
-        if (remaining := self._outer.left()) is not None:
-            seconds = min(seconds, _TIME_SHARE * (self.gone + remaining))
-        seconds -= self.gone
-        if seconds <= 0 or measure_work() >= self._end:
+    def limit_work(self, work: float) -> float:
+        return max(_CANDIDATE_WORK, min(work or math.inf, self._end - measure_work()))
+
+    def left(self) -> float | None:
+        remaining = self._outer.left()
+        seconds = remaining and _TIME_SHARE * (self.gone + remaining) - self.gone
+        if (seconds is not None and seconds <= 0) or measure_work() >= self._end:
             raise GaveUp("the budget of k-induction ran out")
         return seconds
 

@@ -25,14 +25,22 @@ def describe_instance(instance: SmallerInstance) -> list[str]:
     held = [r.name for r in known if r.word == "holds" and not r.vacuity]
     holding = f"{', '.join(held)} {'holds' if len(held) == 1 else 'hold'}"
     is_violated = any(result.word == "violated" for result in known)
-    head = "violated" if is_violated else holding if held else "decided"
+    head = (
+        "violated"
+        if is_violated
+        else holding
+        if held
+        else "decided"
+        if instance.is_decided
+        else "unknown"
+    )
     s = instance.statistics
     size = many(s.states, "state") + (" after reductions" if s.applied else "")
     lines = [f"{head} with {instance.flags}" + (f"  ({size})" if s.states else "")]
     lines += [f"  {r.name} {outcome(r)}" for r in known if r.name not in held]
     if is_violated and held:
         lines.append(f"  {holding}")
-    if not instance.is_decided:
+    if known and not instance.is_decided:
         lines.append("  not every other property was decided")
     return lines
 

@@ -48,6 +48,10 @@ class Clock:
             raise GaveUp(f"the limit of {self._seconds:g} seconds")
         return self._seconds - self.gone
 
+    def limit_work(self, work: float) -> float:
+        """Return the most work for a question that asks for some. Zero stands for any amount."""
+        return work
+
     @property
     def milliseconds(self) -> int:
         """How long a solver may take: when it gives up, no time is left. Raises `GaveUp` if none is now."""
@@ -104,7 +108,7 @@ class Solver:
             self._solver.pop()
 
     def _possible(self, work: float, *assumed: z3.BoolRef) -> bool:
-        units = int(work * RESOURCE_UNITS)
+        units = int(self.clock.limit_work(work) * RESOURCE_UNITS)
         self._solver.set(timeout=self.clock.milliseconds, rlimit=units)
         before = count_resources(self._solver)
         answer = check(self._solver, assumed)

@@ -215,7 +215,7 @@ def test_a_range_error_is_confirmed_without_reordering():
 
 @pytest.mark.parametrize(("proven", "stopped"), [((), True), ((1,), False)])
 def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stopped):
-    plan = plan_searches(replace(QUERY, hunt=True, shorten=False))
+    plan = plan_searches(replace(QUERY, hunt=True))
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     hunted = searched(Cause.ABANDONED, {0: RUN})
     assert not pause(attempt, Snapshot(1, 1.0, 20.0), lambda _: hunted)

@@ -102,8 +102,8 @@ def test_a_search_is_needed_while_a_verdict_depends_on_it(fields, waiting, gaine
     assert find_stop(replace(QUERY, **fields), frozenset(waiting), gained) == stop
 
 
-def take_one_turn(query, gain):
-    scheduler = Scheduler(query, [DirectTask(Kind.REPLAY, lambda _: "a", lambda *_: gain)])
+def take_one_turn(query, gain, kind=Kind.HUNTS):
+    scheduler = Scheduler(query, [DirectTask(kind, lambda _: "a", lambda *_: gain)])
     return scheduler, follow(scheduler.advise(ATTEMPT, GROWING), None)
 
 
@@ -114,6 +114,10 @@ def test_the_search_gets_less_work_to_shorten_a_witness(witnesses, work):
     )
     later = [replace(GROWING, work=GROWING.work + more) for more in (work - 0.1, work)]
     assert [follow(scheduler.advise(ATTEMPT, now), None) for now in later] == [False, True]
+
+
+def test_the_runs_of_a_smaller_instance_end_the_search_at_once():
+    assert take_one_turn(QUERY, Gain(make_runs(0, 1)), Kind.REPLAY)[1]
 
 
 @pytest.mark.parametrize("temporal", [frozenset(), frozenset({3})])

@@ -293,7 +293,8 @@ def test_the_flags_work_when_pasted(spec):
     for instance in report["smaller_instances"]:
         output = run(path, *FLAGS, *shlex.split(instance["flags"]), "--json")
         (pasted,) = json.loads(output.stdout)
-        assert (output.exit_code, pasted["statistics"]["states"]) == (0, instance["states"])
+        assert output.exit_code == (0 if instance["decided"] else 3)
+        assert pasted["statistics"]["states"] == instance["states"]
     assert "crash" in report["explosion"]["faults"]
 
 

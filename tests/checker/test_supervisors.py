@@ -79,6 +79,16 @@ def test_hunts_take_turns_and_leave_expected_lengths_alone():
     }
 
 
+def test_each_round_repeats_the_hunts_that_a_checkpoint_may_have_saved():
+    hunts, scheduler = [], Scheduler(QUERY, [hunter := BugHunter(QUERY)])
+    for _ in range(2):
+        hunter.begin_round()
+        follow(
+            scheduler.advise(ATTEMPT, Snapshot(1, 1.0, 99)), lambda r: hunts.append(r) or NOTHING
+        )
+    assert [(one.reason, one.seed, one.work) for one in hunts] == [(Reason.RANDOM, 0, 1.5)] * 2
+
+
 def test_a_search_goes_on_until_every_property_has_a_trace():
     found = NOTHING.add(record_runs({0: Run((1,))}))
     assert supervise(QUERY, found, 50)[1] is None
@@ -195,7 +205,7 @@ def test_hunts_use_monitors_and_confirm_their_alarms(spec, writes, word):
 @pytest.mark.usefixtures("impatient")
 def test_holding_with_fewer_faults_is_not_holding(spec, monkeypatch):
     def interrupt_after_hunts(self, pause):
-        if self._exhausted[Reason.FEWER_FAULTS]:
+        if Reason.FEWER_FAULTS in self._exhausted:
             raise KeyboardInterrupt
         return list_options(self, pause)
 

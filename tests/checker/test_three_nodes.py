@@ -5,13 +5,16 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, Reductions, check, load
 from dsmc.checker.known import KnownResults
+from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.smaller.confirming import ConfirmedRuns
 from dsmc.checker.smaller.dimensions import list_dimensions, lower_values
 from dsmc.checker.smaller.trials import Trials
 from dsmc.cli import main
 from dsmc.frontend.variants import derive
+from dsmc.reports.smaller import describe_instance
+from tests.support.hunts import run_at_once
 
 ELECTION = (Path(__file__).parents[1] / "data" / "quorums" / "election.dsm").read_text()
 BODY = "{ var n: 0..TOP = 0; action go when n < TOP { n += 1 } }"
@@ -105,3 +108,28 @@ def test_durations_keep_their_ratios(spec):
     rounds, time = list_dimensions(job)
     assert (rounds.name, time.name) == ("ROUNDS", "BEAT with the other durations")
     assert lower_values(job, [(time, 2)]).constants == ("BEAT=2", "LEASE=8", "SLACK=4")
+
+
+@pytest.mark.slow
+def test_undecided_three_nodes_are_reported_and_leave_work_for_other_instances(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.checker.smaller.schedule._FINAL_WORK", 0.3)
+    text = f"const X = 5\nconst TOP = 60\nrole A[X] {BODY}\ninvariant low {{ sum(a.n for a in A) < 999 }}"
+    report = check(*load(spec(text)), Options(limits=Limits(2_000)))
+    *others, three = report.smaller
+    assert describe_instance(three)[0].startswith("unknown with -D X=3")
+    assert others[0].is_decided
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("quiescence", [True, False])
+def test_a_lasso_from_three_nodes_ends_the_search(spec, monkeypatch, quiescence):
+    run_at_once(monkeypatch, Kind.THREE_NODES)
+    text = """const X = 9
+        role A[X] { var n: 0..9 = 0; fair action go when n < 9 { n += 1 } }
+        eventually odd { sum(a.n for a in A) == 99 }"""
+    reductions = Reductions(after=100, symmetry=False, quiescence=quiescence)
+    report = check(
+        *load(spec(text)), Options(limits=Limits(500_000), reductions=reductions, minimise=False)
+    )
+    assert (report.result("odd").word, report.result("odd").steps) == ("violated", 81)
+    assert report.most_states < 400_000

@@ -7,13 +7,7 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan import totals
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Budget,
-    Plan,
-    Query,
-    Reason,
-)
+from dsmc.checker.plan.requests import Attempt, Budget, Plan, Query, Reason
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause

@@ -9,10 +9,7 @@ from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger, record_static_proofs
 from dsmc.checker.plan import schedule, totals
 from dsmc.checker.plan.analyses import OrderFinder, Reanalyser, SaturationFinder
-from dsmc.checker.plan.attempts import (
-    CUT_SHORT,
-    search,
-)
+from dsmc.checker.plan.attempts import CUT_SHORT, search
 from dsmc.checker.plan.requests import (
     Attempt,
     Budget,

@@ -23,32 +23,35 @@ class BugHunter:
     kind = Kind.HUNTS
 
     def __init__(self, query: Query) -> None:
-        self._query = query
-        faults = (Reason.NO_FAULTS, Reason.FEWER_FAULTS)[: query.most_faults]
-        self._methods = itertools.cycle((Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM, *faults))
-        #: For each method, the properties for which it has tried everything.
-        self._exhausted = defaultdict[Reason, frozenset[int]](frozenset)
+        self._query, self._round = query, 0
+        self.begin_round()
 
-    def list_options(self, pause: Pause) -> Iterator[Kind]:
-        """See `Task`. Its methods are one option, so that each turn has a new seed."""
+    def begin_round(self) -> None:
+        """Start again with the first method and the smallest turn, for another reduced system."""
+        faults = (Reason.NO_FAULTS, Reason.FEWER_FAULTS)[: self._query.most_faults]
+        self._methods = itertools.cycle((Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM, *faults))
+        self._exhausted: set[Reason] = set()
+        self._round += 1
+
+    def list_options(self, pause: Pause) -> Iterator[int]:
+        """See `Task`. All methods of a round are one option, so that each turn has a new seed."""
         config = self._query.config
         may_hunt = self._query.hunt and config.engine != "python" and not config.depth_first
         if may_hunt and self._list_targets(pause):
-            yield self.kind
+            yield self._round
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
         """See `Task`. Only random runs are not trapped by a channel that grows without bound."""
         targets, part = self._list_targets(pause), pause.attempt.part
-        methods = (m for m in self._methods if m is Reason.RANDOM or targets - self._exhausted[m])
-        method = (
-            Reason.RANDOM if pause.attempt.reason is Reason.UNBOUNDED_CHANNEL else next(methods)
-        )
+        methods = (m for m in self._methods if m is Reason.RANDOM or m not in self._exhausted)
+        is_endless = pause.attempt.reason is Reason.UNBOUNDED_CHANNEL
+        method = Reason.RANDOM if is_endless else next(methods)
         result: Outcome = yield Hunt(method, targets, turn.work, turn.number, part)
         runs = result.ledger.select(result.ledger.runs.keys() & targets)
         if any(d.kind is DoubtKind.ALARM or d.kind.is_defect for d in result.doubts):
             return Gain(runs, doubts=result.doubts, restarts=True)
         if result.statistics.cause is not Cause.ABANDONED and not result.ledger.runs:
-            self._exhausted[method] |= targets
+            self._exhausted.add(method)
         return Gain(runs)
 
     def _list_targets(self, pause: Pause) -> frozenset[int]:
@@ -56,15 +59,15 @@ class BugHunter:
 
 
 class FirstHunter(BugHunter):
-    """Takes random runs, but only when a `proof` is about to be tried."""
+    """Takes one turn, of random runs, just before that of the `proof`."""
 
     kind = Kind.FIRST_HUNT
 
     def __init__(self, query: Query, proof: Task) -> None:
         super().__init__(query)
-        self._proof, self._methods = proof, itertools.cycle((Reason.RANDOM,))
+        self._proof = proof
 
-    def list_options(self, pause: Pause) -> Iterator[Kind]:
+    def list_options(self, pause: Pause) -> Iterator[int]:
         """See `Task`."""
         if any(self._proof.list_options(pause)):
             yield from super().list_options(pause)

@@ -8,11 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan import totals
-from dsmc.checker.plan.attempts import (
-    CUT_SHORT,
-    is_over_budget,
-    search_with_tasks,
-)
+from dsmc.checker.plan.attempts import CUT_SHORT, is_over_budget, search_with_tasks
 from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.requests import (
     BRIEF_SEARCH,

@@ -7,10 +7,7 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.plan import schedule, totals
-from dsmc.checker.plan.attempts import (
-    is_over_budget,
-    search_with_tasks,
-)
+from dsmc.checker.plan.attempts import is_over_budget, search_with_tasks
 from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.escalation import Escalation, list_settled
 from dsmc.checker.plan.hunts import LAST_HUNTS, BugHunter, FirstHunter
@@ -107,10 +104,9 @@ class _ReducedSearches:
 
     def _search(self, query: Query) -> Steps[Round]:
         """Escalate through the reductions, and audit what they prove."""
-        watched, scheduler = (
-            replace(query, supervisors=(*query.supervisors, self._slow)),
-            self._scheduler,
-        )
+        scheduler = self._scheduler
+        self._hunter.begin_round()
+        watched = replace(query, supervisors=(*query.supervisors, self._slow))
         escalation = Escalation(watched, scheduler, self._tasks)
         last = yield from escalation.plan()
         found, self._preparation = last.found, max(self._preparation, escalation.preparation)

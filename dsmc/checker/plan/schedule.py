@@ -7,8 +7,14 @@ pause, the scheduler (see `side_work`) goes down the table in `list_shares`, and
 2. the task has something to try for a property that is still undecided; and
 3. the turn can be paid for (see `Funding`).
 
+For example, the first turn of `HUNTS` costs 1.5, and one task may spend 12% of the forecast. So it comes once
+the search is expected to take 12.5: after about 6 if its levels grow, and after 12.5 if they shrink.
+
 All amounts are counted work, of which a unit takes about a second (see `base.work`). So the schedule is the
 same under any load, unless there is a time limit. `python -m bench.baseline` shows what a change costs.
+
+After each turn, `side_work.find_stop` says whether the search is still needed. If a search gives up, hunts
+(see `safety` and `symbolic`) and smaller instances (`smaller.schedule`) get some last turns.
 
 Two races are no side work, because either party can decide everything: that of the explicit engines with
 the symbolic one (`race`), and that of Python with C within the latter (`search.handles.turns`).
@@ -24,8 +30,10 @@ from dsmc.reduce.plan import Reductions
 
 #: The budget is this share of the work that a search is expected to take. One task may use a part of it.
 BUDGET, MOST_FOR_ONE = 0.2, 0.6
-#: Pauses may take this share of a time limit, but each task may exceed that for its first units of work.
+#: The budget ends once pauses have taken this share of a time limit, except for each task's first units.
 TIME_SHARE, FIRST_WORK = 1 / 3, 4.0
+#: Under a shorter time limit, the turns outside the budget shrink in proportion.
+FULL_SECONDS = 54.0
 #: If each level is this much larger than the last, a search is expected to take this many times its work.
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: Levels can grow fast until shortly before the end, so that factor rises only by one for this much work.
@@ -84,13 +92,17 @@ class Funding(enum.Enum):
 
 
 class Start(NamedTuple):
-    """A point in a search, given by lower bounds on the fields of its `Snapshot` and on two estimates."""
+    """A point in a search, given by lower bounds."""
 
+    #: The size of the current level, relative to the one before.
     growth: float = 0
+    #: The work of this search, and of all searches for the same query.
     own_work: float = 0
     work: float = 0
     states: int = 0
+    #: The share of the time limit that has passed.
     time_used: float = 0
+    #: The work that the search is expected to take in all.
     forecast: float = 0
     work_per_state: float = 0
 
@@ -147,12 +159,17 @@ HOPELESS = (
 
 def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     """Return the table. If one violation would end the check, it `is_urgent`, and hunts come first."""
-    hunting = Advance(1, 16) if is_urgent else Advance()
-    cutting = hunting if is_urgent else Advance(2, 2)
-    at_once, soon, after_hunts = (Start(),), (Start(work=3),), (Start(work=hunting.most),)
+    at_once, soon = (Start(),), (Start(work=3),)
+    # Urgent hunts get as much work as the search, and other ways to a verdict wait for them.
+    hunting = Advance(share=1, most=16) if is_urgent else Advance()
+    cutting = hunting if is_urgent else Advance(share=2, most=2)
+    after_hunts = (Start(work=hunting.most),)
     proving = tuple(start._replace(work=50) for start in HOPELESS) if is_urgent else HOPELESS
+    # An unknown result is likely: the search still grows after long, or after half of its time.
     late = (Start(growth=1, work=20), Start(growth=1, work=2, time_used=0.5))
+    # The solver needs long for each state.
     slow = (*soon, Start(work=0.5, work_per_state=0.01))
+    # The search will take longer than an analysis. A user can set the thresholds in `allowed`.
     long = (Start(states=REANALYSIS_STATES, forecast=allowed.sorting),)
     repeating = (Start(states=allowed.saturating, forecast=allowed.sorting),)
     large = (
@@ -162,7 +179,7 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     )
     return {
         #                            during           starts       funding         first, factor, advance
-        Kind.THREE_NODES:      Share(Search.ANY,      HOPELESS,    Funding.EXTRA,  8),
+        Kind.THREE_NODES:      Share(~Search.FIRST,   HOPELESS,    Funding.EXTRA,  8),
         Kind.SMALLER:          Share(Search.ANY,      late,        Funding.SAVED,  2.5, 1.2, Advance(2, 2.5)),
         Kind.REPLAY:           Share(Search.ANY,      at_once,     Funding.EXTRA,  0),
         Kind.FIRST_HUNT:       Share(Search.EXPLICIT, proving,     Funding.EXTRA,  0.5),

@@ -14,23 +14,11 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.attempts import (
-    search_with_tasks,
-)
+from dsmc.checker.plan.attempts import search_with_tasks
 from dsmc.checker.plan.escalation import list_settled
-from dsmc.checker.plan.liveness import (
-    check_liveness,
-    check_separately,
-)
+from dsmc.checker.plan.liveness import check_liveness, check_separately
 from dsmc.checker.plan.race import race
-from dsmc.checker.plan.requests import (
-    Hunt,
-    Plan,
-    Preparation,
-    Prepared,
-    Query,
-    Reason,
-)
+from dsmc.checker.plan.requests import Hunt, Plan, Preparation, Prepared, Query, Reason
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.side_work import Scheduler, Task
 from dsmc.checker.plan.symbolic import check_symbolically

@@ -106,6 +106,8 @@ class Scheduler:
         #: The work of the searches, and that which was charged to the budget.
         self.searched = self._charged = 0.0
         self.ledger = self._transferred = Ledger()
+        #: The properties whose runs were hunted, and may be much longer than necessary.
+        self._hunted: frozenset[int] = frozenset()
         self._doubts: list[Doubt] = []
         self._shortening = Shortening(query)
 
@@ -136,9 +138,12 @@ class Scheduler:
                     return True
         if self._is_needed(waiting):
             return False
-        runs = self.ledger.with_run & (attempt.properties - hit)
-        is_enough = not query.stop_at_any.isdisjoint(runs | self._transferred.with_run)
-        return is_enough or not (runs and attempt.traces) or self._shortening.is_over(runs, now)
+        if query.stop_at_any & (self.ledger.with_run | self._transferred.with_run):
+            return True
+        long = self._hunted & (attempt.properties - hit)
+        return not (long and attempt.traces and query.shorten) or self._shortening.is_over(
+            long, now
+        )
 
     def _is_needed(self, waiting: frozenset[int]) -> bool:
         """The plan cannot go on from transferred evidence, so that must also decide liveness."""
@@ -149,11 +154,13 @@ class Scheduler:
     def _offer_turn(self, task: Task, share: Share, pause: Pause, now: Snapshot) -> Advice:
         """Run a task if it is due. Return whether the search must begin again."""
         applies = schedule.classify_search(pause.attempt) in share.during
-        turn = self._plan_turn(task, pause) if applies else None
+        turn = self._plan_turn(task, share, pause) if applies else None
         if turn is None or not share.is_due(now, turn.work, self.given[task], self._charged):
             return False
         if share.funding is Funding.EXTRA:
-            turn = turn._replace(work=min(turn.work, schedule.TIME_SHARE * now.seconds_allowed))
+            turn = turn._replace(
+                work=turn.work * min(1, now.seconds_allowed / schedule.FULL_SECONDS)
+            )
         gain = yield from self._run_turn(task, pause, turn)
         if share.funding is not Funding.EXTRA:
             self._charged += turn.work if gain.work is None else gain.work
@@ -168,9 +175,10 @@ class Scheduler:
         most: float = math.inf,
     ) -> Steps[None]:
         """Give a task some turns, each of at `most` some work, after a search has given up."""
+        share = schedule.list_shares(self._query.reductions, is_urgent=False)[task.kind]
         while turns and self._query.stop_at_any.isdisjoint(self.ledger.runs):
             pause = Pause(attempt, frozenset(), found.ledger.decided | self.ledger.decided)
-            turn, turns = self._plan_turn(task, pause), turns - 1
+            turn, turns = self._plan_turn(task, share, pause), turns - 1
             if (
                 not turn
                 or turn.work > most
@@ -178,10 +186,9 @@ class Scheduler:
             ):
                 return
 
-    def _plan_turn(self, task: Task, pause: Pause) -> Turn | None:
+    def _plan_turn(self, task: Task, share: Share, pause: Pause) -> Turn | None:
         """Return the next turn of a task, or None if it has nothing to try."""
         option = min(task.list_options(pause), key=lambda o: self._turns[task, o], default=None)
-        share = schedule.list_shares(self._query.reductions, is_urgent=False)[task.kind]
         number = self._turns[task, option]
         work = share.size_turn(number, self.given[task])
         return None if option is None else Turn(option, work, number)
@@ -191,6 +198,8 @@ class Scheduler:
         self._turns[task, turn.option] += 1
         self.given[task] += turn.work
         self.ledger += gain.ledger
+        if task.kind is not Kind.REPLAY:
+            self._hunted |= gain.ledger.with_run
         self._transferred = Ledger({**self._transferred.entries, **gain.transferred.entries})
         self._doubts += gain.doubts
         return gain

@@ -8,21 +8,10 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan import totals
-from dsmc.checker.plan.attempts import (
-    PYTHON_STATES,
-    search_with_tasks,
-)
+from dsmc.checker.plan.attempts import PYTHON_STATES, search_with_tasks
 from dsmc.checker.plan.hunts import WideHunter
-from dsmc.checker.plan.liveness import (
-    announce_safety,
-    reduce_liveness,
-)
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Plan,
-    Query,
-    Reason,
-)
+from dsmc.checker.plan.liveness import announce_safety, reduce_liveness
+from dsmc.checker.plan.requests import Attempt, Plan, Query, Reason
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import Scheduler, Task

@@ -11,14 +11,9 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search
-from dsmc.checker.ledger import (
-    Ledger,
-)
+from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Report
-from dsmc.checker.plan.requests import (
-    Query,
-    Reason,
-)
+from dsmc.checker.plan.requests import Query, Reason
 from dsmc.checker.plan.side_work import Task
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.costs import estimate_setup
@@ -26,13 +21,7 @@ from dsmc.checker.verdicts import Evidence
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import (
-    INTERRUPTED,
-    Cause,
-    Stop,
-    cause_of,
-    raise_stop,
-)
+from dsmc.engine.stop import INTERRUPTED, Cause, Stop, cause_of, raise_stop
 from dsmc.engine.time_left import TimeLeft
 
 if TYPE_CHECKING:

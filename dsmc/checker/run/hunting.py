@@ -9,24 +9,14 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.checker.findings import Outcome, skip_search
-from dsmc.checker.ledger import (
-    record_runs,
-    record_stop,
-)
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Hunt,
-    Query,
-    Reason,
-)
+from dsmc.checker.ledger import record_runs, record_stop
+from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import Context
 from dsmc.checker.run.hunts import choose_hunted, minimise_runs, restrict_faults
 from dsmc.checker.run.searching import Searcher
 from dsmc.engine.doubts import Doubt, DoubtKind
-from dsmc.engine.stop import (
-    catch_stop,
-)
+from dsmc.engine.stop import catch_stop
 
 
 class Hunter:

@@ -68,11 +68,8 @@ class Pauses:
         return any(map(self._pause, milestones))
 
     def _pause(self, now: Progress) -> bool:
-        attempt, level, has_levels = (
-            self._attempt,
-            self._level,
-            not self._attempt.config.depth_first,
-        )
+        attempt, level = self._attempt, self._level
+        has_levels = not attempt.config.depth_first
         if has_levels and not now.frontier and not self._context.query.width:
             return False  # it is about to end; with wide choices, even the last level can take long
         if has_levels and now.frontier and now.depth > level.depth:

@@ -10,30 +10,16 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
 from dsmc.checker.findings import Outcome, skip_search, summarise
-from dsmc.checker.ledger import (
-    record_runs,
-    record_search,
-    record_temporal,
-)
+from dsmc.checker.ledger import record_runs, record_search, record_temporal
 from dsmc.checker.plan.placement import find_obstacle, note_obstacle
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Query,
-    Reason,
-)
+from dsmc.checker.plan.requests import Attempt, Query, Reason
 from dsmc.checker.run.context import Context, Cost, RunState, measure_cost
 from dsmc.checker.run.hunts import run_randomly
 from dsmc.checker.run.pauses import Pauses, ends_at_milestone, is_supervised
 from dsmc.engine.doubts import DoubtKind, ReductionError
 from dsmc.engine.outcome import Engine, Limits, Statistics
 from dsmc.engine.progress import Progress, Watcher
-from dsmc.engine.stop import (
-    RESUMABLE,
-    Abandoned,
-    Cause,
-    Stop,
-    catch_stop,
-)
+from dsmc.engine.stop import RESUMABLE, Abandoned, Cause, Stop, catch_stop
 from dsmc.search.api import open_space
 from dsmc.search.loop import explore
 from dsmc.search.result import Exhausted

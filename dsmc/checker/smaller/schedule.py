@@ -53,7 +53,9 @@ class Schedule:
         self._job, self._options, self._runner = job, options, runner
         self._known, self._announce = known, announce
         self._trials: Trials | None = None
-        self._allowance, self._has_tried_three = 0.0, False
+        #: The work that the instances were given. That of three nodes is extra, once they were tried.
+        self._allowance = 0.0
+        self._extra: float | None = None
         self._has_ended = False
         # An exhaustive or unreduced search is left alone, as by hunts. A resumed one would repeat the
         # instances of every earlier run before it made progress.
@@ -72,22 +74,28 @@ class Schedule:
         three = [Kind.THREE_NODES]
         return [
             DirectTask(
-                Kind.THREE_NODES, lambda _: [] if self._has_tried_three else three, self._try_three
+                Kind.THREE_NODES, lambda _: three if self._extra is None else [], self._try_three
             ),
             DirectTask(Kind.SMALLER, lambda _: [Kind.SMALLER], self._proceed),
             DirectTask(Kind.REPLAY, replay, lambda pause, _: Gain(record_runs(replay(pause)))),
         ]
 
     def _try_three(self, pause: Pause, turn: Turn) -> Gain:
-        self._has_tried_three = True
-        self._runner.notice(self._load().try_three_nodes(turn.work, self._runner.seconds_left))
+        self._check_three_nodes(turn.work, self._runner.seconds_left)
         return Gain()
+
+    def _check_three_nodes(self, work: float, seconds_left: Callable[[], float | None]) -> None:
+        trials = self._load()
+        before = trials.spent
+        self._runner.notice(trials.try_three_nodes(work, seconds_left))
+        self._extra = trials.spent - before
 
     def _proceed(self, pause: Pause, turn: Turn) -> Gain:
         """What a turn leaves unused is saved for a larger instance."""
         trials = self._load()
         self._allowance, before = self._allowance + turn.work, trials.spent
-        self._runner.notice(trials.proceed(self._allowance, self._runner.seconds_left))
+        allowance = self._allowance + (self._extra or 0)
+        self._runner.notice(trials.proceed(allowance, self._runner.seconds_left))
         return Gain(work=trials.spent - before)
 
     def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
@@ -118,13 +126,16 @@ class Schedule:
         late = max(_LATE_SECONDS, 0 if runner.interrupted else _LATE_SHARE * (limits.seconds or 0))
         is_late = runner.interrupted or (left is not None and left < late)
         seconds = late if is_late else left and max(late, left / 2)
-        allowance = max(self._allowance, _FINAL_WORK)
         with catch_stop(runner.notice), enforce_instead(seconds, limits.memory):
             for result in list_decided():
                 self._known.add(result)
             trials = self._load()
-            trials.has_own_time = True
-            runner.notice(trials.proceed(allowance, TimeLeft(seconds), needs_one=is_late))
+            trials.has_own_time, seconds_left = True, TimeLeft(seconds)
+            if self._extra is None and not is_late:
+                self._check_three_nodes(_FINAL_WORK, seconds_left)
+                runner.raise_if_stopped()
+            allowance = max(self._allowance, _FINAL_WORK) + (self._extra or 0)
+            runner.notice(trials.proceed(allowance, seconds_left, needs_one=is_late))
 
     def _seek_runs(self, names: list[str]) -> None:
         """Look for runs that the symbolic engine cannot find, in instances that can be enumerated."""

@@ -125,7 +125,8 @@ class Trials:
         """In a hurry, three nodes might take all the time, and leave no instance to report."""
         kept = {n: self._top[n] for n, one in enumerate(self._dimensions) if one.is_threshold}
         for point in self._three_nodes:
-            size = self._sizes.get(point) if is_hurried else (yield point, FIRST_WORK)
+            is_skipped = is_hurried or (point in self._tried)
+            size = self._sizes.get(point) if is_skipped else (yield point, FIRST_WORK)
             if size and size.is_finished:
                 kept |= {n: low for n, low in enumerate(point[:-1]) if low < self._top[n]}
         faults = [n for n, one in enumerate(self._dimensions) if one.fault]
@@ -166,6 +167,11 @@ class Trials:
         rest = (d for d in self._dimensions if not (d.name in largest or d.is_threshold or d.fault))
         decided = {r.name for r in report.results if r.verdict is not Verdict.UNKNOWN}
         shown = review.select_instances(self._instances, names)
+        # What holds in the others says little if three nodes were left undecided.
+        for point in self._three_nodes[:1] if shown else ():
+            three = self._instances.get(point)
+            if three and three.statistics.stopped and not three.is_decided and three not in shown:
+                shown.append(three)
         return replace(
             report,
             smaller=tuple(review.omit_decided(one, decided) for one in shown),

@@ -65,10 +65,8 @@ class SideChecks:
         query, cause = self._query, found.statistics.cause
         undecided = query.wanted - query.probes - found.ledger.decided
         while cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
-            groups, is_enough = (
-                self._list_groups(undecided),
-                query.stop_at_any & self._ledger.with_run,
-            )
+            groups = self._list_groups(undecided)
+            is_enough = query.stop_at_any & self._ledger.with_run
             if is_enough or not groups or self._check_alone(groups[0], math.inf).is_interrupted:
                 break
         if cause is Cause.ABANDONED:
