@@ -32,7 +32,7 @@ def main() -> None:
             continue
         now = written[case.name] = measure_row(case, args.limit)
         before = recorded.work if recorded else None
-        print(f"{case.name}: {before or '-'} -> {now.work or '-'}  {now.technique}", flush=True)
+        print(f"{case.name}: {before} -> {now.work}  {now.technique}", flush=True)
         if args.record:
             write_records(args.output, written)
         if recorded and (regression := find_regression(recorded, now)):
