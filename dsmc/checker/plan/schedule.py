@@ -109,7 +109,7 @@ class Start(NamedTuple):
     def is_reached(self, now: Snapshot) -> bool:
         """Return whether a search meets all the bounds."""
         counted = (now.growth, now.own_work, now.work, now.states, now.time_used)
-        derived = (forecast(now), now.work / max(1, now.states))
+        derived = (forecast(now), now.own_work / max(1, now.states))
         return all(value >= least for value, least in zip(counted + derived, self, strict=True))
 
 
@@ -167,8 +167,8 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     proving = tuple(start._replace(work=50) for start in HOPELESS) if is_urgent else HOPELESS
     # An unknown result is likely: the search still grows after long, or after half of its time.
     late = (Start(growth=1, work=20), Start(growth=1, work=2, time_used=0.5))
-    # The solver needs long for each state.
-    slow = (*soon, Start(work=0.5, work_per_state=0.01))
+    # A symbolic search is not about to end, or the solver needs long for each state.
+    slow = (Start(work=3, growth=1), Start(work=6), Start(work=0.5, work_per_state=0.01))
     # The search will take longer than an analysis. A user can set the thresholds in `allowed`.
     long = (Start(states=REANALYSIS_STATES, forecast=allowed.sorting),)
     repeating = (Start(states=allowed.saturating, forecast=allowed.sorting),)
