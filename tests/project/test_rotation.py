@@ -86,7 +86,7 @@ def test_a_shallow_clone_rotates_too(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("required", "other", "count"), [(0, 0, 1), (2000, 1000, 1), (2000, 1001, 2), (9000, 6000, 10)]
+    ("required", "other", "count"), [(0, 0, 1), (900, 1000, 1), (900, 1001, 2), (9000, 6000, 10)]
 )
 def test_there_are_as_many_shares_as_the_budget_needs(required, other, count):
     assert rotation.count_shares(required, other) == count

@@ -6,7 +6,7 @@ code that few others do, as the tests written for that code do. The nearest test
 highest score for each second that they take.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from itertools import accumulate
 
 #: The recorded CPU seconds after which `make test-changed` stops.
@@ -15,20 +15,21 @@ BUDGET = 600.0
 
 def rank_tests(recorded, effects, paths):
     """Return the affected tests, nearest first. `effects` has a set of tests for each changed part."""
-    scores = Counter()
+    scores = defaultdict(float)
     for bits in effects:
         _divide(1, recorded.list_tests(bits), scores)
     affected = list(scores)
     for path in paths:
         functions = [bits for name, bits in recorded.reach.items() if name.startswith(f"{path}::")]
-        for bits in functions:
-            _divide(1 / len(functions), recorded.list_tests(bits), scores)
+        for bits, count in Counter(functions).items():
+            _divide(count / len(functions), recorded.list_tests(bits), scores)
     return sorted(affected, key=lambda test: (-scores[test] / recorded.tests[test].seconds, test))
 
 
 def _divide(points, tests, scores):
+    share = points / max(1, len(tests))
     for test in tests:
-        scores[test] += points / len(tests)
+        scores[test] += share
 
 
 def take_within_budget(recorded, tests):

@@ -4,7 +4,8 @@ import math
 import zlib
 
 #: The recorded CPU seconds that `make test-ci` may spend, apart from tests that the map does not know.
-BUDGET = 3_000.0
+#: It leaves room for a machine that is half as fast as the one that recorded the map.
+BUDGET = 1_900.0
 #: A share may always take this long, so that the rotation stays short if the required tests grow.
 _SMALLEST_SHARE = 600.0
 
