@@ -84,7 +84,7 @@ MECHANISMS = (
         "scaling a run up",
         {"dsmc.checker.smaller.confirming.scale_up": lambda *_: None},
         _RAFT,
-        states=100_000,
+        states=150_000,
     ),
     Mechanism(
         "smaller instances", {"dsmc.checker.api.Schedule": lambda *_: None}, _MUTEX, states=500_000

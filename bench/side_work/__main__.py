@@ -45,7 +45,7 @@ def render_row(mechanism: Mechanism, seconds: float, enabled: Run, disabled: Run
     runs = enabled, disabled
     return [
         mechanism.name,
-        f"{mechanism.case.name}: {mechanism.case.describe_size()}",
+        f"{mechanism.case.name}: {mechanism.case.describe_size()}".removesuffix(": "),
         f"{mechanism.states:,} states" if mechanism.states else f"{seconds:g} s",
         *(run.verdicts for run in runs),
         *(f"{run.states:,}" for run in runs),
@@ -57,7 +57,7 @@ def render_row(mechanism: Mechanism, seconds: float, enabled: Run, disabled: Run
 def main() -> None:
     """Write the table, and fail on a wrong verdict or a row without a gain."""
     parser = page_parser("bench.side_work", "Disable one kind of side work at a time.")
-    parser.add_argument("--limit", type=float, default=30, help="the time limit, in seconds")
+    parser.add_argument("--limit", type=float, default=20, help="the time limit, in seconds")
     wanted = parser.parse_args()
     mechanisms = [one for one in MECHANISMS if wanted.only.search(one.name)]
     if not mechanisms:

@@ -8,6 +8,7 @@ import pytest
 
 from dsmc import Limits, Options, Overrides, check, load
 from dsmc.base.frozen import replace
+from dsmc.base.limits import poll
 from dsmc.checker.run.incidents import STRICT
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
@@ -37,6 +38,18 @@ def test_the_proof_ends_the_search(spec):
     assert f"exclusive  holds ({NOTE}" in click.unstyle(report_text(report))
     assert list_proofs(report) == ["proved exclusive, no_range_error"]
     assert (report.statistics.complete, report.statistics.stopped) == (False, "")
+
+
+def test_a_proof_leaves_time_for_the_search(spec, monkeypatch):
+    def never_finish(*_):
+        while True:
+            poll()
+
+    monkeypatch.setattr("dsmc.checker.run.runner.PROOF_TIME_SHARE", 1e-5)
+    monkeypatch.setattr("dsmc.checker.run.invariants.run_proof", never_finish)
+    report = check_text(spec, LOCK, replace(REDUCED, limits=Limits(seconds=600)))
+    assert list_proofs(report) == ["not proved within its share of the time"]
+    assert report.result("exclusive").word == "holds"
 
 
 def test_the_search_goes_on_for_what_is_not_proved(spec):

@@ -9,12 +9,12 @@ from unittest import mock
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import Kind, Start
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task, enter_workspace
 from tests.support import oracle
-from tests.support.hunts import run_at_once
+from tests.support.hunts import edit_share
 
 #: Small specs need few samples, and with few the learner guesses more wrong lemmas.
 _FIRST_STEPS, _AUDIT_STEPS = 1_000, 1_000
@@ -38,7 +38,10 @@ def prove_at_once():
         mock.patch("dsmc.engine.progress._LEAST", 2),
         pytest.MonkeyPatch.context() as patch,
     ):
-        run_at_once(patch, Kind.PROOF, first=WORK)
+        patch.setattr("dsmc.checker.plan.schedule.HOPELESS", (Start(),))
+        edit_share(patch, Kind.PROOF, first=WORK)
+        for other in (Kind.THREE_NODES, Kind.FIRST_HUNT):
+            edit_share(patch, other, starts=())
         yield
 
 

@@ -33,7 +33,9 @@ BUDGET, MOST_FOR_ONE = 0.2, 0.6
 #: The budget ends once pauses have taken this share of a time limit, except for each task's first units.
 TIME_SHARE, FIRST_WORK = 1 / 3, 4.0
 #: Under a shorter time limit, the turns outside the budget shrink in proportion.
-FULL_SECONDS = 54.0
+FULL_SECONDS = 48.0
+#: A failing proof is slow for its counted work, so it also ends after this share of the remaining time.
+PROOF_TIME_SHARE = 0.7
 #: If each level is this much larger than the last, a search is expected to take this many times its work.
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: Levels can grow fast until shortly before the end, so that factor rises only by one for this much work.
@@ -183,7 +185,7 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
         Kind.SMALLER:          Share(Search.ANY,      late,        Funding.SAVED,  2.5, 1.2, Advance(2, 2.5)),
         Kind.REPLAY:           Share(Search.ANY,      at_once,     Funding.EXTRA,  0),
         Kind.FIRST_HUNT:       Share(Search.EXPLICIT, proving,     Funding.EXTRA,  0.5),
-        Kind.PROOF:            Share(Search.EXPLICIT, proving,     Funding.EXTRA,  18),
+        Kind.PROOF:            Share(Search.EXPLICIT, proving,     Funding.EXTRA,  16),
         Kind.HUNTS:            Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.2, hunting),
         Kind.VARIANT_HUNTS:    Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.5, hunting),
         Kind.FEWER_PROPERTIES: Share(Search.EXPLICIT, after_hunts, Funding.SAVED,  4, 3),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from typing import TypeAlias
 
 from dsmc.base.frozen import replace
@@ -41,7 +41,7 @@ def hide_time_limit(found: SmallerInstance) -> SmallerInstance:
 
     results = tuple(replace(result, note=reword(result.note)) for result in found.results)
     statistics = replace(found.statistics, stopped=reword(found.statistics.stopped))
-    return replace(found, results=results, statistics=statistics)
+    return SmallerInstance(found.flags, found.job, results, statistics)
 
 
 def retract_artefacts(
@@ -64,12 +64,16 @@ def retract_artefacts(
         Result(r.prop, Verdict.UNKNOWN, note=notes[r.name]) if r.name in notes else r
         for r in found.results
     )
-    return replace(found, results=tuple(results)) if notes else None
+    return _with_results(found, results) if notes else None
 
 
 def omit_decided(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:
     """Drop the results of the properties that are decided in the requested instance."""
-    return replace(found, results=tuple(r for r in found.results if r.name not in decided))
+    return _with_results(found, (r for r in found.results if r.name not in decided))
+
+
+def _with_results(found: SmallerInstance, results: Iterable[Result]) -> SmallerInstance:
+    return SmallerInstance(found.flags, found.job, tuple(results), found.statistics)
 
 
 def select_instances(

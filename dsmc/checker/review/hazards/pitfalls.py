@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from itertools import islice, product
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
@@ -125,9 +124,10 @@ def confirm(
 def _compare(suspect: Suspect, known: Sequence[Result], searches: Searches) -> bool | None:
     verdicts = {result.name: result.verdict for result in known}
     results = searches.recheck(suspect.safe_form, [r.prop for r in known]) if known else {}
+    if not results:
+        return None
     if suspect.skips_errors:
-        cut = (name for name, result in results.items() if result.note == CUT_OFF)
-        results |= {name: replace(results[name], verdict=Verdict.HOLDS) for name in cut}
+        results = {name: result for name, result in results.items() if result.note != CUT_OFF}
     violated = [
         name
         for name, result in results.items()
@@ -140,4 +140,4 @@ def _compare(suspect: Suspect, known: Sequence[Result], searches: Searches) -> b
         return True
     same = [r.verdict in (Verdict.HOLDS, verdicts[name]) for name, r in results.items()]
     is_decided = all(result.verdict is not Verdict.UNKNOWN for result in results.values())
-    return False if same and all(same) and is_decided else None
+    return False if all(same) and is_decided else None
