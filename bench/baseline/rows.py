@@ -32,7 +32,13 @@ def list_rows() -> Iterator[Case]:
         models, constants, selected = (re.findall(rf" -{flag} (\S+)", arguments) for flag in "mDp")
         body = "; ".join(f"const {constant}" for constant in constants)
         path = ROOT / arguments.split()[0]
-        yield Case(f"invariant {name}", path, *models, body=body, selected=" ".join(selected))
+        yield Case(
+            f"invariant {name}",
+            path,
+            models[0] if models else "variant",
+            body=body,
+            selected=" ".join(selected),
+        )
     yield from _PROOFS
     for path in sorted(ROOT.glob("bench/field/*.dsm")):
         yield Case(f"field {path.stem}", path, model="")
@@ -71,7 +77,7 @@ def _list_verdicts(results: Iterable[Result]) -> dict[str, str]:
 
 def _name_techniques(report: Report) -> str:
     """Name the last attempt that decided each property. Shortening a run decides nothing."""
-    techniques = {}
+    techniques: dict[str, str] = {}
     for entry in report.attempts:
         if entry.reason != "shortest_trace":
             engine = entry.statistics.engine.name if entry.statistics else ""

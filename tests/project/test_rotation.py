@@ -18,7 +18,7 @@ from tests.support.selection.testmap import Entry
 from tests.support.tiers import pytest_addoption, pytest_collection_modifyitems, pytest_configure
 
 entries = {f"test_it.py::test_other[{n}]": Entry(100, "") for n in range(30)}
-entries["test_it.py::test_required"] = Entry(2000, "")
+entries["test_it.py::test_required"] = Entry(900, "")
 entries["test_it.py::test_quick"] = Entry(1, "", is_quick=True)
 tiers.ROOT, tiers.read_entries = Path.cwd(), lambda: entries
 """

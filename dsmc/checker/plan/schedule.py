@@ -35,7 +35,7 @@ TIME_SHARE, FIRST_WORK = 1 / 3, 4.0
 #: Under a shorter time limit, the turns outside the budget shrink in proportion.
 FULL_SECONDS = 48.0
 #: A failing proof is slow for its counted work, so it also ends after this share of the remaining time.
-PROOF_TIME_SHARE = 0.7
+PROOF_TIME_SHARE = 0.85
 #: If each level is this much larger than the last, a search is expected to take this many times its work.
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: Levels can grow fast until shortly before the end, so that factor rises only by one for this much work.
