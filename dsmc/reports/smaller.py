@@ -25,15 +25,8 @@ def describe_instance(instance: SmallerInstance) -> list[str]:
     held = [r.name for r in known if r.word == "holds" and not r.vacuity]
     holding = f"{', '.join(held)} {'holds' if len(held) == 1 else 'hold'}"
     is_violated = any(result.word == "violated" for result in known)
-    head = (
-        "violated"
-        if is_violated
-        else holding
-        if held
-        else "decided"
-        if instance.is_decided
-        else "unknown"
-    )
+    status = "decided" if instance.is_decided else "unknown"
+    head = "violated" if is_violated else holding if held else status
     s = instance.statistics
     size = many(s.states, "state") + (" after reductions" if s.applied else "")
     lines = [f"{head} with {instance.flags}" + (f"  ({size})" if s.states else "")]

@@ -24,7 +24,7 @@ from dsmc.checker.plan.requests import (
 )
 from dsmc.checker.plan.retry import Round, retry
 from dsmc.checker.plan.side_work import Scheduler
-from dsmc.checker.plan.supervisors import Shortening, SlowProperties
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import FIRST_FOUND, Cause
 
@@ -77,7 +77,6 @@ class _ReducedSearches:
         self.first, self._scheduler = first, scheduler
         self.finder, self._hunter = InvariantFinder(query, first.ledger), BugHunter(query)
         self._tasks = (FirstHunter(query, self.finder), self.finder, self._hunter)
-        self._slow = SlowProperties()
         #: The work of preparing the static reductions, which a search for shorter runs would repeat.
         self._preparation = 0.0
 
@@ -95,19 +94,19 @@ class _ReducedSearches:
             reductions = replace(reductions, patience=0)
         exact = replace(last, config=query.config, reductions=reductions, reason=None)
         found = yield from _shorten(replace(exact, wanted=long & query.shortest), found)
-        long -= query.shortest | self._slow.found
+        long -= query.shortest | self._scheduler.slow
         if long <= query.witnesses and self._preparation > schedule.WITNESS_WORK:
             return found
         reductions = replace(reductions, partial_order=reductions.solves)
-        quick = replace(exact, wanted=long, reductions=reductions, supervisors=(Shortening(query),))
+        deadline = Deadline(schedule.SHORTEN_WORK, query.witnesses)
+        quick = replace(exact, wanted=long, reductions=reductions, supervisors=(deadline,))
         return (yield from _shorten(quick, found))
 
     def _search(self, query: Query) -> Steps[Round]:
         """Escalate through the reductions, and audit what they prove."""
         scheduler = self._scheduler
         self._hunter.begin_round()
-        watched = replace(query, supervisors=(*query.supervisors, self._slow))
-        escalation = Escalation(watched, scheduler, self._tasks)
+        escalation = Escalation(query, scheduler, self._tasks)
         last = yield from escalation.plan()
         found, self._preparation = last.found, max(self._preparation, escalation.preparation)
         if found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not found.doubts:

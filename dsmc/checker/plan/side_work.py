@@ -5,9 +5,9 @@
 
 from __future__ import annotations
 
-import math
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
+from math import inf
 from typing import Any, NamedTuple, Protocol
 
 from dsmc.base.frozen import replace
@@ -16,7 +16,7 @@ from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.requests import Advice, Attempt, Query, Snapshot, Steps
 from dsmc.checker.plan.schedule import Funding, Kind, Share
-from dsmc.checker.plan.supervisors import Shortening
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt
 from dsmc.engine.stop import FIRST_FOUND, Cause
 
@@ -108,12 +108,15 @@ class Scheduler:
         self.ledger = self._transferred = Ledger()
         #: The properties whose runs were hunted, and may be much longer than necessary.
         self._hunted: frozenset[int] = frozenset()
+        #: Those whose runs took more work than a search for shorter ones would get.
+        self.slow: frozenset[int] = frozenset()
         self._doubts: list[Doubt] = []
-        self._shortening = Shortening(query)
+        self._shortening = Deadline(schedule.SHORTEN_WORK, query.witnesses)
 
     def attach(self, attempt: Attempt, *own: Task) -> Attempt:
         """Return the next search, with pauses for the scheduler's tasks and for its `own`."""
-        self._active, self._shortening = (*self._tasks, *own), Shortening(self._query)
+        self._active = (*self._tasks, *own)
+        self._shortening = Deadline(schedule.SHORTEN_WORK, self._query.witnesses)
         supervisors = (*attempt.supervisors, self) if self._active else attempt.supervisors
         return replace(attempt, supervisors=supervisors)
 
@@ -124,6 +127,8 @@ class Scheduler:
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`. A search that is no longer needed gets a little work to find shorter runs."""
         query, self.searched = self._query, now.work
+        if now.work > schedule.SHORTEN_WORK:
+            self.slow |= attempt.properties - now.decided
         hit = now.decided if attempt.traces else frozenset()  # otherwise its hits give no runs
         waiting = attempt.properties.union(query.temporal if attempt.liveness else ())
         waiting -= hit | query.probes
@@ -138,12 +143,11 @@ class Scheduler:
                     return True
         if self._is_needed(waiting):
             return False
-        if query.stop_at_any & (self.ledger.with_run | self._transferred.with_run):
-            return True
         long = self._hunted & (attempt.properties - hit)
-        return not (long and attempt.traces and query.shorten) or self._shortening.is_over(
-            long, now
-        )
+        is_enough = query.stop_at_any & (self.ledger.with_run | self._transferred.with_run)
+        if is_enough or not (long and attempt.traces and query.shorten):
+            return True
+        return (yield from self._shortening.advise(replace(attempt, properties=long), now))
 
     def _is_needed(self, waiting: frozenset[int]) -> bool:
         """The plan cannot go on from transferred evidence, so that must also decide liveness."""
@@ -158,33 +162,23 @@ class Scheduler:
         if turn is None or not share.is_due(now, turn.work, self.given[task], self._charged):
             return False
         if share.funding is Funding.EXTRA:
-            turn = turn._replace(
-                work=turn.work * min(1, now.seconds_allowed / schedule.FULL_SECONDS)
-            )
+            work = turn.work * min(1, now.seconds_allowed / schedule.FULL_SECONDS)
+            return (yield from self._run_turn(task, pause, turn._replace(work=work))).restarts
         gain = yield from self._run_turn(task, pause, turn)
-        if share.funding is not Funding.EXTRA:
-            self._charged += turn.work if gain.work is None else gain.work
+        self._charged += turn.work if gain.work is None else gain.work
         return gain.restarts
 
     def run_after(
-        self,
-        task: Task,
-        attempt: Attempt,
-        found: Outcome,
-        turns: float = math.inf,
-        most: float = math.inf,
+        self, task: Task, attempt: Attempt, found: Outcome, turns: float = inf, most: float = inf
     ) -> Steps[None]:
         """Give a task some turns, each of at `most` some work, after a search has given up."""
         share = schedule.list_shares(self._query.reductions, is_urgent=False)[task.kind]
         while turns and self._query.stop_at_any.isdisjoint(self.ledger.runs):
             pause = Pause(attempt, frozenset(), found.ledger.decided | self.ledger.decided)
-            turn, turns = self._plan_turn(task, share, pause), turns - 1
-            if (
-                not turn
-                or turn.work > most
-                or (yield from self._run_turn(task, pause, turn)).restarts
-            ):
+            if not (turn := self._plan_turn(task, share, pause)) or turn.work > most:
                 return
+            gain = yield from self._run_turn(task, pause, turn)
+            turns = 0 if gain.restarts else turns - 1
 
     def _plan_turn(self, task: Task, share: Share, pause: Pause) -> Turn | None:
         """Return the next turn of a task, or None if it has nothing to try."""

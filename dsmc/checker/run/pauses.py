@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from typing import Any
 
 from dsmc.checker.plan.requests import Attempt, Snapshot, Supervisor, follow
@@ -53,19 +52,17 @@ class Pauses:
         #: The work of its transitions, the cost of its pauses, and whether it has passed its budget.
         self.work, self.paused, self.is_over_budget = 0.0, Cost(), False
 
-    @contextmanager
-    def measure(self) -> Iterator[None]:
-        """Count a block as a pause."""
+    def consult(self, now: Progress, announce: Callable[[Progress], None]) -> bool:
+        """Pause the search, and return whether to abandon it."""
         began = measure_cost()
-        yield
+        announce(now)
+        # A cluster's reports are polled, so some milestones would be missed.
+        milestones = (now,) if self._attempt.config.cluster else list_milestones(now)
+        abandons = any(map(self._pause, milestones))
         cost = measure_cost(began)
         self.seconds += cost.seconds
         self.paused = Cost(self.paused.seconds + cost.seconds, self.paused.work + cost.work)
-
-    def consult(self, now: Progress) -> bool:
-        """Return whether to abandon the search. A cluster is polled, so its milestones would be missed."""
-        milestones = (now,) if self._attempt.config.cluster else list_milestones(now)
-        return any(map(self._pause, milestones))
+        return abandons
 
     def _pause(self, now: Progress) -> bool:
         attempt, level = self._attempt, self._level

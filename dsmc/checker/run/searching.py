@@ -105,9 +105,7 @@ class Searcher:
         if self._runner.watch is not None:
             note = "; ".join(filter(None, (self._context.note, now.note)))
             self._runner.watch(replace(now, note=note, find_run=None))  # it may be pickled
-        with self.pauses.measure():
-            self._announce(now)
-            abandons = self.pauses.consult(now)
+        abandons = self.pauses.consult(now, self._announce)
         self._runner.raise_if_stopped()
         if abandons:
             raise Abandoned

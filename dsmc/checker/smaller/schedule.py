@@ -53,9 +53,9 @@ class Schedule:
         self._job, self._options, self._runner = job, options, runner
         self._known, self._announce = known, announce
         self._trials: Trials | None = None
-        #: The work that the instances were given. That of three nodes is extra, once they were tried.
-        self._allowance = 0.0
-        self._extra: float | None = None
+        #: The work that the instances were given. That of three nodes is extra.
+        self._allowance = self._extra = 0.0
+        self._untried = [Kind.THREE_NODES]
         self._has_ended = False
         # An exhaustive or unreduced search is left alone, as by hunts. A resumed one would repeat the
         # instances of every earlier run before it made progress.
@@ -71,11 +71,8 @@ class Schedule:
             sought = pause.attempt.properties.union(lassos) - query.probes - pause.decided
             return self._trials.confirmed.list_runs(machine, sought) if self._trials else {}
 
-        three = [Kind.THREE_NODES]
         return [
-            DirectTask(
-                Kind.THREE_NODES, lambda _: three if self._extra is None else [], self._try_three
-            ),
+            DirectTask(Kind.THREE_NODES, lambda _: self._untried, self._try_three),
             DirectTask(Kind.SMALLER, lambda _: [Kind.SMALLER], self._proceed),
             DirectTask(Kind.REPLAY, replay, lambda pause, _: Gain(record_runs(replay(pause)))),
         ]
@@ -88,13 +85,13 @@ class Schedule:
         trials = self._load()
         before = trials.spent
         self._runner.notice(trials.try_three_nodes(work, seconds_left))
-        self._extra = trials.spent - before
+        self._extra, self._untried = trials.spent - before, []
 
     def _proceed(self, pause: Pause, turn: Turn) -> Gain:
         """What a turn leaves unused is saved for a larger instance."""
         trials = self._load()
         self._allowance, before = self._allowance + turn.work, trials.spent
-        allowance = self._allowance + (self._extra or 0)
+        allowance = self._allowance + self._extra
         self._runner.notice(trials.proceed(allowance, self._runner.seconds_left))
         return Gain(work=trials.spent - before)
 
@@ -131,10 +128,10 @@ class Schedule:
                 self._known.add(result)
             trials = self._load()
             trials.has_own_time, seconds_left = True, TimeLeft(seconds)
-            if self._extra is None and not is_late:
+            if self._untried and not is_late:
                 self._check_three_nodes(_FINAL_WORK, seconds_left)
                 runner.raise_if_stopped()
-            allowance = max(self._allowance, _FINAL_WORK) + (self._extra or 0)
+            allowance = max(self._allowance, _FINAL_WORK) + self._extra
             runner.notice(trials.proceed(allowance, seconds_left, needs_one=is_late))
 
     def _seek_runs(self, names: list[str]) -> None:
