@@ -392,11 +392,11 @@ DELAYS = {
     ),
     "delay step: `min` is linear": Fault(
         f"{_DEADLINES}[minimum]",
-        Edit("reduce.delays.steady", "if is_extreme else", "if False else"),
+        Edit("reduce.delays.steady", "self._keep_comparison(Op.LE, *e.args)", "x.TRUE"),
     ),
     "delay step: it leaves `explore while`": Fault(
         "reduce/test_delay_step.py::test_other_declarations[constraint]",
-        Edit("reduce.delays.step", "(tick.guard, self._system.within)", "(tick.guard,)"),
+        Edit("reduce.delays.step", "self._steady.keep(self._system.within)", "x.TRUE"),
     ),
     "delay step: timers run while their node is down": Fault(
         "reduce/test_delay_step.py::test_a_timer_stands_still_while_its_node_is_down",

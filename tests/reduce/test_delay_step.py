@@ -15,6 +15,8 @@ from tests.support.laws.law import AGREES
 TEMPLATE = """
 message Ping(n: 0..1)
 network {network} delay at most 3
+fun half(k: 0..7): 0..7 = if k < 2 then 0 else half(k - 2) + 1
+fun shift(k: 0..9): 0..5 = k + 1
 role A {{
   timer a: 0..7 = 7
   timer b: 0..5 = 0
@@ -46,6 +48,23 @@ GUARDS = {
     "function": "late() and a > 1",
     "clock": "now == 3",
     "clock and timer": "now == b",
+    "remainder": "(now + 2) mod 4 == 3",
+    "negative divisor": "a mod -3 == -1",
+    "quotient": "now div 3 == 1",
+    "quotient and timer": "a - 2 * (a div 2) == 0",
+    "two quotients": "now div 2 > a div 3",
+    "product": "a * b == 8",
+    "divisor": "12 div (a + 1) == 3",
+    "recursion": "half(a) == 2",
+    "narrowing": "shift(now) == 9",
+    "members": "a in {2, 4}",
+    "tuple": "(a, used) == (5, true) or (a, b) < (3, 1) and a > 2",
+    "new option": "o == some(b + 1)",
+    "least of all": "min(if k then a else 9 - a for k in bool) == 4",
+    "sum of all": "sum(m[k] for k in bool) == 2",
+    "wide range": "exists k in 3..100: k >= a and k <= 4 and k < a + 1",
+    "partial quantifier": "exists k in 0..1: [3][k] < a",
+    "later operand": "a == 4 and used",
 }
 
 TIMED_MODELS = [
@@ -105,17 +124,26 @@ def test_a_step_reaches_the_next_expiry_or_threshold(guard, ticks):
 @pytest.mark.parametrize(
     ("guard", "rest"),
     [
-        ("a mod 3 == 2", ""),
-        ("a * b == 4", ""),
-        ("half(a) == 2", "fun half(k: 0..7): 0..7 = if k < 2 then 0 else half(k - 2) + 1"),
         ("a == 0", "faults { drift at most 1 }"),
         ("a == 0", "transition slowly { A.1.a >= old(A.1.a) - 1 }"),
         ("a == 0", "ltl soon { next A.1.done }"),
     ],
-    ids=["remainder", "product", "recursion", "drift", "transition", "next"],
+    ids=["drift", "transition", "next"],
 )
 def test_ticks_are_kept(guard, rest):
     assert step.add_delays(build(guard, rest)) is None
+
+
+@pytest.mark.parametrize(
+    "test", ["now mod 7 > 2", "now * now > 2 and not done", "not now * now > 2"]
+)
+def test_a_decision_of_a_punctual_thread_does_not_limit_the_step(test):
+    system = system_of(f"""role A[2] {{
+      clock now: 0..100
+      var done: bool = false
+      punctual process {{ await done; if {test} {{ done := false }} }}
+    }}""")
+    assert (count_first_delays(system), step.list_obstacles(system)) == (100, ())
 
 
 @pytest.mark.parametrize(("high", "is_long"), [(64, False), (65, True)])

@@ -7,6 +7,7 @@ and the symbolic engine needs only one step for a wait of any length. docs/desig
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir import expr as x
@@ -21,10 +22,10 @@ from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.total import total
 from dsmc.ir.width import NARROW
+from dsmc.reduce.delays.obstacles import Obstacle, ObstacleError, Reason
 from dsmc.reduce.delays.steady import (
     Counter,
     Steadiness,
-    UnsteadyError,
     count_down,
     count_up,
     for_each,
@@ -37,11 +38,29 @@ TICKS = own("ticks")
 TICKS_IN_REACH = 100_000
 
 
+class Delayed(NamedTuple):
+    """A system with a delay step. Where it evaluates one of the `obstacles`, the step has only one tick."""
+
+    system: y.System
+    obstacles: tuple[Obstacle, ...]
+
+
 def find_tick(system: y.System) -> y.Action | None:
     """Return the tick of a system in which all timers and clocks advance together."""
-    ticks = [action for action in system.actions if action.origin.construct is y.Construct.TICK]
-    drifts = any(action.origin.fault == DRIFT for action in system.actions)
-    return ticks[0] if len(ticks) == 1 and not (ticks[0].params or drifts) else None
+    ticks = _list_ticks(system)
+    return ticks[0] if ticks and not _find_drift(system) else None
+
+
+def _list_ticks(system: y.System) -> list[y.Action]:
+    is_tick = (a for a in system.actions if a.origin.construct is y.Construct.TICK)
+    return [action for action in is_tick if action is not find_delay(system)]
+
+
+def _find_drift(system: y.System) -> y.Action | None:
+    """Return a step in which only some timers or clocks advance."""
+    ticks = _list_ticks(system)
+    faults = [action for action in system.actions if action.origin.fault == DRIFT]
+    return next(iter([*faults, *(tick for tick in ticks if tick.params), *ticks[1:]]), None)
 
 
 def find_delay(system: y.System) -> y.Action | None:
@@ -52,7 +71,11 @@ def find_delay(system: y.System) -> y.Action | None:
 def measure_longest_wait(system: y.System) -> int:
     """Return the most ticks that one timer or clock can count, or 0 if there is no common tick."""
     tick = find_tick(system)
-    counted = (e.type for one in s.walk(tick.body if tick else ()) for e in _list_counted(one))
+    return _measure_wait(tick) if tick else 0
+
+
+def _measure_wait(tick: y.Action) -> int:
+    counted = (e.type for one in s.walk(_skip_merges(tick.body)) for e in _list_counted(one))
     return max((of.high for of in counted if isinstance(of, t.Int)), default=0)
 
 
@@ -63,25 +86,37 @@ def add_long_delays(system: y.System) -> y.System | None:
 
 
 def add_delays(system: y.System, watched: Iterable[x.Expr] = ()) -> y.System | None:
-    """Return the system with a delay step in place of its tick, or None if that might change a verdict.
+    """Return the system with a delay step in place of its tick, if it can have one (see `list_obstacles`).
 
     No step skips a state in which a `watched` condition changes.
     """
-    tick, longest = find_tick(system), measure_longest_wait(system)
-    if tick is None or not longest:
-        return None
+    found = _derive_delay(system, watched) if measure_longest_wait(system) else None
+    return found.system if isinstance(found, Delayed) else None
+
+
+def list_obstacles(system: y.System) -> tuple[Obstacle, ...]:
+    """Return what makes a search take long waits tick by tick."""
+    if all(_measure_wait(tick) <= NARROW for tick in _list_ticks(system)):
+        return ()
+    found = _derive_delay(system, ())
+    return found.obstacles if isinstance(found, Delayed) else (found,)
+
+
+def _derive_delay(system: y.System, watched: Iterable[x.Expr]) -> Delayed | Obstacle:
+    if drift := _find_drift(system):
+        return Obstacle(Reason.DRIFT, drift.origin.span)
     try:
-        delay = _Delay(system, tick, longest).build(watched)
-    except UnsteadyError:
-        return None
-    return replace(system, actions=tuple(delay if one is tick else one for one in system.actions))
+        return _Delay(system, *_list_ticks(system)).build(watched)
+    except ObstacleError as error:
+        return error.obstacle
 
 
 class _Delay:
-    """Builds the delay step of a system. Raises `UnsteadyError` for code that it does not understand."""
+    """Builds the delay step of a system. Raises `ObstacleError` if that might change a verdict."""
 
-    def __init__(self, system: y.System, tick: y.Action, longest: int) -> None:
-        self._system, self._tick, self._longest = system, tick, longest
+    def __init__(self, system: y.System, tick: y.Action) -> None:
+        self._system, self._tick, self._body = system, tick, _skip_merges(tick.body)
+        self._longest = longest = _measure_wait(tick)
         self._ticks = x.Local(TICKS, t.Int(1, longest))
         self._counters = dict(self._list_counters())
         elapsed = apply(Op.SUB, self._ticks, x.number(1), type=t.Int(0, longest - 1))
@@ -90,7 +125,7 @@ class _Delay:
     def _list_counters(self) -> Iterator[tuple[str, Counter]]:
         """A volatile timer stands still while its node is down."""
         variables = {variable.name: variable for variable in self._system.variables}
-        for one in s.walk(self._tick.body):
+        for one in s.walk(self._body):
             if isinstance(one, s.Assign) and any(_list_counted(one)):
                 variable = variables[one.place.base.name]
                 up = variable.owner and variables.get(up_of(variable.owner).name)
@@ -99,48 +134,60 @@ class _Delay:
                 assert flag is None or isinstance(flag, x.Global)
                 yield variable.name, Counter(_is_clock(one), flag)
 
-    def build(self, watched: Iterable[x.Expr]) -> y.Action:
-        """Return the step. It has the name, the origin and the fairness constraint of the tick."""
+    def build(self, watched: Iterable[x.Expr]) -> Delayed:
+        """The step has the name, the origin and the fairness constraint of the tick."""
         tick, ticks = self._tick, self._ticks
         guard = conj(
             tick.guard,
-            self._limit_block(tick.body),
-            *map(self._steady.keep, (tick.guard, self._system.within)),
-            *map(self._watch, watched),
+            self._limit_block(self._body),
+            self._steady.keep_true(tick.guard),
+            self._steady.keep(self._system.within),
             *map(self._limit_property, self._system.properties),
+            *map(self._watch_in_long_steps, watched),
         )
         self._check_order()
         ends = (x.number(1), x.number(self._longest))
         param = y.Param(ticks.name, ticks.type, x.Apply(Op.RANGE, ends, t.Set(ticks.type)))
         step = replace(tick, params=(param,), guard=guard, body=self._stretch_block(tick.body))
-        return rename_hiding(step)
+        actions = tuple(rename_hiding(step) if one is tick else one for one in self._system.actions)
+        spans = dict.fromkeys(self._steady.unsteady)
+        obstacles = tuple(Obstacle(Reason.UNSTEADY, span) for span in spans)
+        return Delayed(replace(self._system, actions=actions), obstacles)
 
     def _check_order(self) -> None:
         """Other code of the tick, such as a ghost update, may read the counters only after they advance."""
         has_read = False
-        for statement in self._tick.body:
+        for statement in self._body:
             writes = [one for one in s.walk((statement,)) if isinstance(one, s.Assign)]
             advances = {one.place.base.name in self._counters for one in writes}
             if True in advances and (has_read or False in advances):
-                raise UnsteadyError
+                raise ObstacleError(Reason.OTHER_CODE, self._tick.origin.span)
             reads = map(self._steady.reads_time, s.all_exprs((statement,)))
             has_read |= False in advances and any(reads)
 
     def _limit_property(self, prop: y.Property) -> x.Expr:
         """A delay step may skip only states that no temporal formula tells apart from the first one."""
         if isinstance(prop, y.Transition) and self._steady.reads_time(prop.expr):
-            raise UnsteadyError
+            raise ObstacleError(Reason.TRANSITION, prop.span)
         if not isinstance(prop, y.Temporal):
             return x.TRUE
         if f.has_next(prop.formula):
-            raise UnsteadyError
+            raise ObstacleError(Reason.NEXT, prop.span)
         return conj(*map(self._watch, f.conditions(prop.formula)))
 
     def _watch(self, condition: x.Expr) -> x.Expr:
         """The tick does not evaluate this condition, so it must add no range error."""
         limit = self._steady.keep(condition)
         if limit != x.TRUE and not total(condition, self._system.functions_by_name):
-            raise UnsteadyError
+            raise ObstacleError(Reason.PARTIAL, condition.span)
+        return limit
+
+    def _watch_in_long_steps(self, condition: x.Expr) -> x.Expr:
+        """Like `_watch`, but refuse a condition that would divide a wait into its ticks."""
+        known = len(self._steady.unsteady)
+        limit = self._watch(condition)
+        if added := self._steady.unsteady[known:]:
+            raise ObstacleError(Reason.UNSTEADY, added[0])
         return limit
 
     # ------------------------------------------------------------ how long a step may be
@@ -166,7 +213,7 @@ class _Delay:
             case s.Assign(place, value):
                 is_idle = conj(x.equal(place.value, value), self._steady.keep(value))
                 return disj(is_idle, x.equal(self._ticks, x.number(1)))
-        raise UnsteadyError
+        raise ObstacleError(Reason.OTHER_CODE, self._tick.origin.span)
 
     def _limit_value(self, value: x.Expr) -> x.Expr:
         """Return the condition that no timer in the new value of a counter expires before the last tick."""
@@ -184,7 +231,7 @@ class _Delay:
                 return x.TRUE
             case x.Lit(_, of) if t.size(of) == 1:
                 return x.TRUE
-        raise UnsteadyError
+        raise ObstacleError(Reason.OTHER_CODE, self._tick.origin.span)
 
     # ------------------------------------------------------------ its effect
 
@@ -192,6 +239,8 @@ class _Delay:
         return tuple(map(self._stretch_statement, block))
 
     def _stretch_statement(self, statement: s.Statement) -> s.Statement:
+        if isinstance(statement, s.Let):  # the aged messages of a capped channel
+            return replace(statement, value=self._stretch(statement.value))
         if not isinstance(statement, s.Assign):
             return s.map_parts(statement, lambda e: e, self._stretch_block)
         if _is_clock(statement):
@@ -202,6 +251,23 @@ class _Delay:
     def _stretch(self, value: x.Expr) -> x.Expr:
         timer = _match_countdown(value)
         return count_down(timer, self._ticks) if timer else x.map_children(self._stretch, value)
+
+
+def _skip_merges(block: s.Block) -> s.Block:
+    """Return the code of a tick as it is without a cap on copies (see `lower.network.capping`).
+
+    Messages become identical only when one becomes due, so only the last tick of a step merges any.
+    """
+    plain: list[s.Statement] = []
+    for statement in block:
+        match (*plain[-2:], statement):
+            case s.Let(name, aged), s.Assign(place, x.Lit(())), s.For(domain=x.Local(refilled)) if (
+                name == refilled
+            ):
+                plain[-2:] = [s.Assign(place, aged)]
+            case _:
+                plain.append(s.map_parts(statement, lambda e: e, _skip_merges))
+    return tuple(plain)
 
 
 def _match_countdown(e: x.Expr) -> x.Expr | None:
