@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.base.aliases import forward
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import build_copier, replace
 from dsmc.base.limits import polled
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -45,16 +45,18 @@ from dsmc.traces.record.components import list_operations
 from dsmc.traces.record.cuts import cut
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.forgery import find_forger
+from dsmc.traces.record.locations import list_rewrites
 from dsmc.traces.record.messages import MessageLog, Traffic
 from dsmc.traces.record.phrases import Name, Phrase, Start, StepRef, fill, join, quote
 from dsmc.traces.record.picks import find_picked
+from dsmc.traces.record.routine import find_routine
 from dsmc.traces.record.stretches import expand_stretches, find_stretches
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_node, find_thread
 from dsmc.traces.record.timers import is_tick, list_ticking
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
-from dsmc.traces.runs.ticks import count_leaped
+from dsmc.traces.runs.ticks import count_leaped, is_plain_tick
 from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
 from dsmc.traces.wording.formulas import describe_claims
 from dsmc.traces.wording.reasons import headline, reasons
@@ -134,6 +136,7 @@ class _Teller:
         self._ledger = MessageLog()
         self._ticking = list_ticking(self._system)
         self._goes_on_by_copies = False
+        self._copiers: dict[object, Callable[..., Step]] = {}
 
     def tell_steps(self, first: State, steps: list[TracedStep]) -> Trace:
         return expand_stretches(self.tell(_run_of(first, steps), steps))
@@ -196,13 +199,30 @@ class _Teller:
         has_stretches = steps and not find_refinement(self._prop)
         stretches = find_stretches(run.states[0], steps, run.start) if has_stretches else []
         last = {number: numbers[-1] for numbers in stretches for number in numbers}
-        recorded = {}
-        for number, step in enumerate(steps, start=1):
-            if last.get(number, number) == number:
-                after = None if step.target is None else states[number]
+        taken = {n: step for n, step in enumerate(steps, start=1) if last.get(n, n) == n}
+        routine, recorded = find_routine(taken, states, run.start), {}
+        for number, step in taken.items():
+            after = None if step.target is None else states[number]
+            if after is not None and number in routine:
+                one = self._record_routine(number, step, states[number - 1], after)
+            else:
                 one = self._step(number, step, states[number - 1], after)
-                recorded[number] = replace(one, is_merged=True) if number in last else one
+            recorded[number] = replace(one, is_merged=True) if number in last else one
         return [recorded[last.get(number, number)] for number in range(1, len(steps) + 1)]
+
+    def _record_routine(self, number: int, step: TracedStep, before: Values, after: Values) -> Step:
+        """Return a routine step. It copies the wording of an equal one, unless the state affects that."""
+        timers = (before[v.name] == after[v.name] for v in self._ticking)
+        key = step.key, step.events, count_leaped(step), *timers
+        if copy := self._copiers.get(key):
+            traffic, node = self._ledger.enter(number, step.events), find_node(step)
+            changed = self._changes(step, node.lane if node else None, before, after)
+            messages = dict(zip(Traffic._fields, _numbers(traffic), strict=True))
+            return copy(number=number, changes=changed, **messages)
+        found = replace(self._step(number, step, before, after), is_routine=True, silent=True)
+        if not (found.thread or found.operations or found.restarted or fault_in(step)):
+            self._copiers[key] = build_copier(found)
+        return found
 
     def _beginning(self, first: State) -> tuple[tuple[Event, ...], Iterable[State]]:
         """What happened in the making of a first state; others that there might have been."""
@@ -325,8 +345,8 @@ class _Teller:
     def _changes(
         self, step: TracedStep, lane: int | None, before: Values, after: Values
     ) -> tuple[Change, ...]:
-        from dsmc.traces.record.locations import list_rewrites
-
+        if is_plain_tick(step):
+            return tuple(changes(self._system, before, after))
         bindings = list_bindings(self._system, step, lane)
         rewrites = list_rewrites(self._system, step, before, after)
         return (*bindings, *rewrites, *changes(self._system, before, after))

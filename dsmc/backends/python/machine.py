@@ -276,7 +276,8 @@ class PythonMachine:
 
     def list_steps_between(self, here: State, there: State) -> list[TracedStep]:
         """Return the steps that lead from one state to another."""
-        return [step for step in self.steps_from(here) if step.target == there]
+        poll()
+        return [self._story(*raw) for raw in self.list_raw_steps(here) if raw[3] == there]
 
     def follow_key(self, state: State, key: StepKey) -> list[TracedStep]:
         """Return the steps from a state that have a key."""
@@ -288,10 +289,12 @@ class PythonMachine:
         steps = self.list_raw_steps(state, found)
         return [Choice(n, self._actor(n, labels), target) for n, labels, _, target in steps]
 
-    def list_raw_steps(self, state: State, found: list[RawStep] | None = None) -> list[RawStep]:
+    def list_raw_steps(
+        self, state: State, found: list[RawStep] | None = None, by: Action | None = None
+    ) -> list[RawStep]:
         """Return the steps from a state that have a result, without the cost of decoding them."""
         found = [] if found is None else found
-        for action in self._traced["actions"]:
+        for action in self.raw_actions if by is None else [self.raw_actions[self._number(by)]]:
             with suppress(RangeError):
                 action(state, found, [(), (), ""])
         return found
@@ -358,6 +361,7 @@ class PythonMachine:
 
     def decode(self, state: State) -> dict[str, Value]:
         """The plain values of the variables."""
+        poll()
         return self.layout.decode(state)
 
     def encode(self, values: dict[str, Value]) -> State:

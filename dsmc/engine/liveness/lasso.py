@@ -30,7 +30,7 @@ class Lasso(Frozen):
         """Return the shortest form of the same run: its cycle is one period and starts earliest."""
         stem, cycle = self.stem.steps, self.cycle.steps
         for period in range(1, len(cycle)):
-            if cycle == cycle[:period] * (len(cycle) // period):
+            if len(cycle) % period == 0 and cycle[period:] == cycle[:-period]:
                 cycle = cycle[:period]
                 break
         while stem and cycle and stem[-1] == cycle[-1]:  # rotate the cycle back into the stem

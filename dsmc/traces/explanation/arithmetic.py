@@ -75,7 +75,7 @@ def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, 
         origin = run.steps[-1].action.origin
         accesses[last] = [*name_receivers(run.system, origin, failing or ())] or accesses[last]
     flow, recorder = Dataflow(trace, prop), Recorder(run.system)
-    for step in reversed(trace.recorded):
+    for step in reversed(trace.explained):
         needed = flow.select(number := step.number, accesses[number])
         picks = _list_picks(step, run, needed) if number else _list_initial_choices(step, needed)
         recorded = [*recorder.record(number, trace.states[number - 1] if number else {}, needed)]

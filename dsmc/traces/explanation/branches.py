@@ -98,7 +98,9 @@ class Outcomes:
         self.last: list[tuple[Access, Computation]] = []
         accesses = self._run.accesses or list_accesses(trace)
         for step in trace.recorded[1:]:
-            if not counts_down(self._run.steps[(n := step.number) - 1]):
+            if step.is_routine:
+                self.recorder.forget()
+            elif not counts_down(self._run.steps[(n := step.number) - 1]):
                 self.last = list(self.recorder.record(n, trace.states[n - 1], accesses[n]))
                 self.by_step[n] = [
                     (receiver, outcome)

@@ -410,6 +410,10 @@ class Recorder:
         }
         self._stored: dict[Location, Computation] = {}
 
+    def forget(self) -> None:
+        """Drop the definitions of local names, because a step that is not recorded may assign them."""
+        self._stored.clear()
+
     def drop_locals(self, state: Values) -> Values:
         """Return a state without the variables that hold local names."""
         return {name: value for name, value in state.items() if name not in self._locals}

@@ -35,11 +35,11 @@ class Footprints:
             is_internal = v.is_hidden or v.storage in (*HIDDEN, Storage.GHOST)
             if v.purpose is Purpose.DECLARED and not is_internal:
                 self._variables[v.name] = v
-        steps = trace.recorded if self._accesses else ()
+        steps = trace.explained if self._accesses else ()
         reads = {step.number: self._list_reads(step.number) for step in steps}
         writes = {step.number: self._list_writes(step) for step in steps}
-        self.reads = [reads[step.number] for step in trace.steps[: len(self._accesses)]]
-        self.writes = [writes[step.number] for step in trace.steps[: len(self._accesses)]]
+        self.reads = [reads.get(step.number, []) for step in trace.steps[: len(self._accesses)]]
+        self.writes = [writes.get(step.number, []) for step in trace.steps[: len(self._accesses)]]
 
     def list_conflicts(self, early: int, late: int) -> Iterator[Conflict]:
         """Yield the conflicts of two steps: stale reads, then overwritten values, then late reads."""

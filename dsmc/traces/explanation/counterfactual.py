@@ -69,7 +69,7 @@ def _list_deliveries(trace: TraceData, replays: Replays, m: Message) -> Iterator
     Only the order among the receiver's own steps and the end of the message or run can matter.
     """
     last = trace.length if m.ended is None else m.ended
-    for n in (step.number for step in reversed(trace.recorded) if m.sent < step.number <= last):
+    for n in (step.number for step in reversed(trace.explained) if m.sent < step.number <= last):
         matters = n == last or trace.steps[n].lane == m.receiver
         if matters and (outcome := replays.run(n, [m], range(n, trace.length + 1))):
             yield outcome

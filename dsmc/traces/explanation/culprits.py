@@ -81,7 +81,7 @@ def _test_pending(trace: TraceData, replays: Replays, pending: TracedStep) -> Un
         return None
     if any(one.name in origin.starts_at for tag in trace.tags for one in select(tag.text, Name)):
         return None  # leaving a point that the property names would only erase the evidence
-    for n in (step.number for step in reversed(trace.recorded) if step.number > since):
+    for n in (step.number for step in reversed(trace.explained) if step.number > since):
         outcome = replays.run(n, [pending], range(n, trace.length + 1))
         if outcome and outcome.is_harmless and (thread or not outcome.skipped):
             alternative = None if replays.erases_witness(pending, n) else replays.finish(outcome)

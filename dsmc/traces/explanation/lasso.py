@@ -21,7 +21,7 @@ from dsmc.traces.record.changes import Values
 from dsmc.traces.record.code import list_names, replace_spans, write_span
 from dsmc.traces.record.phrases import Argument, fill
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.runs.lasso import Lasso, States
+from dsmc.traces.runs.lasso import Lasso, States, group_alike
 
 __getattr__ = forward(__name__, "dsmc.traces.runs.lasso", "is_broken")
 
@@ -159,8 +159,8 @@ class _Refuter(Lasso):
         match formula:
             case f.Now():
                 details = self._explain(formula, self._get_state(in_cycle))
-                series = self._group_alike(
-                    formula.expr, map(self._get_state, self._list_times(time))
+                series = group_alike(
+                    formula.expr, self._functions, map(self._get_state, self._list_times(time))
                 )
                 others = (self._explain(formula, states[0]) for states in series)
                 varies = not self._stutters and any(

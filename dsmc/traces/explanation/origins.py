@@ -10,7 +10,7 @@ from typing import NamedTuple
 from dsmc.ir.system import Storage, Variable
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.locations import describe_location, read_entry
 from dsmc.traces.record.timers import counts_down
 
 
@@ -43,12 +43,12 @@ def list_origins(trace: TraceData, location: Location, before: int) -> Iterator[
         old, new = trace.states[step.number - 1 : step.number + 1]
         if old[variable.name] == new[variable.name]:
             continue
-        change = describe_location(variable, location.keys, old, new)
-        if change.was == change.now:
+        if read_entry(variable, location.keys, old) == read_entry(variable, location.keys, new):
             continue
         if counts_down(trace.execution.steps[step.number - 1]):
             yield Origin(step.number, Cause.TIME)
         else:
+            change = describe_location(variable, location.keys, old, new)
             is_lost = change.owner in step.crashed and _is_lost(variable, step)
             yield Origin(step.number, Cause.CRASH if is_lost else Cause.WRITE)
 

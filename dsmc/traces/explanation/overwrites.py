@@ -32,7 +32,7 @@ class _Writer(NamedTuple):
 
 def _list_writers(trace: TraceData) -> Iterator[tuple[Step, _Writer]]:
     clients: dict[object, tuple[int, Thread | None]] = {}
-    for step in trace.recorded:
+    for step in trace.explained:
         for m in map(trace.message, step.received):
             clients[step.lane, step.thread] = m.source, trace.steps[m.sent].thread
         yield step, _Writer(step.lane, step.thread, clients.get((step.lane, step.thread)))

@@ -115,7 +115,7 @@ class _Search:
         its own accord is late only if the node had prepared it in time. A client's new call is never late.
         """
         trace, failures = self._trace, list_failures(self._trace)
-        steps = trace.recorded[1:] if self._prints.reads else ()
+        steps = trace.explained[1:] if self._prints.reads else ()
         for place, late in enumerate(steps):
             if late.lane is None or late.silent or late.fault or late.number in failures:
                 continue

@@ -53,7 +53,7 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     run = trace.execution
     if not isinstance(prop, y.Scenario | y.NoError | y.Fires):
         cone = Slice(trace, prop)
-        trace = trace.with_steps(map(cone.extend, reversed(trace.recorded)))
+        trace = trace.with_steps(map(cone.extend, reversed(trace.explained)))
         run = replace(run, accesses=tuple(cone.accesses))
         trace = replace(trace, unrelated=cone.list_unrelated(), execution=run)
     arrivals = {tag.step: tag for tag in _list_arrivals(trace, run.system, prop)}
@@ -61,13 +61,14 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     if trace.stays and not trace.witness:  # the heading names the last step
         kept.add(trace.length)
     steps = {}
-    for step in trace.recorded[1:]:
+    for step in trace.explained[1:]:
         origin = run.steps[step.number - 1].action.origin
         is_silent = step.number not in kept and _is_silent(origin, step)
         steps[step.number] = replace(step, silent=is_silent or step.is_merged)
-    for step in trace.recorded[1:-1]:
+    for step in trace.explained[1:-1]:
         following = trace.steps[step.number + 1]
         is_boundary = step.number == trace.loop or step.lane != following.lane
+        is_boundary |= following.is_routine
         pair = (step, following)
         are_ticks = all(is_tick(run.steps[one.number - 1]) and not has_effects(one) for one in pair)
         if are_ticks and not is_boundary:

@@ -191,9 +191,15 @@ class _Reversals(Replays):
             differences = count_differences(machine, step.target, self._select_shared(number))
             return step.events != original.events, step.labels != original.labels, differences
 
+        actions = self._actions[identify_code(original.action)]
+        same = (
+            s for one in actions for s in self._follower.repeat(state, one.name, original.labels)
+        )
+        exact = [step for step in same if step.events == original.events]
+        self.continuation.spend(len(actions) if exact else 0)
         steps = [
             step
-            for step in self.list_steps(state, self._actions[identify_code(original.action)])
+            for step in exact or self.list_steps(state, actions)
             if find_actor(machine.system, step) == actor and list_routes(step) == routes
         ]
         return [min(steps, key=rank)] if steps[1:] else steps
@@ -324,5 +330,5 @@ def _list_readers(trace: TraceData, number: int, variable: str) -> Iterator[int]
                 written.add(target)
             elif target and access.replaces and target not in access.sources:
                 written = {one for one in written if not target.contains(one)}
-        if not written:
+        if not written or trace.steps[n].is_routine:  # its reads are not known
             return

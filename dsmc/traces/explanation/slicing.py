@@ -80,7 +80,7 @@ class Slice:
             self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}
 
     def _index_writes(self) -> None:
-        for step in self._trace.recorded:
+        for step in self._trace.explained:
             for target in {a.target for a in self.accesses[step.number] if a.target}:
                 if not step.fault:
                     self._writers[target.variable].add((target, step.thread))
@@ -365,16 +365,18 @@ def list_blockers(trace: TraceData, watched: Iterable[str]) -> Iterator[Location
 
 
 def list_accesses(trace: TraceData) -> list[list[Access]]:
-    """Return the accesses of each step, the start included. The ticks of a stretch share them."""
+    """Return the accesses of each step, the start included. The ticks of a stretch share them, and a
+    routine step has none.
+    """
     run = trace.execution
     assert run is not None
     tracer, states = Tracer(run.system), (*trace.states, None)
     found: dict[int, list[Access]] = {0: []}
-    for n in (step.number for step in trace.recorded[1:]):
+    for n in (step.number for step in trace.explained[1:]):
         step = run.steps[n - 1]
         accesses = tracer.list_accesses(step, trace.states[n - 1], states[n], run.get_picked(n))
         found[n] = list(name_receivers(run.system, step.action.origin, accesses))
-    return [found[step.number] for step in trace.steps]
+    return [found.get(step.number, []) for step in trace.steps]
 
 
 def find_test(trace: TraceData, step: Step) -> Test | None:

@@ -11,7 +11,7 @@ from dsmc.ir.types import Type, Value
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.threads import Node, find_node, find_thread
-from dsmc.traces.runs.ticks import Schedule, Wait
+from dsmc.traces.runs.ticks import Schedule, Wait, is_plain_tick
 
 #: The name of a parameter, its value and its type.
 Label: TypeAlias = tuple[str, Value, Type]
@@ -46,6 +46,8 @@ def act_of(system: System, step: TracedStep) -> Act:
     """What a step does."""
     if isinstance(step, Wait):
         return Act(step.action.name, (), wait=step.schedule)
+    if is_plain_tick(step) and not step.labels:
+        return Act(step.action.name, ())
     action, thread = step.action, find_thread(system, step)
     act = Act(
         action.name, step.labels, find_node(step), fault_in(step), action.origin.is_interrupted

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from functools import lru_cache
 from typing import NamedTuple, TypeGuard, cast
 
 from dsmc.backends.python.machine import Event, TracedStep
@@ -81,7 +82,8 @@ def chosen(system: System, first: Values, starts: Iterable[Values]) -> tuple[Cha
 
 def list_bindings(system: System, step: TracedStep, lane: int | None) -> Iterator[Change]:
     """Yield what a step gives to local names, and how it advances a quorum."""
-    counts = list_quorum_counts(system, step.action)
+    has_marks = any(event.kind == "set" for event in step.events)
+    counts = list_quorum_counts(system, step.action) if has_marks else []
     if _completes_quorum(system, step):
         yield Change(Phrase(Quorum(is_reached=True)), "", "reached", lane)
     receiver = lane
@@ -198,6 +200,7 @@ def _list_entries(
             yield from _list_entries(variable, entry, of.value, was, now)
 
 
+@lru_cache(maxsize=4096)  # a long run makes the same changes again and again
 def make_change(variable: Variable, place: Place, of: Type, old: Value, new: Value) -> Change:
     """Return the change of a place whose values have a type."""
     owner = (

@@ -272,6 +272,8 @@ class Step(Frozen):
     wraps_or_caps: bool = False
     #: The ticks that it stands for, if the run has too many to list each one; otherwise 0.
     leap: int = 0
+    #: Whether it only repeats other steps of a long run, and so is not explained (see `routine`).
+    is_routine: bool = False
 
     @property
     def plain_title(self) -> str:
@@ -434,6 +436,11 @@ class TraceData(Frozen):
     def recorded(self) -> tuple[Step, ...]:
         """The `steps`, with each stretch of ticks once (see `stretches`)."""
         return tuple(step for number, step in enumerate(self.steps) if step.number == number)
+
+    @cached_property
+    def explained(self) -> tuple[Step, ...]:
+        """The `recorded` steps, without the routine of a long run."""
+        return tuple(step for step in self.recorded if not step.is_routine)
 
     def with_steps(self, steps: Iterable[Step]) -> Self:
         """Return the trace with these in place of the recorded steps that have the same numbers."""

@@ -9,8 +9,10 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import cache
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import PythonMachine, RawStep, TracedStep
+from dsmc.base.limits import poll
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
@@ -55,7 +57,7 @@ class Path:
 class Follower:
     """Finds the steps of a machine that repeat recorded ones.
 
-    `identify` gives what must be equal in two steps of an action; by default, all their parameters.
+    `identify` gives what must be equal in the parameters of two steps of an action; by default, all.
     `charge` is called with the name of an action before its steps from a state are first computed,
     and `charge_ticks` with the length of each new wait.
     """
@@ -71,7 +73,10 @@ class Follower:
         self._waits: dict[tuple[State, Schedule], Wait | None] = {}
         self.machine, self._identify, self._charge = machine, identify, charge
         self._actions = {action.name: action for action in machine.system.actions}
-        self._known: dict[tuple[State, str], dict[Hashable, list[TracedStep]]] = {}
+        self._known: dict[tuple[State, str], dict[Hashable, list[RawStep]]] = {}
+        #: An action may have thousands of steps from a state, so only those that are taken are decoded.
+        self._decode = cache(machine.decode_step)
+        self._identities: dict[object, Hashable] = {}
         self._samples = machine.count_samples()
 
     def forget(self) -> None:
@@ -82,11 +87,12 @@ class Follower:
 
     def list_steps(self, state: State, action: str) -> list[TracedStep]:
         """Return all steps of an action from a state."""
-        return [step for group in self._group_steps(state, action).values() for step in group]
+        groups = self._group_steps(state, action).values()
+        return [self._decode(raw) for group in groups for raw in group]
 
     def repeat(self, state: State, action: str, identity: Hashable) -> list[TracedStep]:
         """Return the steps from a state that repeat a recorded one."""
-        return self._group_steps(state, action).get(identity, [])
+        return list(map(self._decode, self._group_steps(state, action).get(identity, ())))
 
     def wait(self, schedule: Schedule, state: State) -> list[TracedStep]:
         """Return one step for the ticks of a schedule that are enabled from a state, or none."""
@@ -99,7 +105,7 @@ class Follower:
         """Extend runs by a recorded step, and drop those in which it is not enabled."""
         return extend_paths(paths, lambda state: self.repeat(state, action, identity))
 
-    def _group_steps(self, state: State, name: str) -> dict[Hashable, list[TracedStep]]:
+    def _group_steps(self, state: State, name: str) -> dict[Hashable, list[RawStep]]:
         """A step with a range error, or from outside the state constraint, is part of no run."""
         if self.machine.count_samples() != self._samples:
             self.forget()
@@ -107,9 +113,11 @@ class Follower:
             groups = {}
             if name in self._actions and is_within(self.machine, state):
                 self._charge(name)
-                for step in self.machine.steps_from(state, [self._actions[name]]):
-                    if step.target is not None:
-                        groups.setdefault(self._identify(step), []).append(step)
+                poll()
+                for raw in self.machine.list_raw_steps(state, by=self._actions[name]):
+                    if (key := raw[:2]) not in self._identities:
+                        self._identities[key] = self._identify(self._decode(raw))
+                    groups.setdefault(self._identities[key], []).append(raw)
             self._known[state, name] = groups
         return groups
 

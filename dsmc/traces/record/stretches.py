@@ -13,6 +13,7 @@ from typing import Any
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import build_copier, replace
+from dsmc.base.limits import polled
 from dsmc.engine.machine import State
 from dsmc.ir.system import System
 from dsmc.traces.record.changes import Values, shown
@@ -32,7 +33,7 @@ def find_stretches(
     """
     series = defaultdict[object, list[int]](list)
     before, wait = first, 0
-    for number, step in enumerate(steps, 1):
+    for number, step in enumerate(polled(steps), 1):
         if is_tick := ticks.is_plain_tick(step):
             series[wait, step.action.name, _subtract(step.target, before)].append(number)
         if number == loop or not is_tick:

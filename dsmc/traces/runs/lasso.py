@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import assert_never
 
+from dsmc.base.limits import polled
 from dsmc.ir import temporal as f
 from dsmc.ir.access import looked_at
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.expr import Expr
+from dsmc.ir.expr import Expr, Function
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
@@ -21,6 +22,15 @@ States = Sequence[dict[str, Value]]
 def is_broken(system: System, formula: Formula, states: States, start: int) -> bool:
     """Is the formula false of that run?"""
     return not Lasso(system, states, start).holds(formula)
+
+
+def group_alike(
+    e: Expr, functions: Mapping[str, Function], states: Iterable[dict[str, Value]]
+) -> Iterator[States]:
+    """Split states into series that a condition cannot tell apart, such as those of a long wait."""
+    names = looked_at([e], functions)
+    for _, alike in groupby(polled(states), lambda state: [state[name] for name in names]):
+        yield list(alike)
 
 
 class Lasso:
@@ -54,7 +64,7 @@ class Lasso:
         match formula:
             case f.Now(e):
                 values: list[bool] = []
-                for states in self._group_alike(e, self._states):
+                for states in group_alike(e, self._functions, self._states):
                     values += [self._true(e, states[0], undefined)] * len(states)
                 return values
             case f.Not(of):
@@ -75,12 +85,6 @@ class Lasso:
                 return [not value for value in self._until([True] * len(ends), ends)]
             case _:
                 assert_never(formula)
-
-    def _group_alike(self, e: Expr, states: Iterable[dict[str, Value]]) -> Iterator[States]:
-        """Split states into series that a condition cannot tell apart, such as those of a long wait."""
-        names = looked_at([e], self._functions)
-        for _, alike in groupby(states, lambda state: [state[name] for name in names]):
-            yield list(alike)
 
     def _until(self, left: list[bool], right: list[bool]) -> list[bool]:
         found = list(right)

@@ -10,6 +10,7 @@ import enum
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.enumeration import may_enumerate
@@ -40,6 +41,8 @@ class Artefact(enum.Enum):
 
 #: The events of a merged send, each with what it means if that message never arrives.
 _MARKS = {"merge": Artefact.MISSING_ARRIVAL, "join": Artefact.IMPLICIT_LOSS}
+#: The states of the cycles that are known to be fair. A lasso keeps its cycle when it is minimised.
+_fair_cycles: WeakKeyDictionary[PythonMachine, set[tuple[State, ...]]] = WeakKeyDictionary()
 
 
 def validate(
@@ -59,8 +62,11 @@ def validate(
         raise ReplayError("the run continues beyond the `explore while` constraint")
     if not decides(machine, number, run):
         raise ReplayError(f"the run does not decide {prop.name}")
-    if fair and run.start is not None and (unmet := _find_unmet_fairness(machine, run)):
-        raise ReplayError(f"the lasso violates the fairness constraint of {unmet[0]}")
+    cycles = _fair_cycles.setdefault(machine, set())
+    if fair and run.start is not None and (cycle := run.states[run.start :]) not in cycles:
+        if unmet := _find_unmet_fairness(machine, run):
+            raise ReplayError(f"the lasso violates the fairness constraint of {unmet[0]}")
+        cycles.add(cycle)
     if not (machine.system.enough and run.states):
         return frozenset()
     return frozenset(_find_artefacts(machine, prop, run, steps))

@@ -25,12 +25,13 @@ _FEWEST_ROUNDS, _FEWEST_STEPS, _LONGEST_ROUND = 3, 6, 60
 
 class Repetition(NamedTuple):
     """Successive `rounds` that are folded. Their `steps` include the ticks between them. `model` has the
-    numbers of the steps of the round before them.
+    numbers of the steps of the round before them. Steps that repeat earlier ones in no fixed order have
+    neither rounds nor a model.
     """
 
     rounds: int
     steps: range
-    model: range
+    model: range = range(0)
 
 
 def find_repetitions(trace: TraceData, kept: Collection[int] = ()) -> list[Repetition]:
@@ -39,6 +40,8 @@ def find_repetitions(trace: TraceData, kept: Collection[int] = ()) -> list[Repet
     """
     if (run := trace.execution) is None:
         return []
+    if routine := {step.number for step in trace.steps if step.is_routine}:
+        return _fold_routine(trace, routine.difference(kept, _list_referenced(trace)))
     end = trace.length if trace.loop is None else trace.loop
     steps = [step for step in trace.steps[1 : end + 1] if not is_tick(run.steps[step.number - 1])]
     if max(Counter(step.action for step in steps).values(), default=0) < _FEWEST_ROUNDS + 2:
@@ -50,6 +53,13 @@ def find_repetitions(trace: TraceData, kept: Collection[int] = ()) -> list[Repet
         rounds = [range(steps[a].number, steps[b - 1].number + 1) for a, b in pairwise(starts)]
         found += _split(rounds, fixed)
     return [one for one in found if len(one.steps) >= _FEWEST_STEPS]
+
+
+def _fold_routine(trace: TraceData, routine: Collection[int]) -> list[Repetition]:
+    """Return a fold for each unbroken series of some steps."""
+    groups = groupby(range(trace.length), routine.__contains__)
+    series = (list(group) for is_routine, group in groups if is_routine)
+    return [Repetition(0, range(one[0], one[-1] + 1)) for one in series]
 
 
 def _find_periods(sequence: Sequence[int]) -> Iterator[range]:
@@ -141,20 +151,25 @@ def _mask_term(term: Term) -> Hashable:
 
 def describe_repetition(one: Repetition) -> tuple[str, str]:
     """Return how many rounds a fold hides, and then which steps."""
+    steps = f"{len(one.steps):,} steps: {one.steps[0]} to {one.steps[-1]}"
+    if not one.rounds:
+        return "more steps like earlier ones", steps
     first, last = one.model[0], one.model[-1]
     model = f"step {first}" if first == last else f"steps {first} to {last}"
-    rounds = f"{one.rounds:,} more rounds like {model}, apart from their numbers"
-    return rounds, f"{len(one.steps):,} steps: {one.steps[0]} to {one.steps[-1]}"
+    return f"{one.rounds:,} more rounds like {model}, apart from their numbers", steps
 
 
 def list_net_changes(trace: TraceData, one: Repetition, *, only_relevant: bool) -> list[Change]:
     """Return the first and the last value of each variable that the folded steps leave changed."""
-    found: dict[object, Change] = {}
-    wanted: set[object] = set()
-    for step in trace.steps[one.steps.start : one.steps.stop]:
-        for change in (change for change in step.changes if change.was):
-            key = change.owner, change.name
-            found[key] = replace(change, was=found.get(key, change).was)
-            if not (only_relevant and change in step.incidental):
-                wanted.add(key)
-    return [change for key, change in found.items() if key in wanted and change.was != change.now]
+    steps = trace.steps[one.steps.start : one.steps.stop]
+    first = {(c.owner, c.name): c.was for step in reversed(steps) for c in step.changes if c.was}
+    last = {(c.owner, c.name): c for step in steps for c in step.changes if c.was}
+    sliced = trace.explained if steps[0].is_routine else steps
+    relevant = {
+        (c.owner, c.name) for step in sliced for c in step.changes if c not in step.incidental
+    }
+    return [
+        replace(change, was=first[key])
+        for key, change in last.items()
+        if first[key] != change.now and (key in relevant or not only_relevant)
+    ]

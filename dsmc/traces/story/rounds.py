@@ -38,9 +38,11 @@ class Series(NamedTuple):
 def find_series(
     trace: TraceData, countdowns: Sequence[Countdown], kept: Collection[int]
 ) -> list[Series]:
-    """Return the series to fold. None has a `kept` step, or a step of a cycle."""
+    """Return the series to fold. None has a `kept` step, or a step of a cycle. A run with routine
+    steps has none, since those are folded anyway.
+    """
     run = trace.execution
-    if run is None or not any(map(counts_down, run.steps)):
+    if run is None or trace.explained != trace.recorded or not any(map(counts_down, run.steps)):
         return []
     rounds = _list_rounds(trace, run)
     starts = Counter(_identify(one[0]) for one in rounds)

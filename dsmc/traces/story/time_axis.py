@@ -68,10 +68,10 @@ class TimeAxis:
         trace, run = self._trace, self._trace.execution
         if run is None or not self.key or has_drifting_clocks(run.system):
             return []
-        changes = ((step, change) for step in trace.steps for change in step.changes)
+        changes = ((step, change) for step in trace.explained for change in step.changes)
         needed = {change.place for step, change in changes if change not in step.incidental}
         chosen: dict[object, Countdown] = {}
-        countdowns = list_countdowns(trace, run)
+        countdowns = [c for c in list_countdowns(trace, run) if not trace.steps[c.begun].is_routine]
         read = set(map(_identify, self._list_read(run, countdowns, deciding)))
         self._notes = dict(self._list_postponed(run, countdowns))
         wanted, times = read | self._notes.keys(), list_times(run)

@@ -27,6 +27,8 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
     shared = {v.name: v for v in trace.execution.system.variables if v.is_in_component}
     names = dict.fromkeys(variable.subject for variable in shared.values())
     lanes = {name: number for number, name in enumerate(names, len(trace.lanes))}
+    if not lanes:
+        return trace
     steps, messages = [], list(trace.messages)
     for step in trace.recorded:
         fields = ("changes", "incidental", "reads", "cited")

@@ -35,6 +35,7 @@ from dsmc.traces.record.phrases import (
     quote,
 )
 from dsmc.traces.record.terms import Form, Shown, expand
+from dsmc.traces.runs.lasso import group_alike
 from dsmc.traces.wording.conditions import (
     describe_summands,
     flatten,
@@ -123,8 +124,8 @@ def _describe_lasso(
         failures = [claim for claim in claims if claim.truth in (Truth.FALSE, Truth.UNDEFINED)]
         return Witness(describe_claim((failures or claims)[0]))
     endings = set()
-    for state in trace.states[trace.loop :]:
-        why = Why(make_world(system, state))
+    for states in group_alike(goal.condition, system.functions_by_name, trace.states[trace.loop :]):
+        why = Why(make_world(system, states[0]))
         why.explain(goal.condition, goal.names)
         values = [_list_values(one, one.operands) for one in why.conditions]
         values += [_state_kept(one) for one in why.conditions if _list_values(one, one.operands)]

@@ -2,7 +2,9 @@
 
 import re
 
-_TITLE = re.compile(r"([\d,]+) more rounds like steps? (\d+)(?: to (\d+))?, apart from .*")
+_TITLE = re.compile(
+    r"([\d,]+) more rounds like steps? (\d+)(?: to (\d+))?, apart from .*|more steps like earlier ones"
+)
 
 
 def list_repeated(line):
@@ -21,7 +23,10 @@ def is_repetition(run, line):
     def list_actions(numbers):
         return [run.steps[n].action.name for n in numbers if not run.is_tick(n)]
 
-    model = list_actions(range(int(first), int(last or first) + 1))
     is_counted = line.texts[1].text.startswith(f"{len(steps):,} steps: ")
-    is_alike = list_actions(steps) == model * int(rounds.replace(",", ""))
+    if rounds:
+        model = list_actions(range(int(first), int(last or first) + 1))
+        is_alike = list_actions(steps) == model * int(rounds.replace(",", ""))
+    else:
+        is_alike = set(list_actions(steps)) <= set(list_actions(range(1, steps[0])))
     return is_counted and is_alike and steps[-1] == line.number
