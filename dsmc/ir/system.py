@@ -99,6 +99,8 @@ class Variable(Node):
     #: Of a program counter: what traces call the process, and each of its points.
     process_title: str = ""
     point_titles: tuple[str, ...] = ()
+    #: Of what a thread stores: the points at which it is live. Empty for a component's own locals.
+    shown_at: tuple[int, ...] = ()
 
     @property
     def is_in_component(self) -> bool:

@@ -23,7 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
-from dsmc.ir.names import ON_START, PC, SELF, THREAD, own, was_own, written
+from dsmc.ir.names import ON_START, PC, SELF, THREAD, is_within, own, was_own, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import (
     HandledMessage,
@@ -190,15 +190,31 @@ class _Lowered:
         )
         if purpose is Purpose.COUNTER:
             title = self._process.title or self._process.name or "main"
-            points = tuple(self._graph.list_titles())
-            variable = replace(variable, process_title=title, point_titles=points)
+            points = self._graph.list_titles()
+            if self._process.is_task:
+                points[self._idle] = "idle"
+            variable = replace(variable, process_title=title, point_titles=tuple(points))
         return _Store(variable, keys, of)
 
     # ------------------------------------------------------------ what it adds
 
+    def _list_stored(self, program: Program) -> Iterator[Variable]:
+        """Yield the variables of the stored names, with the points at which traces show them.
+
+        In a process of a component, only the names from inlined callbacks are the spec's.
+        """
+        process = f"{self._process.name.removeprefix('on.')}."
+        is_foreign = any(is_within(process, one.name) for one in program.instances)
+        for name, store in self._stores.items():
+            is_internal = was_own(name) or (is_foreign and name == written(name))
+            if is_internal and name not in self._graph.hidden:
+                yield store.variable
+            else:
+                live = (n for n, point in enumerate(self._graph.points) if name in point.live)
+                yield replace(store.variable, shown_at=tuple(live))
+
     def added_to(self, program: Program) -> Program:
-        stores = [self.pc, *self._stores.values()]
-        added = tuple(store.variable for store in stores)
+        added = (self.pc.variable, *self._list_stored(program))
         up = up_of(self._role)
         if self._may_stop and all(v.name != up.name for v in program.variables):
             added = (*added, up)

@@ -24,7 +24,7 @@ DESCRIPTIVE = frozenset(
     {"doc", "shown", "file", "text", "message", "component", "is_deadline", "is_hidden", "events"}
     | {"purpose", "subject", "construct", "receives", "labels", "starts_at", "starts", "variants"}
     | {"interrupted_by", "whole", "pace"}
-    | {"description", "process_title", "point_titles", "is_false_edge"}
+    | {"description", "process_title", "point_titles", "shown_at", "is_false_edge"}
 )
 #: The fields whose words have a meaning. Any other string is a name, which could be another one.
 _KEYWORDS = frozenset({"kind", "form", "fault", "promise", "history", "occasions"})
