@@ -11,6 +11,7 @@ from click.testing import CliRunner
 
 from dsmc.cli import main
 from tests.support.common import ROOT
+from tests.support.manual import read_page
 from tests.support.pages import launch_browser, run_explorer
 
 expect = pytest.importorskip("playwright.sync_api").expect
@@ -30,7 +31,7 @@ def browser():
 @pytest.fixture
 def page(browser):
     errors = []
-    with browser.new_page(viewport={"width": 1366, "height": 768}) as page:
+    with browser.new_page(viewport={"width": 1440, "height": 800}) as page:
         page.on("pageerror", lambda error: errors.append(error.message))
         page.on("console", lambda message: errors.append(message.text))
         yield page
@@ -56,7 +57,7 @@ def press(page, keys, position):
 
 def test_step_follow_filter_and_link(page, show):
     show("check", COMMIT, *RESTART)
-    press(page, "Home ArrowRight", "1 of 8")
+    press(page, "a Home ArrowRight", "1 of 8")
     expect(page.locator("#state mark")).to_have_text(["prepared"])
     expect(page.locator("#messages .item")).to_contain_text(["Vote", "Prepare"])
     expect(page.locator(".line.current").first).to_contain_text("on Prepare")
@@ -78,7 +79,7 @@ def test_step_follow_filter_and_link(page, show):
 @pytest.mark.slow
 def test_seven_nodes_and_200_steps(page, show):
     show("check", ROOT / "tests" / "data" / "token_ring.dsm", "--no-minimise")
-    press(page, "PageUp PageUp k", "179 of 200")
+    press(page, "a PageUp PageUp k", "179 of 200")
     for selector in (".row[aria-current=true]", ".lane-names", ".card.acting", ".line.current"):
         expect(page.locator(selector).first).to_be_in_viewport(ratio=0.7)
     expect(page.locator(".card")).to_have_count(7)
@@ -94,16 +95,106 @@ role Storage_Replica[9] {
 invariant quiet { Storage_Replica.9.got < 2 }"""
 
 
-def test_a_wide_diagram_stays_legible_and_has_the_steps_that_pictures_fold(page, show, spec):
+def expect_lanes_in_view(page, names):
+    lanes = page.locator(".lane-names .lane text")
+    expect(lanes).to_have_text(names)
+    for lane in lanes.all():
+        expect(lane).to_be_in_viewport(ratio=0.99)
+
+
+@pytest.mark.slow
+def test_nine_wide_lanes_are_in_view_and_scroll_only_in_a_narrow_window(page, show, spec):
     show("check", spec(WIDE))
-    scale = page.locator(".lane-names").evaluate("e => e.getScreenCTM().a")
-    assert scale > 0.84
-    for keys, step, node in (("Home j", 1, 2), ("End", 10, 9), ("k", 9, 9), ("k", 8, 9)):
+    for keys, step in (("End", 10), ("a k", 9), ("Home j", 1)):
         press(page, keys, f"{step} of 10")
-        name = page.locator(".lane-names .lane rect").nth(2 * node - 1).bounding_box()
-        view, text = (page.locator(part).bounding_box() for part in ("#diagram", ".captions"))
-        assert view["x"] - 1 <= name["x"] <= text["x"] - name["width"] + 1
-        assert text["x"] < view["x"] + 0.6 * view["width"]
+        expect_lanes_in_view(page, [f"Storage_Replica.{n}" for n in range(1, 10)])
+        assert page.locator(".lane-names").evaluate("e => e.getScreenCTM().a") > 0.7
+        expect(page.locator(".card.acting")).to_be_in_viewport()
+    page.set_viewport_size({"width": 600, "height": 800})
+    press(page, "End", "10 of 10")
+    expect(page.locator("#step-10 circle")).to_be_in_viewport()
+
+
+def read_cards(page):
+    """Return the rows of the state panel by card, without the values that are struck out."""
+    return page.locator(".card").evaluate_all("""cards => Object.fromEntries(cards.map((card) => {
+      const copy = card.cloneNode(true);
+      for (const old of copy.querySelectorAll("del")) { old.nextSibling.remove(); old.remove(); }
+      const rows = [...copy.querySelectorAll("dt")].map((e) => [e.textContent, e.nextSibling.textContent]);
+      return [copy.querySelector("h3").textContent, Object.fromEntries(rows)];
+    }))""")
+
+
+@pytest.fixture
+def signup(spec):
+    return spec(re.search(r"(?ms)^spec signup$.*?(?=^```)", read_page("brief"))[0])
+
+
+@pytest.mark.slow
+def test_a_service_has_a_lane_and_a_row_of_state_for_each_thread(page, show, signup):
+    show("check", signup, "-m", "bug")
+    threads = ["Server (thread 0)", "Server (thread 1)"]
+    for button in ("#short-story", "#all-steps"):
+        page.click(button)
+        expect_lanes_in_view(page, ["Client.1", "Client.2", *threads, "db"])
+        assert page.locator("#diagram").evaluate("e => e.scrollWidth <= e.clientWidth")
+    page.locator(".row", has_text="db: read").first.click(position={"x": 5, "y": 5})
+    cards = read_cards(page)
+    assert list(cards) == ["Client.1", "Client.2", "Server", "db"]
+    assert cards["Client.2"] == {"owned": "none", "main": "line 16"}
+    assert cards["Server"] == {"thread 0": "line 30, row = none, name = 1", "thread 1": "idle"}
+    assert cards["db"] == {"rows": "[2: Client.1]", "errors": "{}"}
+    page.click("#filters button:text('Server')")
+    expect(page.locator(".lane.faded")).to_have_text(threads)
+
+
+@pytest.mark.slow
+def test_it_opens_on_the_story_of_the_picture(page, show, signup, tmp_path):
+    show("check", signup, "-m", "bug", "--out", tmp_path)
+    picture = next(tmp_path.rglob("one_owner.svg")).read_text("utf-8")
+    drawn = page.locator(".step, .message").evaluate_all("all => all.map((e) => e.id)")
+    assert drawn == re.findall(r'id="((?:step|message)-\d+)"', picture)
+    omitted = page.locator(".row").evaluate_all("all => all.map((e) => e.matches('.omitted'))")
+    press(page, "Home", "0 of 24")
+    for number in (n for n in range(1, 25) if not omitted[n]):
+        press(page, "j", f"{number} of 24")
+    number = omitted.index(True, 1)
+    page.fill("#slider", str(number))
+    expect(page.locator("#step")).to_contain_text("leaves out this step")
+    page.click("#all-steps")
+    expect(page).to_have_url(re.compile("steps=all"))
+    page.reload()
+    expect(page.locator(".step")).to_have_count(25)
+    press(page, "k j", f"{number} of 24")
+
+
+@pytest.mark.slow
+def test_a_queue_that_hides_its_state_has_no_card(page, show):
+    show("check", ROOT / "models" / "guide" / "outbox.dsm", "-m", "bug")
+    cards = read_cards(page)
+    assert list(cards) == ["Shop", "Warehouse", "db", "Faults left"]
+    assert cards["Warehouse"] == {"seen": "{}", "parcels": "0"}
+    page.keyboard.press("Home")
+    expect(page.locator("#source h2")).to_contain_text("outbox.dsm")
+
+
+def test_a_thread_shows_its_timer_and_locals_only_while_it_needs_them(page, show, spec):
+    code = "var n: 0..3 = 1\nprocess {\nlet seen = n\nsleep 2\nn := seen + 1 }"
+    show("check", spec(f"role A {{ {code} }}\ninvariant p {{ A.1.n == 1 }}"))
+    assert read_cards(page) == {"A": {"n": "2", "main": "stopped"}}
+    page.click("#all-steps")
+    page.locator(".row", has_text="sleeps").click()
+    assert read_cards(page)["A"]["main"] == "line 4, ticks left to wait = 2, seen = 1"
+
+
+@pytest.mark.parametrize("doc", ["", "It stays\n## small. So it fits."])
+def test_the_header_says_each_thing_once(page, show, spec, doc):
+    show("check", spec(f"var n: 0..7\naction up {{ n := 7 }}\n## {doc}\ninvariant p {{ n < 2 }}"))
+    header = page.locator("#explanation")
+    for part in ("violated", "is 7", *(("It stays small", "So it fits") if doc else ())):
+        assert header.inner_text().count(part) == 1
+    page.click("#explanation summary")
+    assert "n < 2 is false" in header.inner_text()
 
 
 def test_a_lasso_without_roles_wraps_and_its_comments_stay_text(page, show, spec):
@@ -143,7 +234,7 @@ def test_explorer(page, spec):
 
         page.click("#tabs a.violated")
         press(page, "", "8 of 8")
-        press(page, "Home j j j 1", "4 of 4")
+        press(page, "a Home j j j 1", "4 of 4")
         page.fill("#expression", "Coordinator.1.decided")
         page.locator("#expression").press("Enter")
         expect(page.locator("#watches b")).to_have_text("true")

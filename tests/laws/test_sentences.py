@@ -55,6 +55,9 @@ SPECS = {
         "action stay { x := 0 }\nno deadlock",
     "weak": """var f: bool\nvar d: bool\nfair action flip { f := not f }
         fair action go when f { d := true }\neventually p { d }""",
+    "late from a thread": """message M\nmessage N\ninvariant p { not B.early }
+        role A { var sent: bool; process w[2] { if sent { send N to B } else { send M to B; sent := true } } }
+        role B { var got: bool; var early: bool; on M { got := true }; on N { early := not got } }""",
     "cut": PLAIN + GETS + "faults { partition }\neventually p { B.got }",
     "slow": PLAIN + GETS + "faults { slow B }\nquiescent p { B.got }",
     "queue": QUEUED + "role B { var got: bool; on M { got := true } }\neventually p { B.got }",
@@ -217,6 +220,11 @@ def test_a_form_without_a_checker_fails_the_law(explain, name, known, new):
 )
 def test_code_that_means_nothing_in_its_place_is_not_quoted(explain, name, text):
     assert text not in explain(name)[1].render()
+
+
+def test_a_late_message_names_the_thread_that_sent_it(explain):
+    _, trace = explain("late from a thread")
+    assert "M from A (thread 0) to B is still in flight" in trace.render("svg")
 
 
 def test_the_test_of_a_receiver_is_not_accepted_as_the_senders(monkeypatch, tmp_path):

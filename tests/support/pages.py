@@ -56,7 +56,7 @@ def update_screenshot():
         command = [sys.executable, "-m", "dsmc", "check", "specs/forgetful_commit.dsm"]
         command += ["--faults", "restart Coordinator at most 1", "--html", f"{folder}/page.html"]
         subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
-        page = browser.new_page(viewport={"width": 1480, "height": 710}, device_scale_factor=1.5)
+        page = browser.new_page(viewport={"width": 1440, "height": 790}, device_scale_factor=1.5)
         page.goto(f"file://{folder}/page.html#trace=0&step=4")
         page.screenshot(path=ROOT / "docs" / "viewer.png")
 

@@ -180,7 +180,7 @@ def test_the_state_panel_has_no_generated_names():
         view_trace(find_trace(path)) for path in ("eager/atomic_commit_ac2", "backup/available")
     )
     names = {entry["name"] for view in views for entry in view["entries"]}
-    assert names == {"position", "messages collected", "done", "data", "partition"}
+    assert names == {"main", "done", "data", "partition"}
 
 
 BLOCKED = """spec blocked

@@ -48,6 +48,7 @@ READERS = {
     },
     "Their input is no text of a trace, but prose without parts: a doc comment, an error message,"
     " or the words of a history checker": {
+        "page/trace_view.py:_view_header",
         "render/history_text.py:gloss_anomaly",
         "render/history_text.py:list_details",
         "render/history_text.py:listed",

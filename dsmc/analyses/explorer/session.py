@@ -82,7 +82,8 @@ class Session:
         """Return the view of a path, as far as its steps are enabled."""
         path = self._follow(keys)
         trace = self._trace(path)
-        view = view_trace(replace(trace, name="", headline="") if trace.is_good else trace)
+        trace = replace(trace, name="", headline="") if trace.is_good else trace
+        view = view_trace(trace, with_story=False)
         del view["sources"]
         return view | {"path": path.keys}
 

@@ -84,7 +84,7 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
         "anomaly": found.explanation.sentence,
         "doc": omitted if drawn.left_out else "",
         "good": False,
-        "diagram": view_drawing(draw_body(happened, found, drawn), rows),
+        "diagram": view_drawing(draw_body(happened, found, drawn), rows, drawn.width),
         "reasons": reasons,
         "loop": None,
         "lanes": [f"session {name}" for name in lanes],

@@ -6,11 +6,10 @@ from dsmc.ir import names
 from dsmc.ir.system import Purpose, Storage, Variable
 
 #: What follows the subject of a generated variable.
-_SUFFIXES = {
-    Purpose.BUDGET: "",
-    Purpose.COUNTER: "position",
+_SUFFIXES = {Purpose.BUDGET: "", Purpose.QUORUM: "collected"}
+#: What a thread stores apart from its locals.
+_STORED = {
     Purpose.LOOP: "loop values left",
-    Purpose.QUORUM: "collected",
     Purpose.TIMER: "ticks left to wait",
     Purpose.RECEIVED: "messages collected",
 }
@@ -25,8 +24,12 @@ _FLAGS = {
 
 
 def name_variable(variable: Variable) -> str | None:
-    """The variable's name without its role; None if it tells a reader nothing."""
+    """Return the name without its role, process or instance; None if it tells a reader nothing."""
     name, purpose = names.written(variable.short_name), variable.purpose
+    if variable.shown_at or (variable.is_in_component and not variable.is_hidden):
+        return _STORED.get(purpose) or names.drop_instance(name, names.written(variable.subject))
+    if variable.is_hidden or variable.storage is Storage.LOCAL or purpose is Purpose.COUNTER:
+        return None
     if variable.storage not in (Storage.CONTROL, Storage.INTERNAL):
         return name
     if purpose in _SUFFIXES:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import types as t
 from dsmc.ir.show import show
@@ -14,13 +13,16 @@ from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_variable
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import Message, Step, TraceData
+from dsmc.traces.record.threads import count_threads, name_thread
 from dsmc.traces.render.diagram import draw_body
 from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Drawing
 from dsmc.traces.render.svg import serialise
-from dsmc.traces.story.build import build_full_story
+from dsmc.traces.story.build import build_full_story, build_story
 from dsmc.traces.story.decisions import add_arithmetic_lines
+from dsmc.traces.story.model import Story
+from dsmc.traces.story.thread_lanes import add_index_lanes
 from dsmc.traces.wording import words
 from dsmc.traces.wording.titles import where
 
@@ -28,34 +30,36 @@ from dsmc.traces.wording.titles import where
 _EXPANDED_KEYS = 16
 
 
-def view_trace(trace: TraceData) -> Data:
-    """Return the view of a replayed trace."""
+def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
+    """Return the view of a trace: a diagram of all steps, and the short story of its picture."""
+    trace = add_index_lanes(trace)
+    full, short = build_full_story(trace), build_story(trace) if with_story else None
     assert trace.execution is not None
     system = trace.execution.system
-    variables = {v: name for v in system.variables if (name := name_variable(v))}
-    spans = [_find_start(system), *map(where, trace.execution.steps)]
+    variables = {v: name for v in system.variables if not v.shown_at and (name := name_variable(v))}
+    declared = (v.span for v in variables if v.span.source.name and not v.is_in_component)
+    spans = [next(declared, NOWHERE), *map(where, trace.execution.steps)]
     steps = [
         {**view_step(trace, step), "source": locate(span), "values": {}}
         for step, span in zip(trace.steps, spans, strict=True)
     ]
+    threads = list(_list_threads(trace, system))
     previous: list[str] = []
     for step, state, told in zip(steps, trace.states, trace.steps, strict=False):
-        entries = (*_list_abstract(trace, told), *_list_entries(variables, state))
+        entries = [*_list_abstract(trace, told), *_list_entries(variables, state)]
+        entries += [(entry, values[told.number]) for entry, values in threads]
         texts = [text for _, text in entries]
         step["values"] = {n: text for n, text in enumerate(texts) if previous[n : n + 1] != [text]}
         previous = texts
-    first = (*_list_abstract(trace, trace.steps[0]), *_list_entries(variables, trace.states[0]))
     return {
         "name": trace.name,
-        "headline": trace.headline,
-        "anomaly": words.title(trace) if trace.diagnosis or trace.witness else "",
-        "doc": trace.doc,
+        **_view_header(trace, short or full),
         "good": trace.is_good,
-        "diagram": _view_diagram(trace),
-        "reasons": words.why(replace(trace, witness=None)),  # the viewer omits its context
+        "diagram": _view_diagram(full),
+        "story": short and _view_diagram(short),
         "loop": trace.loop,
         "lanes": [lane.name for lane in trace.lanes],
-        "entries": [entry for entry, _ in first],
+        "entries": [entry for entry, _ in entries],
         "steps": steps,
         "messages": [_view_message(message) for message in trace.messages],
         "operations": [{f: getattr(o, f) for f in o._fields} for o in trace.operations],
@@ -63,21 +67,38 @@ def view_trace(trace: TraceData) -> Data:
     }
 
 
-def _view_diagram(trace: TraceData) -> Data:
-    """A merged tick has no height, and lies where the next row begins."""
-    layout = Layout(build_full_story(trace))
-    rows, top = [], layout.epilogue.top
-    for step in reversed(trace.steps):
-        row = layout.rows.get(step.number)
-        rows.append((row.top, row.bottom) if row else (top, top))
-        top = rows[-1][0]
-    captions = {"left": layout.right, "height": layout.bottom}
-    return view_drawing(draw_body(layout), rows[::-1]) | {"captions": captions}
+def _view_header(trace: TraceData, story: Story) -> Data:
+    """Return the title and what it leaves unsaid. `details` are the reasons that it summarises."""
+    title = words.title(trace)
+    details = trace.reasons if trace.witness else ()
+    quoted = len(words.summarise(trace.doc)) if trace.witness else 0
+    reasons = [trace.witness.context if trace.witness else "", *story.reasons]
+    return {
+        "headline": trace.headline,
+        "anomaly": title if trace.diagnosis or trace.witness else "",
+        "doc": " ".join(trace.doc.split())[quoted:],
+        "reasons": [one for one in reasons if one and one not in details],
+        "details": [one for one in details if one not in title],
+    }
 
 
-def view_drawing(drawing: Drawing, rows: Sequence[tuple[float, float]]) -> Data:
-    """Return a diagram with the top and bottom of each step, and the height of its lane names."""
-    return {"markup": serialise(drawing), "rows": rows, "head": TOP - 2}
+def _view_diagram(story: Story) -> Data:
+    """Return a diagram. A step that is not drawn has no height, and lies where the next begins."""
+    layout = Layout(story)
+    tops = {y: y - 11 for y in layout.ys.values()} | {r.y: r.top for r in layout.rows.values()}
+    drawn = {step.number: tops[layout.ys[step.number]] for row in story.rows for step in row.steps}
+    rows, top, bottom = [], layout.epilogue.top, layout.epilogue.top
+    for number in reversed(range(len(story.steps))):
+        if drawn.get(number, top) < top:  # steps may share a line
+            top, bottom = drawn[number], top
+        rows.append((top, bottom if number in drawn else top))
+    nodes = sorted(story.lanes[lane].node for lane in story.order)
+    return view_drawing(draw_body(layout), rows[::-1], layout.right) | {"nodes": nodes}
+
+
+def view_drawing(drawing: Drawing, rows: Sequence[tuple[float, float]], right: float = 0) -> Data:
+    """Return a diagram with the top and bottom of each step, and where its lanes end."""
+    return {"markup": serialise(drawing), "rows": rows, "head": TOP - 2, "right": right}
 
 
 def view_step(trace: TraceData, step: Step) -> Data:
@@ -118,12 +139,6 @@ def locate(span: Span) -> Data | None:
     return {"file": span.source.name, "first": span.line, "last": last}
 
 
-def _find_start(system: System) -> Span:
-    """The initial state is shown with the first variable declaration."""
-    spans = (variable.span for variable in system.variables)
-    return next((span for span in spans if span.source.name), NOWHERE)
-
-
 def _list_abstract(trace: TraceData, step: Step) -> Iterator[tuple[Data, str]]:
     """Yield the rows of a refinement's abstract state. A step that it rejects has no hidden values."""
     if (first := trace.steps[0].abstract) is not None:
@@ -132,6 +147,38 @@ def _list_abstract(trace: TraceData, step: Step) -> Iterator[tuple[Data, str]]:
             storage = "ghost" if name in first.hidden else "var"
             entry: Data = {"lane": None, "group": f"Abstract: {first.spec}", "storage": storage}
             yield entry | {"name": name}, values.get(name, "?")
+
+
+def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list[str]]]:
+    """Yield a row, with its text in each state, for every thread that takes a step."""
+    for counter in Purpose.COUNTER.select(system.variables).values():
+        assert counter.owner is not None
+        for node in range(counter.owner.size):
+            lane = counter.owner.first + node
+            threads = {step.thread for step in trace.steps if step.lane == lane and step.thread}
+            own = {one.number: one for one in threads if one.process == counter.subject}
+            for number, one in sorted(own.items()):
+                name = name_thread(one, threads) if len(threads) > 1 else one.title
+                texts = [_show_thread(system, counter, node, number, s) for s in trace.states]
+                yield {"lane": lane, "storage": counter.storage.value, "name": name}, texts
+
+
+def _show_thread(system: System, counter: Variable, node: int, thread: int, state: Values) -> str:
+    """Return the position of a thread and its live locals, as in `line 11, n = 0`."""
+
+    def read(variable: Variable) -> tuple[Type, Value]:
+        of, value = variable.type, state[variable.name]
+        for key in (node, thread) if count_threads(counter) > 1 else (node,):
+            assert isinstance(of, t.Map)
+            of, value = of.value, value[key]
+        return of, value
+
+    _, point = read(counter)
+    parts = [counter.point_titles[point]]
+    for v in system.variables:
+        if point in v.shown_at and (v.owner, v.subject) == (counter.owner, counter.subject):
+            parts.append(f"{name_variable(v)} = {_show_own(v, *read(v))}")
+    return ", ".join(parts)
 
 
 def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tuple[Data, str]]:
@@ -143,6 +190,8 @@ def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tup
             assert isinstance(of, t.Map)
             for lane, own in enumerate(value, variable.owner.first):
                 yield entry | {"lane": lane, "name": name}, _show_own(variable, of.value, own)
+        elif variable.is_in_component:
+            yield entry | {"group": variable.subject, "name": name}, shown(of, value)
         elif variable.purpose is Purpose.BUDGET:
             yield entry | {"group": "Faults left", "name": name}, show(of, value)
         elif isinstance(of, t.Map) and len(value) <= _EXPANDED_KEYS:
@@ -157,9 +206,6 @@ def _show_own(variable: Variable, of: Type, value: Value) -> str:
     """Return one node's value of a variable of its role."""
     if variable.purpose in (Purpose.QUORUM, Purpose.RECEIVED):
         return ", ".join(_list_collected(of, value)) or "nothing"
-    if variable.purpose is Purpose.COUNTER:
-        points = t.Enum("point", variable.point_titles)
-        return show(t.Map(of.key, points) if isinstance(of, t.Map) else points, value)
     return shown(of, value)
 
 

@@ -28,9 +28,9 @@ const classes = (...names) => names.filter(Boolean).join(" ");
 const muted = (...children) => html("span", { class: "muted" }, children);
 const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
 
-/** A paragraph in which `quoted` parts are code. */
-const sentence = (text, style) =>
-  html("p", { class: style }, text.split("`").map((part, n) => (n % 2 ? html("code", {}, part) : part)));
+/** Turns the `quoted` parts of a text into code. */
+const markCode = (text) => text.split("`").map((part, n) => (n % 2 ? html("code", {}, part) : part));
+const sentence = (text, style) => html("p", { class: style }, markCode(text));
 
 /** Scrolls only the given container, and only as far as needed. */
 function reveal(container, element, margin = 0) {

@@ -28,7 +28,9 @@ function showState({ view, step, hiddenLanes }) {
     if (!groups.has(key)) groups.set(key, []);
     groups.get(key).push({ ...entry, value: showChange(previous[index], state.values[index]) });
   });
-  const cards = [...groups].filter(([key]) => !hiddenLanes.has(key)).map(([key, entries]) => {
+  const isFaded = (key) => hiddenLanes.has(key) || hiddenLanes.has(view.lanes.indexOf(key)); // a node or a component
+  const isShown = ([key, entries]) => !isFaded(key) && (entries.length > 0 || state.down.includes(key));
+  const cards = [...groups].filter(isShown).map(([key, entries]) => {
     const widest = (measure) => entries.reduce((most, entry) => Math.max(most, measure(entry)), 0);
     const width = Math.max(20, widest((entry) => entry.name.length) + widest((entry) => view.widths.get(entry.name)) + 6);
     const isStrip = width > WIDE_CARD && entries.length <= 3;

@@ -1,4 +1,4 @@
-// Steps through one view. The step, the hidden lanes and the followed message are kept in the address.
+// Steps through one view. The address keeps the diagram, the step, the hidden lanes and the followed message.
 
 /** Browsers ignore a page that changes its address too often, as holding a key would. */
 const ADDRESS_INTERVAL_MS = 350;
@@ -19,6 +19,16 @@ function prepareView(view) {
     };
     return state;
   });
+}
+
+function showHeader({ headline, anomaly, good, reasons, details = [], doc }) {
+  $("#explanation").hidden = !headline;
+  configure($("#explanation"), { class: good ? "holds" : "violated" }, [
+    html("h2", {}, markCode(anomaly || headline)),
+    reasons.map((reason) => sentence(reason)),
+    doc && sentence(doc.trim(), "muted"),
+    details.length > 0 && html("details", {}, html("summary", {}, "Details"), details.map((line) => sentence(line))),
+  ]);
 }
 
 function showScenario(text) {
@@ -43,6 +53,7 @@ class Viewer {
       PageUp: () => this.move(-10),
       Home: ($("#first").onclick = () => this.go(0)),
       End: ($("#last").onclick = () => this.go(this.last)),
+      a: () => this.showDiagram(!this.showsAll),
       f: () => this.goToFault(),
       "[": () => this.travel("ended", "sent"),
       "]": () => this.travel("sent", "ended"),
@@ -50,6 +61,9 @@ class Viewer {
       "?": ($("#show-help").onclick = () => $("#help").showModal()),
     };
     onKey((key) => keys[key]);
+    $("#short-story").onclick = () => this.showDiagram(false);
+    $("#all-steps").onclick = () => this.showDiagram(true);
+    addEventListener("resize", () => this.diagram?.placePanels());
     $("#slider").oninput = (event) => this.go(Number(event.target.value));
     $("#link").onclick = (event) => copyText(event.target, new URL(this.hash, location.href).href);
     for (const heading of document.querySelectorAll("aside h2")) {
@@ -68,14 +82,19 @@ class Viewer {
     $("#viewer").hidden = false;
     $("#source").hidden = Boolean(view.history);
     $("#slider").max = this.last;
-    $("#explanation").hidden = !view.headline;
-    configure($("#explanation"), { class: view.good ? "holds" : "violated" }, [
-      html("h2", {}, view.anomaly || view.headline),
-      view.reasons.map((reason) => sentence(reason)),
-      view.anomaly ? sentence(view.headline, "muted") : null,
-      view.doc && sentence(view.doc.replaceAll("\n", " "), "muted"),
-    ]);
-    this.diagram = new Diagram(this);
+    $("#detail").hidden = !view.story;
+    showHeader(view);
+    this.showDiagram(address.steps === "all");
+  }
+
+  /** Shows all steps, or the short story if the view has one. */
+  showDiagram(showsAll) {
+    const { story, diagram } = this.view;
+    this.showsAll = showsAll || !story;
+    this.address.steps = story && showsAll ? "all" : null;
+    $("#short-story").setAttribute("aria-pressed", !this.showsAll);
+    $("#all-steps").setAttribute("aria-pressed", this.showsAll);
+    this.diagram = new Diagram(this, this.showsAll ? diagram : story);
     this.draw();
   }
 
@@ -119,7 +138,9 @@ class Viewer {
     fill($("#position"), `Step ${number} of ${this.last}`);
     const open = (view.operations ?? []).filter((o) => o.lane === step.lane && o.begun < number && number < (o.ended ?? Infinity));
     const lines = [...step.effects, ...open.map(({ text }) => `during ${text}`)];
-    fill($("#step"), stepTitle(view, step), lines.map((line) => html("div", { class: "effects" }, line)));
+    fill($("#step"), stepTitle(view, step),
+      this.isOmitted(number) && muted("The short story leaves out this step."),
+      lines.map((line) => html("div", { class: "effects" }, line)));
     showMessages(this);
     (view.history ? showHistory : showState)(this);
     showSource(this.sources, step.source);
@@ -138,8 +159,12 @@ class Viewer {
     this.timer = null;
   }
 
+  isOmitted(number) {
+    return !this.showsAll && !this.diagram.isDrawn[number];
+  }
+
   move(distance) {
-    const steps = this.visibleSteps;
+    const steps = this.visibleSteps.filter((number) => !this.isOmitted(number) || [0, this.step, this.last].includes(number));
     const index = steps.indexOf(this.step) + distance;
     const wraps = distance === 1 && index === steps.length && this.view.loop != null;
     const cycleStart = wraps ? steps.find((number) => number > this.view.loop) : null;

@@ -6,6 +6,7 @@ from dsmc.traces.record import findings as f
 from tests.support.laws.sentences.counterfactuals import is_unfinished, list_findings
 from tests.support.laws.sentences.grammar import Category
 from tests.support.laws.sentences.messages import list_in_flight
+from tests.support.laws.sentences.waits import list_threads
 
 CAPTION = Category("caption")
 
@@ -40,7 +41,10 @@ def repeats_cause(scene, is_after, text):
     return is_needed or any(one.startswith(f"{opening}{text}; with") for one in trace.causes)
 
 
-@CAPTION("{value} from {node} to {node} is <cut off|still in flight>")
+@CAPTION("{value} from {thread} to {node} is <cut off|still in flight>")
 def is_late(scene, text, sender, receiver, fate):
-    cases = list_in_flight(scene, text, sender, receiver)
+    node, _, thread = sender.partition(" (")
+    if thread and not list_threads(scene.run, sender):
+        return False
+    cases = list_in_flight(scene, text, node, receiver)
     return any((one.letter[:2] in one.state.cut) == (fate == "cut off") for one in cases)

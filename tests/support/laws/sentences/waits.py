@@ -38,7 +38,7 @@ def is_quiescent(scene):
 # ---------------------------------------------------------------- threads
 
 
-def _list_threads(run, name):
+def list_threads(run, name):
     """Return the nodes and thread numbers that a name such as `A`, `A (thread 1)` or `A (main)` may mean."""
     name, _, title = name.removesuffix(")").partition(" (")
     node, number = run.find_node(name), title.rpartition(" ")[2]
@@ -49,7 +49,7 @@ def _list_threads(run, name):
 def _list_waits(scene, name):
     """Yield a scene for each thread of a name that has begun, and has no step that it must take."""
     for case in scene.list_cases():
-        for node, thread in _list_threads(scene.run, name):
+        for node, thread in list_threads(scene.run, name):
             if (own := case.state.of(node)).threads[thread]:
                 start = processes.Run(scene.run.follower.spec, case.state, node)
                 wait = case._replace(node=node, thread=thread)
@@ -112,7 +112,7 @@ def _list_holders(lock):
 
 def _waits_for(wait, name):
     """Does a thread wait for a lock of another, or else for a condition on a set that has its node?"""
-    threads = _list_threads(wait.run, name)
+    threads = list_threads(wait.run, name)
     for statement, context in wait.blocks:
         if isinstance(statement, ast.Lock):
             if set(_list_holders(compute(statement.mutex, context))) & set(threads):
@@ -134,7 +134,7 @@ def is_held(wait, code, holders):
 
 @HOLDER("{thread}<|, which is down>")
 def holds(wait, lock, name, remark):
-    own = set(_list_holders(lock)) & set(_list_threads(wait.run, name))
+    own = set(_list_holders(lock)) & set(list_threads(wait.run, name))
     is_stated = any((wait.state.of(node).status != "up") == bool(remark) for node, _ in own)
     return is_stated and _waits_for(wait, name)
 
