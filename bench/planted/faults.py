@@ -403,6 +403,43 @@ DELAYS = {
         Edit("reduce.delays.steady", "advanced if is_always else", "advanced if True else"),
     ),
 }
+_INSTANTS = "reduce/test_punctual_movers.py::test_only_states_within_an_instant_are_skipped"
+_PUNCTUAL = "reduce.protocol.punctual"
+#: Faults in the movers of punctual threads.
+MERGING = {
+    "merged steps: time waits for any step": Fault(
+        f"{_INSTANTS}[late timeout]",
+        Edit(_PUNCTUAL, "is_urgent = origin.holds_time and", "is_urgent ="),
+    ),
+    "merged steps: a send moves past a crash": Fault(
+        f"{_INSTANTS}[crash before a send]",
+        Edit("reduce.protocol.local", "step.body if self._crashes else", "step.body if False else"),
+    ),
+    "merged steps: a restart undoes a receipt": Fault(
+        f"{_INSTANTS}[restart after a receipt]",
+        Edit(_PUNCTUAL, "for step in stops)", "for step in ())"),
+    ),
+    "merged steps: a timer stands still in a pause": Fault(
+        f"{_INSTANTS}[pause before a read]",
+        Edit(_PUNCTUAL, "and s.assigned(tick).isdisjoint", "and set().isdisjoint"),
+    ),
+    "merged steps: a node is always quiet": Fault(
+        f"{_INSTANTS}[late reply]",
+        Edit(_PUNCTUAL, "conj(*map(self._test_quiet, calls))", "x.TRUE"),
+    ),
+    "merged steps: a request in flight leaves a node quiet": Fault(
+        f"{_INSTANTS}[late reply]",
+        Edit(_PUNCTUAL, "simplify(conj(*tests))", "tests[1]"),
+    ),
+    "merged steps: joined branches are swapped": Fault(
+        f"{_INSTANTS}[branches]",
+        Edit(
+            "reduce.protocol.branches",
+            "_join(passing), _join(failing)",
+            "_join(failing), _join(passing)",
+        ),
+    ),
+}
 _LEARNT, _CONFIRMATION = "search/test_invariants.py::", "search.invariants.confirmation"
 #: Faults in the parts that a proof by a learnt invariant relies on.
 INVARIANTS = {
@@ -444,3 +481,4 @@ INVARIANTS = {
     ),
 }
 FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC | DELAYS | INVARIANTS
+FAULTS |= MERGING

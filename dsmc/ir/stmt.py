@@ -17,6 +17,7 @@ from dsmc.ir import expr
 from dsmc.ir import types as t
 from dsmc.ir.descriptions import Description
 from dsmc.ir.expr import TRUE, Apply, Expr, Field, Global
+from dsmc.ir.faults import FAULTS
 from dsmc.ir.ops import Op
 from dsmc.ir.selections import Selection
 from dsmc.ir.types import Type
@@ -206,6 +207,12 @@ def find_faulty_instance(statement: object) -> str:
         case Mark(kind, (expr.Lit(_, t.Enum(_, (instance,)) as of), *_)) if kind == DESCRIBE:
             return instance if is_fault_type(of) else ""
     return ""
+
+
+def marks_fault(statement: Statement) -> bool:
+    """Does a fault occur on the paths through this statement?"""
+    is_fault = isinstance(statement, Mark) and statement.kind in FAULTS
+    return is_fault or bool(find_faulty_instance(statement))
 
 
 def find_commit_mark(statement: object) -> Mark | None:

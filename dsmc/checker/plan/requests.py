@@ -74,6 +74,8 @@ class Query(Frozen):
     first_steps: int = 0
     #: Whether the symbolic engine takes many ticks in one step. The runner fills it in.
     has_delays: bool = False
+    #: Whether time waits for a thread, whose steps can then be merged. The runner fills it in.
+    is_punctual: bool = False
     #: With a `width`, whether only durations are wide, and so short that single ticks may be enough.
     may_tick: bool = False
     #: Whether a hopeless search may be paused for a proof by a learnt invariant.

@@ -30,7 +30,9 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
         return skip_search(Stop(Cause.ABANDONED))
     reductions = replace(
         query.reductions.without(_NOT_SYMBOLIC),
-        after=min(query.reductions.after, PYTHON_STATES),
+        after=0
+        if query.has_delays and query.is_punctual
+        else min(query.reductions.after, PYTHON_STATES),
         keep_lengths=query.reductions.keep_lengths or bool(query.shortest),
     )
     temporal = query.temporal - query.temporal_probes

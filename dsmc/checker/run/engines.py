@@ -73,7 +73,8 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
     # Counts and lengths are those of single ticks.
     may_delay = not (query.stays_explicit or query.shortest)
     has_delays = engine in ("auto", "symbolic") and may_delay and bool(add_long_delays(system))
-    query = replace(query, width=0, has_delays=has_delays)
+    is_punctual = any(action.origin.holds_time for action in system.actions)
+    query = replace(query, width=0, has_delays=has_delays, is_punctual=is_punctual)
     if engine == "symbolic":
         yield switch_to_symbolic(query)
     elif engine != "auto" or not (has_choices or has_delays):

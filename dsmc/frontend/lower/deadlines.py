@@ -24,12 +24,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, conj, disj, exists, me, read
-from dsmc.ir.faults import FAULTS
 from dsmc.ir.joining import ends_of, is_in
 from dsmc.ir.names import FROM, MESSAGE, ON_START, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.simplify import simplify_block
+from dsmc.ir.stmt import marks_fault
 from dsmc.ir.system import Action, Origin, Param, Storage
 from dsmc.ir.total import NO_FACTS, facts_of, total
 from dsmc.ir.width import count_elements
@@ -144,12 +144,6 @@ def complete_guard(action: Action, numbers: Iterator[int]) -> Action:
             help = "move the `emit fault` into a step of its own, with a `when` guard"
         raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),)) from None
     return replace(action, guard=conj(action.guard, passes))
-
-
-def marks_fault(statement: s.Statement) -> bool:
-    """Does a fault occur on the paths through this statement?"""
-    is_fault = isinstance(statement, s.Mark) and statement.kind in FAULTS
-    return is_fault or bool(s.find_faulty_instance(statement))
 
 
 def _block_faults(block: s.Block) -> s.Block:

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
-from dsmc.frontend.lower.deadlines import Urgent, find_urgent, marks_fault
+from dsmc.frontend.lower.deadlines import Urgent, find_urgent
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scratch import needs_option
 from dsmc.ir import expr as x
@@ -137,7 +137,7 @@ class _Memory:
         mapped: list[s.Statement] = []
         for statement in block:
             mapped.append(s.map_parts(statement, lambda e: e, self.forget_at_faults))
-            mapped += self.forget if marks_fault(statement) else ()
+            mapped += self.forget if s.marks_fault(statement) else ()
         return tuple(mapped)
 
 

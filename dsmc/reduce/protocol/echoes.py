@@ -83,14 +83,16 @@ def expose_requests(network: Network) -> Network:
     """
     system = network.system
     unrouted = {*system.channels} - {route.channel.name for route in network.routes}
-    exposed = _hoist_receipts(system, unrouted)
+    exposed = hoist_receipts(system, unrouted)
     if exposed == system:
         return network
     requests = {echo.request.channel.name for echo in find_echoes(Network(exposed))}
-    return Network(_hoist_receipts(system, unrouted & requests)) if unrouted & requests else network
+    return Network(hoist_receipts(system, unrouted & requests)) if unrouted & requests else network
 
 
-def _hoist_receipts(system: y.System, channels: Collection[str]) -> y.System:
+def hoist_receipts(system: y.System, channels: Collection[str]) -> y.System:
+    """Move each receipt from these channels out of the blocks that it begins."""
+
     def hoist(body: s.Block) -> s.Block:
         match body:
             case (s.Scoped(_, inner) as scoped, *rest):

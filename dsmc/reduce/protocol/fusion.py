@@ -114,9 +114,9 @@ class Fusion:
         order = self._sort([body], points, lambda step: step.action.name in process.right)
         if process.generation > Generation.RELEASE_CF67BFBE:
             order = self._limit_paths(order)
-        steps = [step for point in order for step in points[point]]
+        steps = [step for point in order for step in process.points[point]]
         has_call = any(step.action.name in process.requests for step in steps)
-        if name not in process.right or not (has_call or {*order} - {*process.local}):
+        if name not in process.leading or not (has_call or {*order} - {*process.local}):
             return (), []
 
         def run(step: Step) -> s.Block:
@@ -135,7 +135,7 @@ class Fusion:
         process, kept = self._process, list[int]()
         paths = dict.fromkeys(order, 1)
         for point in order:
-            steps = process.points[point]
+            steps = process.open[point]
             counts = [_count_picks(step.body) for step in steps]
             count = paths[point] * (max(counts) if is_exclusive(steps) else sum(counts))
             if count <= _MAX_PATHS or not kept:
@@ -181,11 +181,11 @@ class Fusion:
         local = self._process.local
         tail: s.Block = ()
         for number, point in enumerate(self._sort(first, local)):
-            self._note(local[point], are_movers=True)
+            self._note(self._process.points[point], are_movers=True)
             choice: s.Block = ()
             for step in local[point]:
                 choice = (s.If(step.guard, step.body, choice),)
-            tail += rename_locals(choice, own(f".then{number}"))
+            tail += embed(choice, own(f".then{number}"))
         return tail
 
     def _receive(self, action: y.Action, body: s.Block) -> s.Block:

@@ -50,6 +50,11 @@ def find_processes(
 class Process:
     """The steps at each control point of a process, and how they move."""
 
+    #: The variables whose writes do not outlast their step.
+    _scratch = frozenset[str]()
+    #: The statements that a left mover may not contain.
+    _NOT_LEFT: tuple[type, ...] = (s.Pick, s.Choose, s.Require, s.Leave)
+
     def __init__(
         self,
         network: Network,
@@ -60,7 +65,7 @@ class Process:
     ) -> None:
         self.generation = generation
         assert counter.owner is not None
-        self.network, self.role, self._counter = network, counter.owner, counter
+        self.network, self.role, self.counter = network, counter.owner, counter
         self.node, self._operations = simplify(me(self.role)), operations or Operations()
         #: The control point of the acting node, if it has one thread.
         self.position = read(counter, self.node)
@@ -77,7 +82,22 @@ class Process:
         #: The control points at which the process starts.
         self.entries = {*self.list_targets(network.system.init)}
         self.entries.update(*(self.list_targets(step.body) for step in others))
+        #: The control points at which the only possible step is a left mover.
+        self.local: dict[int, list[Step]] = {}
+        #: The left movers that may run as soon as their message is sent.
+        self.receipts: list[Step] = []
+        #: The control points at which a transaction may go on, whichever step comes next.
+        self.open: dict[int, list[Step]] = {}
+        #: The actions that are right movers under their guards in `open`, and those that always are.
+        self.right, self.leading = set[str](), set[str]()
+        #: For each action that moves right up to the handler of its request, the route of that request.
+        self.requests: dict[str, Route] = {}
+        self._may_defer = operations is not None
+        self._classify(own_steps, others, taken)
 
+    def _classify(self, own_steps: list[Step], _: list[Step], taken: Collection[str], /) -> None:
+        """Find the movers, given the steps of the process and all others."""
+        network = self.network
         calls = Calls(network, self.points, self.list_successors)
         is_caller = not (self._crashes or self._keys[1:])
         left = {
@@ -85,26 +105,20 @@ class Process:
             for point, steps in self.points.items()
             if all(step.action.name not in taken and self._moves_left(step) for step in steps)
         }
-        #: The control points at which the only possible step is a left mover.
         self.local = {point: steps for point, steps in left.items() if is_forced(steps)}
-        #: The left movers that may run as soon as their message is sent.
         self.receipts = [
             step
             for point, steps in left.items()
             if is_caller and calls.find_requests(point) is not None
             for step in steps
         ]
-        movable = [st for st in own_steps if operations and st.action.name not in taken]
-        #: The actions that are right movers.
-        self.right = {step.action.name for step in movable}
-        self.right -= {st.action.name for st in movable if not self._moves_right(st, st.body)}
-        #: The control points at which a transaction may go on, whichever step comes next.
+        movable = [st for st in own_steps if self._may_defer and st.action.name not in taken]
+        self.right = self.leading = self._select_right(movable)
         self.open = {
             point: steps
             for point, steps in self.points.items()
             if all(not step.route and self._can_join(step, taken) for step in steps)
         }
-        #: For each action that moves right up to the handler of its request, the route of that request.
         self.requests = {
             step.action.name: route
             for step in movable
@@ -115,7 +129,7 @@ class Process:
 
     def find_point(self, step: Step) -> int | None:
         """Return the control point of a step of this process."""
-        if me(self.role) in step.locals and self._counter.name in step.writes:
+        if me(self.role) in step.locals and self.counter.name in step.writes:
             threads = tuple(x.Local(param.name, param.type) for param in step.params)
             for keys, point in filter(None, map(self._match_point, x.conjuncts(step.guard))):
                 if keys == (self.node, *threads[: len(keys) - 1]):
@@ -127,25 +141,25 @@ class Process:
         """Yield the control points that a block assigns."""
         for statement in s.walk(body):
             match statement:
-                case s.Assign(s.Place(x.Global(self._counter.name)), x.Lit(point, t.Enum())):
+                case s.Assign(s.Place(x.Global(self.counter.name)), x.Lit(point, t.Enum())):
                     yield point
-                case s.Assign(s.Place(x.Global(self._counter.name)), x.Lit(points, t.Map(_, of))):
+                case s.Assign(s.Place(x.Global(self.counter.name)), x.Lit(points, t.Map(_, of))):
                     yield from points if isinstance(of, t.Enum) else ()
 
     def _match_point(self, test: x.Expr) -> tuple[Keys, int] | None:
         match test:
             case x.Apply(Op.EQ, (place, x.Lit(point, t.Enum()))):
                 found = next(reads(place), None)
-                if found and (found.variable, found.e) == (self._counter.name, place):
+                if found and (found.variable, found.e) == (self.counter.name, place):
                     return found.keys, point
         return None
 
     def list_successors(self, point: int, step: Step) -> Iterator[int]:
         """The control points at which a step may leave the process."""
-        moves = [st for st in s.walk(step.body) if self._counter.name in s.assigned((st,))]
+        moves = [st for st in s.walk(step.body) if self.counter.name in s.assigned((st,))]
         if any(isinstance(st, s.Assign) and not isinstance(st.value, x.Lit) for st in moves):
             yield from t.values(
-                next(of for of in t.inside(self._counter.type) if isinstance(of, t.Enum))
+                next(of for of in t.inside(self.counter.type) if isinstance(of, t.Enum))
             )
         yield from self.list_targets(step.body)
         always = any(isinstance(st, s.Assign) and st in step.body for st in moves)
@@ -211,7 +225,7 @@ class Process:
         assert point is not None
         if not action.origin.kind.is_own or action.name in network.fired or self._has_params(step):
             return False
-        code, written = (s.Require(step.guard), *body), s.assigned(body)
+        code, written = (s.Require(step.guard), *body), s.assigned(body) - self._scratch
         calls = (p for e in evaluated(code) for p in x.walk(e) if isinstance(p, x.Call))
         remote = (*self._remote_reads(code), *(network.functions[c.function].body for c in calls))
         shared = written & (self._read | self._written) | network.reads(*remote) & self._changing
@@ -241,7 +255,7 @@ class Process:
 
     def _moves_left(self, step: Step) -> bool:
         """A choice would also move left, but fewer states remain if it is made late."""
-        if any(isinstance(st, s.Pick | s.Choose | s.Require | s.Leave) for st in s.walk(step.body)):
+        if any(isinstance(st, self._NOT_LEFT) for st in s.walk(step.body)):
             return False
         early = {*y.Purpose.EARLY.select(self.network.system.variables)}
         if step.action.name in self._operations.responses:
@@ -277,12 +291,17 @@ class Process:
 
     # ------------------------------------------------------------ right movers
 
+    def _select_right(self, steps: Sequence[Step]) -> set[str]:
+        """Return the actions whose steps all move right."""
+        fixed = (step.action.name for step in steps if not self._moves_right(step, step.body))
+        return {step.action.name for step in steps}.difference(fixed)
+
     def _moves_right(self, step: Step, body: s.Block) -> bool:
         network, route = self.network, step.route
         changed = step.writes | ({route.channel.name} if route else set())
         is_invocation = step.action.name in self._operations.invocations
         return (
-            (route is None or (step.consumes and not self._crashes and self._can_wait(route)))
+            (route is None or (step.consumes and self._can_wait(route)))
             and changed.isdisjoint(network.reads(network.system.expanded))
             and self._is_private(step, body, self._operations.variables if is_invocation else ())
         )
@@ -291,11 +310,14 @@ class Process:
         """Can a message stay in flight for longer without blocking another, or being discarded?"""
         network, channel = self.network, route.channel
         others = (step for step in network.steps if step.action.name not in network.transport)
-        return not (
-            route.is_fifo
-            or channel.name in (*network.merging, *network.system.watched)
-            or any(channel in network.list_disturbed(step) for step in others)
-        )
+        is_discarded = any(channel in network.list_disturbed(step) for step in others)
+        return self._is_unordered(route) and not (self._crashes or is_discarded)
+
+    def _is_unordered(self, route: Route) -> bool:
+        """Return whether a message in flight has no effect on other messages or on guards."""
+        network = self.network
+        is_counted = route.channel.name in (*network.merging, *network.system.watched)
+        return not (route.is_fifo or is_counted)
 
     def _find_request(self, step: Step, calls: Calls) -> Route | None:
         """The route of the step's only message, if the process can do nothing until that is received."""

@@ -58,6 +58,26 @@ class Calls:
         )
         return requests if is_call else None
 
+    def causes(self, requests: Collection[Route], replies: Collection[Route]) -> bool:
+        """Return whether only the process sends these requests, and each reply answers one of them.
+
+        This allows crashes, and faults that copy a message in flight.
+        """
+        clients, servers = (
+            [
+                st
+                for st in self._list_senders(kinds)
+                if st.action.name not in self._network.transport
+            ]
+            for kinds in (requests, replies)
+        )
+        takers = (step.action.name for step in self._network.steps if step.route in requests)
+        return (
+            self._own.isdisjoint(takers)
+            and all(self._is_request(step, requests) for step in clients)
+            and all(st.route in requests and self._answers_once(st, replies) for st in servers)
+        )
+
     def _list_sent(self, block: s.Block, routes: Collection[Route]) -> list[Envelope]:
         sent = filter(None, map(self._network.sent_by, s.walk(block)))
         return [m for m in sent if any(route.carries(m) != x.FALSE for route in routes)]

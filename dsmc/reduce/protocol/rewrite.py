@@ -26,6 +26,7 @@ from dsmc.reduce.protocol.network import Network, Route
 from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
 from dsmc.reduce.protocol.operations import Operations
 from dsmc.reduce.protocol.postponement import can_postpone, list_queued, preserves_rest
+from dsmc.reduce.protocol.punctual import find_punctual_processes
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import add_unsent, find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
@@ -109,8 +110,7 @@ class Rewriter:
             processes = list(find_processes(self._network, taken)) if local_steps and rounds else []
             self.order = self._find_order(whole, processes) if rounds else None
             if local_steps and not self.order:
-                operations = None if self._is_narrow else self._operations
-                processes = list(find_processes(self._network, taken, operations, generation))
+                processes = self._find_movers(taken, generation)
             self._rewrite(whole, stepwise, processes)
             self.abandoned = self._find_abandoned(processes)
 
@@ -185,6 +185,14 @@ class Rewriter:
             if sound == whole:
                 return whole, stepwise
             whole = sound
+
+    def _find_movers(self, taken: set[str], generation: Generation) -> list[Process]:
+        """Return the processes that have movers. The rules for a punctual one replace the general ones."""
+        operations = None if self._is_narrow else self._operations
+        found = list(find_processes(self._network, taken, operations, generation))
+        if generation is Generation.CURRENT:
+            found += find_punctual_processes(self._network, taken, self._operations)
+        return list({process.counter.name: process for process in found}.values())
 
     def _find_abandoned(self, processes: list[Process]) -> list[Abandoned]:
         """Leave out the messages that other reductions receive as they are sent, or rewrite."""

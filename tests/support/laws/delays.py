@@ -20,7 +20,7 @@ from tests.support.laws.law import AGREES, Law, differ, skip
 MOST_STATES = 1_500
 
 
-def _search(machine):
+def search_all(machine):
     properties = enumerate(machine.system.properties)
     wanted = frozenset(n for n, prop in properties if not isinstance(prop, APART))
     goal = Goal(wanted, exhaustive=True, untraced=wanted)
@@ -76,7 +76,7 @@ def compare_with_ticks(system):
     elif difference := compare_steps(system, delayed):
         yield difference
     else:
-        ticked, other = (_search(PythonMachine(one)) for one in (system, delayed))
+        ticked, other = (search_all(PythonMachine(one)) for one in (system, delayed))
         is_complete = ticked.statistics.complete
         same = (ticked.hit, ticked.statistics.states) == (other.hit, other.statistics.states)
         detail = f"{sorted(other.hit)} in {other.statistics.states} states"

@@ -23,6 +23,7 @@ from tests.support.generator.shapes import (
     modelled,
     near_misses,
     notifications,
+    punctual,
     quorums,
     records,
     remote,
@@ -149,6 +150,13 @@ SHAPES = {
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "sleepers": Shape(timing.write_sleepers, 3, ("pause", "drift", "slow", "restart"), solver=0.2),
+    "punctual": Shape(
+        punctual.write_punctual,
+        4,
+        ("crash", "crash", "restart", "pause", "pause", "lose", "duplicate", "delay", "slow"),
+        _LOOSE,
+        additions=0.5,
+    ),
     "piles": Shape(timing.write_piles, 2, ("delay", "pause", "partition", "lose"), solver=0.2),
     "overflows": Shape(timing.write_overflows, 1, ("delay", "drift", "pause")),
     "timed calls": Shape(
