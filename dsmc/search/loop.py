@@ -40,7 +40,15 @@ from dsmc.engine.stop import (
 )
 from dsmc.search.goal import Goal
 from dsmc.search.result import Exhausted, SearchResult, Store, Unfinished
-from dsmc.search.space import Control, Counts, Event, LostTraceError, Recovered, StateSpace
+from dsmc.search.space import (
+    Control,
+    Counts,
+    Event,
+    LostTraceError,
+    OpenRunError,
+    Recovered,
+    StateSpace,
+)
 
 
 def explore(
@@ -232,15 +240,19 @@ class _Loop(Control):
     def _collect_runs(self) -> Recovered:
         """Find the run to each hit, as far as the limits allow."""
         runs: dict[int, Run] = {}
-        hits = self._space.list_hits()
+        hits, unanswered = self._space.list_hits(), ""
         with catch_stop() as caught, overtime(SHORT_OVERTIME):
             for prop in hits:
-                with suppress(LostTraceError):
+                try:
                     runs[prop] = self._find_run(prop)
+                except OpenRunError as error:
+                    unanswered = error.stop
+                except LostTraceError:
+                    continue
             lost = frozenset(hits) - runs.keys()
             recovered = self._space.recover_runs(lost) if lost else Recovered({})
-        if caught.reason:
-            return Recovered(runs, stopped=caught.reason)
+        if stopped := caught.reason or unanswered:
+            return Recovered(runs, stopped=stopped)
         return recovered._replace(runs=runs | recovered.runs)
 
     def _find_run(self, prop: int) -> Run:

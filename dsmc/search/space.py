@@ -49,6 +49,14 @@ class LostTraceError(Exception):
     """The run to a stored state could not be reconstructed."""
 
 
+class OpenRunError(LostTraceError):
+    """The solver left open the query for the values of a run. `stop` says where."""
+
+    def __init__(self, stop: str) -> None:
+        super().__init__(stop)
+        self.stop = stop
+
+
 class BatchControl(Protocol):
     """The loop as an engine with fixed batches sees it. An engine calls it wherever it can pause."""
 

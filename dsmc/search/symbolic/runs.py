@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.symbolic.machine import SymbolicMachine, Values
+from dsmc.backends.symbolic.machine import SymbolicMachine, Values, describe_unsupported
 from dsmc.backends.symbolic.operations import sort_bags
-from dsmc.backends.symbolic.paths import Path, list_terms, map_terms
+from dsmc.backends.symbolic.paths import OPEN_QUERY, Path, UnsupportedError, list_terms, map_terms
+from dsmc.base.source import NOWHERE, Span
 from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
+from dsmc.engine.stop import Cause, Stop
 from dsmc.ir.types import Value
 from dsmc.reduce.symmetry.permute import Named, Permutation, permuted
-from dsmc.search.space import LostTraceError, Recovered
+from dsmc.search.space import LostTraceError, OpenRunError, Recovered
 from dsmc.search.symbolic.store import Node, Store
 from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain, shift_form
 from dsmc.smt.linear.exclusions import Exclusion
@@ -61,19 +62,29 @@ class RunBuilder:
     ) -> None:
         self._machine, self._store, self._concrete, self._hidden = machine, store, concrete, hidden
 
-    def build(self, hits: Sequence[Hit], is_wanted: Callable[[Run], bool]) -> Run:
-        """Return the simplest run to one of the hits that `is_wanted`. Raises `LostTraceError`."""
-        solutions = []
+    def build(
+        self, hits: Sequence[Hit], is_wanted: Callable[[Run], bool], span: Span = NOWHERE
+    ) -> Run:
+        """Return the simplest run to one of the hits that `is_wanted`.
+
+        Raises `LostTraceError`, which names the `span` if a query stays open.
+        """
+        solutions, failure = [], LostTraceError()
         for hit in hits:
-            with suppress(OpenQueryError, LostTraceError):
+            try:
                 solutions.append(self._solve(hit))
+            except LostTraceError:
+                continue
+            except OpenQueryError:
+                detail = describe_unsupported(UnsupportedError(OPEN_QUERY), span)
+                failure = OpenRunError(Stop(Cause.UNSUPPORTED, detail=detail))
         for _, _, hit, values in sorted(solutions, key=lambda one: (one.faults, one.sizes)):
             for path in self._follow(list(self._read(hit, iter(values)))):
                 has_target = hit.target is not None
                 run = Run(path[:-1], True, path[-1]) if has_target else Run(path, hit.in_step)
                 if is_wanted(run):
                     return run
-        raise LostTraceError
+        raise failure
 
     def _solve(self, hit: Hit) -> _Solution:
         """Find the smallest choices along the run to a hit, and the integers of its states."""

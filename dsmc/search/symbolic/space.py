@@ -382,7 +382,8 @@ class SymbolicSpace(StateSpace):
     def find_run(self, prop: int) -> Run:
         """Return a concrete run to a hit, with the fewest faults and the smallest choices."""
         runs = self._earlier_runs.get(prop, self._runs)
-        return runs.build(self._judge.hits[prop], partial(self._decides, prop))
+        span = self.machine.system.properties[prop].span
+        return runs.build(self._judge.hits[prop], partial(self._decides, prop), span)
 
     def _decides(self, prop: int, run: Run) -> bool:
         machine = self._concrete
