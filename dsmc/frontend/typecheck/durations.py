@@ -9,10 +9,8 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.signatures import UNBOUNDED
 from dsmc.ir.simplify import simplify
-
-#: The type of an integer without a bound, such as the length of a `seq<T>`, reaches this value.
-_UNBOUNDED = (1 << 31) - 1
 
 
 def check_sleep(scope: Scope, written: ast.Sleep, env: Env) -> s.Statement:
@@ -34,7 +32,7 @@ def _check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
     """Return a number of ticks. One that is negative only in some states is a range error there."""
     duration = expressions.infer(scope, written, env)
     match duration.type:
-        case t.Int(_, high) if high >= _UNBOUNDED:
+        case t.Int(_, high) if high >= UNBOUNDED and _reads_unbounded(duration):
             help = f"limit it, as in `min({written.span.text}, 10)`"
             scope.problems.add("D524", written.span, "this duration has no upper bound", help=help)
         case t.Int(_, high) if high < 0 or _is_negative(simplify(duration)):
@@ -49,6 +47,11 @@ def _check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
                 help = f"first choose one with `pick n in {written.span.text}`, then wait for `n`"
             scope.problems.add("D301", written.span, message, help=help)
     return duration
+
+
+def _reads_unbounded(e: x.Expr) -> bool:
+    """Does it use a collection without a bound? The type of its length ends at `UNBOUNDED`."""
+    return any(isinstance(one.type, t.Seq | t.Bag) and one.type.bound is None for one in x.walk(e))
 
 
 def _is_negative(e: x.Expr) -> bool:
