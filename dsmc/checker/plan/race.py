@@ -77,7 +77,9 @@ class _Rival:
         is_enough = not query.stop_at_any.isdisjoint(ledger.runs)
         is_finished = not self.found.statistics.stopped and needed <= ledger.decided
         has_all_runs = bool(needed) and needed <= ledger.runs.keys()
-        return self._has_ended and (is_enough or is_finished or has_all_runs)
+        # Single ticks would only find the same growth later, and the check goes on with a cap.
+        piles_up = query.has_delays and self.found.statistics.cause is Cause.UNBOUNDED_CHANNEL
+        return self._has_ended and (is_enough or is_finished or has_all_runs or piles_up)
 
     def accompany(self, attempt: Attempt) -> Steps[Outcome]:
         """Make an explicit attempt, with turns in its pauses. C is charged for one step in advance."""
