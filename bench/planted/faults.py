@@ -381,6 +381,7 @@ SYMBOLIC = {
     ),
 }
 _DEADLINES = "reduce/test_delay_step.py::test_no_deadline_is_skipped"
+_ENDLESS = "reduce/test_timed_termination.py::test_an_endless_run_prevents_the_proof"
 DELAYS = {
     "delay step: it passes an expiry": Fault(
         f"{_DEADLINES}[expiry]",
@@ -393,6 +394,22 @@ DELAYS = {
     "delay step: `min` is linear": Fault(
         f"{_DEADLINES}[minimum]",
         Edit("reduce.delays.steady", "self._keep_comparison(Op.LE, *e.args)", "x.TRUE"),
+    ),
+    "delay step: `mod` never wraps": Fault(
+        f"{_DEADLINES}[remainder]",
+        Edit("reduce.delays.steady", "if e.args[1] != ONE else", "if False else"),
+    ),
+    "delay step: `div` is linear": Fault(
+        f"{_DEADLINES}[quotient and timer]",
+        Edit("reduce.delays.steady", "[_, False] if is_alone:", "[_, False]:"),
+    ),
+    "termination: time never stops": Fault(
+        f"{_ENDLESS}[no wait]",
+        Edit("reduce.termination", "expired if expired.changing else", "expired if True else"),
+    ),
+    "termination: a clock never reaches its end": Fault(
+        f"{_ENDLESS}[stopped clock]",
+        Edit("reduce.termination", "expired if expired.changing else", "expired if False else"),
     ),
     "delay step: it leaves `explore while`": Fault(
         "reduce/test_delay_step.py::test_other_declarations[constraint]",

@@ -8,32 +8,33 @@ ends when every variable is constant. docs/design/liveness-reductions.md has the
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Iterator, Sequence
+import copy
+from collections.abc import Iterator, Sequence
 from typing import TypeAlias
 
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import find_renumbered_channels
 from dsmc.ir.build import (
     apply,
     assign,
     conj,
-    default,
-    disj,
+    exists,
     implies,
     internal,
-    quantify,
-    ranging,
     read,
 )
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.total import total
 from dsmc.reduce.declined import decline
+from dsmc.reduce.delays.untimed import hide_ageing
+from dsmc.reduce.measures import Measure, list_measures, list_orders, list_progress, list_waits
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.slice import taking
@@ -41,29 +42,16 @@ from dsmc.smt.abstraction import Prover
 
 #: The proof is abandoned after this many queries.
 MAX_QUERIES = 1_500
-#: Larger types are not split into one measure for each value, nor used to distinguish cases.
-_MAX_VALUES, _MAX_CASES = 64, 8
-#: The parts of a map with more entries are no measures.
-_MAX_ENTRIES = 128
+#: Larger types are not used to distinguish cases.
+_MAX_CASES = 8
+_BOUND_FAULT = "give the fault a budget with `at most`"
+_BOUND_STEP = (
+    "bound it by a counter or a clock, or state the property as an invariant with a ghost timer"
+)
 _SENT = internal(own("sent"), t.BOOL)
 
 #: The messages on a route, or in a channel that has no routes.
 _Traffic: TypeAlias = Route | str
-#: Compares the value before a step with the value after it.
-_Order: TypeAlias = Callable[[x.Expr, x.Expr], x.Expr]
-
-
-class _Measure(Frozen):
-    """A part of a variable, for all values of some `keys`."""
-
-    variable: str
-    keys: tuple[x.Local, ...]
-    value: x.Expr
-
-    @property
-    def unchanged(self) -> x.Expr:
-        same = x.equal(x.before(self.value), self.value)
-        return quantify(x.Quantifier.FORALL, map(ranging, self.keys), same)
 
 
 class _TooManyQueriesError(Exception):
@@ -72,26 +60,26 @@ class _TooManyQueriesError(Exception):
 
 def prove_termination(network: Network) -> bool:
     """Return whether every run is proved to end. If not, record the reason."""
-    proof = _Proof(network)
+    proof = _Proof(network.system)
     try:
-        while proof.changing and (proof.advance() or proof.advance(by_cases=True)):
-            pass
+        proof = proof.finish()
+        reason = "no measure shows that `{}` cannot repeat forever"
     except _TooManyQueriesError:
-        decline("quiescence", f"termination was not proved within {MAX_QUERIES:,} queries")
-        return False
+        reason = f"{MAX_QUERIES:,} queries did not show that `{{}}` cannot repeat forever"
     if proof.changing:
-        steps = [step.action.origin for step in proof.steps if step.writes & proof.changing]
-        steps.sort(key=lambda origin: origin.kind.is_own)  # an unlimited fault is the likely cause
-        title, span = (steps[0].title, steps[0].span) if steps else ("a delivery", NOWHERE)
-        decline("quiescence", f"no measure shows that `{title}` cannot repeat forever", span)
+        origin = proof.find_cause()
+        title, span = (origin.title, origin.span) if origin else ("a delivery", NOWHERE)
+        remedy = _BOUND_FAULT if origin and origin.fault else _BOUND_STEP
+        decline("quiescence", f"{reason.format(title)}; {remedy}", span)
     return not proof.changing
 
 
 class _Proof:
     """What is known about the suffix of every run."""
 
-    def __init__(self, network: Network) -> None:
-        system = network.system
+    def __init__(self, original: y.System) -> None:
+        network = Network(system := hide_ageing(original))
+        self._renumbered = find_renumbered_channels(original)
         self._network, self._taking = network, taking(system)
         self._prover = Prover(replace(system, variables=(*system.variables, _SENT)))
         self._answers: dict[tuple[s.Block, x.Expr], bool] = {}
@@ -105,8 +93,33 @@ class _Proof:
         tools = (y.Storage.INTERNAL, y.Storage.CONTROL)
         ordered = sorted(system.variables, key=lambda v: v.storage not in tools)
         #: For each variable, the measures that may still change, and conditions that the others do not.
-        self._open = {v.name: _list_measures(v) for v in ordered if v.name not in system.channels}
+        self._open = {v.name: list_measures(v) for v in ordered if v.name not in system.channels}
         self._constant: dict[str, list[x.Expr]] = {name: [] for name in self._open}
+        #: What this case of the proof assumes of the constant variables.
+        self._assumed: tuple[x.Expr, ...] = ()
+
+    def finish(self) -> _Proof:
+        """Apply all rules. Return a case in which some variable is still `changing`, if there is one."""
+        while self.changing and (
+            self.advance() or self.advance(by_cases=True) or self._advance_threads()
+        ):
+            pass
+        runs = next(self._list_stalled_times(), None) if self.changing else None
+        if runs is None:
+            return self
+        expired = self._assume(x.negation(runs)).finish()
+        return expired if expired.changing else self._assume(runs).finish()
+
+    def find_cause(self) -> y.Origin | None:
+        """Return the step that most likely keeps a run going: an unlimited fault, or a source of messages."""
+
+        def rank(step: Step) -> tuple[bool, ...]:
+            origin = step.action.origin
+            is_tick, sends = origin.construct is y.Construct.TICK, self._network.sends(step.body)
+            return origin.kind.is_own, is_tick, not sends, bool(origin.receives)
+
+        steps = [step for step in self.steps if step.writes & self.changing]
+        return min(steps, key=rank).action.origin if steps else None
 
     def advance(self, *, by_cases: bool = False) -> bool:
         """Try each open measure and kind of message once. Return whether one was settled."""
@@ -123,7 +136,7 @@ class _Proof:
             if not measures:
                 self._fix(name)
             if settled:
-                self.steps = [st for st in self.steps if name not in st.writes or self._can_run(st)]
+                self._exclude_writers(name)
                 has_advanced = True
         for traffic in [] if by_cases else list(self._traffic):
             if self._runs_out(traffic):
@@ -135,7 +148,8 @@ class _Proof:
         """Does a claim hold after the step, whenever it leaves the constant measures unchanged?"""
         poll()
         constant = (e for name in sorted(step.writes) for e in self._constant.get(name, ()))
-        query = block or step.block, implies(conj(*constant), claim)
+        premise = conj(*constant, *map(x.before, self._assumed))
+        query = block or step.block, implies(premise, claim)
         if query not in self._answers:
             if len(self._answers) >= MAX_QUERIES:
                 raise _TooManyQueriesError
@@ -145,22 +159,26 @@ class _Proof:
     def _can_run(self, step: Step) -> bool:
         return not self._proves(step, x.FALSE)
 
+    def _exclude_writers(self, name: str) -> None:
+        self.steps = [st for st in self.steps if name not in st.writes or self._can_run(st)]
+
     # ------------------------------------------------------------ variables
 
     def _fix(self, name: str) -> None:
         self.changing.remove(name)
-        whole = _Measure(name, (), read(self._network.system.variable(name))).unchanged
+        whole = Measure((), read(self._network.system.variable(name))).unchanged
         is_written = any(name in step.writes for step in self.steps)
         is_encoded = is_written and self._prover.proves_after(x.TRUE, [()], whole)
         self._constant[name] = [whole] if is_encoded else []
 
-    def _is_monotonic(self, measure: _Measure, *, by_cases: bool) -> bool:
+    def _is_monotonic(self, measure: Measure, *, by_cases: bool) -> bool:
         """Do all steps move the measure in one direction, which may depend on a constant variable?"""
-        writers = [step for step in self.steps if measure.variable in step.writes]
+        variables = self._network.reads(measure.value)
+        writers = [step for step in self.steps if step.writes & variables]
 
         def has_direction(case: x.Expr) -> bool:
             old, new = x.before(measure.value), measure.value
-            claims = (implies(case, order(old, new)) for order in _list_orders(new.type))
+            claims = (implies(case, order(old, new)) for order in list_orders(new.type))
             return any(all(self._proves(step, claim) for step in writers) for claim in claims)
 
         if not (writers and by_cases):
@@ -170,7 +188,7 @@ class _Proof:
             for mode in self._list_modes(measure, writers)
         )
 
-    def _list_modes(self, measure: _Measure, writers: Sequence[Step]) -> Iterator[x.Expr]:
+    def _list_modes(self, measure: Measure, writers: Sequence[Step]) -> Iterator[x.Expr]:
         """The small constant variables that the writers read: global ones, and those of the same node."""
         used = self._network.reads(*(e for step in writers for e in evaluated(step.block)))
         for name in sorted(used - self.changing):
@@ -181,6 +199,48 @@ class _Proof:
             mode = read(variable, *keys)
             if isinstance(mode.type, t.SCALARS) and (t.size(mode.type) or 0) <= _MAX_CASES:
                 yield mode
+
+    # ------------------------------------------------------------ threads and time
+
+    def _advance_threads(self) -> bool:
+        """Exclude the steps from one loop to the next, and those into a wait that cannot end."""
+        before, system = len(self.steps), self._network.system
+        timers = y.Purpose.TIMER.select(system.variables).values()
+        for name, counter in y.Purpose.COUNTER.select(system.variables).items():
+            steps = [step for step in self.steps if name in step.writes]
+            waits = (one for timer in timers for one in list_waits(counter, timer, steps))
+            for measure in (*list_progress(counter, steps), *waits):
+                is_new = measure.unchanged not in self._constant[name]
+                if is_new and self._is_monotonic(measure, by_cases=False):
+                    self._constant[name].append(measure.unchanged)
+                    self._exclude_writers(name)
+        return len(self.steps) < before
+
+    def _list_stalled_times(self) -> Iterator[x.Expr]:
+        """Yield conditions under which a tick would advance a constant timer or clock.
+
+        Each is true throughout the suffix, which then has no tick, or false throughout.
+        """
+        for step in self.steps:
+            for statement in step.body if step.action.origin.construct is y.Construct.TICK else ():
+                runs = _find_condition(statement)
+                variables = self._network.reads(runs)
+                is_constant = variables and not (
+                    variables & self.changing or x.find_usage(runs).free
+                )
+                is_new = {runs, x.negation(runs)}.isdisjoint(self._assumed)
+                if is_constant and is_new and total(runs, self._network.functions):
+                    yield runs
+
+    def _assume(self, condition: x.Expr) -> _Proof:
+        """Return the case in which a condition holds throughout the suffix."""
+        case = copy.copy(self)
+        case._assumed = (*self._assumed, condition)
+        case.changing, case._traffic = set(self.changing), list(self._traffic)
+        case._open = {name: list(measures) for name, measures in self._open.items()}
+        case._constant = {name: list(tests) for name, tests in self._constant.items()}
+        case.steps = list(filter(case._can_run, self.steps))
+        return case
 
     # ------------------------------------------------------------ messages
 
@@ -194,6 +254,7 @@ class _Proof:
             return self._proves(step, x.negation(read(_SENT)), block)
 
         forwards = isinstance(traffic, Route) and any(_consumes(st, traffic) for st in senders)
+        forwards &= _get_channel(traffic) not in self._renumbered  # that would change a rank
         parts = traffic.locals if isinstance(traffic, Route) and forwards else ()
         numbers = (n for n, part in enumerate(parts) if isinstance(part.type, t.Int | t.Role))
         ranks = [None, *((n, op) for n in numbers for op in (Op.LT, Op.GT))]
@@ -232,6 +293,16 @@ class _Proof:
             self.changing.remove(_get_channel(traffic))
 
 
+def _find_condition(statement: s.Statement) -> x.Expr:
+    """Return the condition under which a statement of a tick advances its timer or clock at some node."""
+    match statement:
+        case s.For(name, of, domain, (inner,)):
+            return exists(x.Local(name, of), domain, _find_condition(inner))
+        case s.If(condition):
+            return condition
+    return x.TRUE
+
+
 def _get_channel(traffic: _Traffic) -> str:
     return traffic if isinstance(traffic, str) else traffic.channel.name
 
@@ -254,50 +325,3 @@ def _only_removes(statement: s.Assign) -> bool:
 def _to_number(e: x.Expr) -> x.Expr:
     is_node = isinstance(e.type, t.Role)
     return x.Apply(Op.INDEX, (e,), t.Int(0, (t.size(e.type) or 1) - 1)) if is_node else e
-
-
-# ---------------------------------------------------------------- measures
-
-
-def _list_measures(variable: y.Variable) -> list[_Measure]:
-    """Measures that together determine the value of a variable."""
-
-    def split(value: x.Expr, keys: tuple[x.Local, ...]) -> Iterator[_Measure]:
-        of, entries = value.type, math.prod(t.size(key.type) or 1 for key in keys)
-        size = t.size(of.key if isinstance(of, t.Map) else of) or math.inf
-        if isinstance(of, t.Map) and entries * size <= _MAX_ENTRIES:
-            key = x.Local(own(f"{variable.name}.key{len(keys)}"), of.key)
-            yield from split(x.Apply(Op.GET, (value, key), of.value), (*keys, key))
-        elif isinstance(of, t.Option | t.Tuple | t.Record | t.Message) and t.fixed(of):
-            for case in range(len(t.cases(of))):
-                is_case = x.IsCase(value, case) if t.cases(of)[1:] else x.TRUE
-                yield from split(is_case, keys) if is_case != x.TRUE else ()
-                for n, part in enumerate(t.field_types(of, case)):
-                    field = x.Field(value, case, n, part)
-                    yield from split(x.Cond(is_case, field, default(part), part), keys)
-        elif isinstance(of, t.NAMES) and size <= _MAX_VALUES:
-            for one in t.values(of):
-                yield _Measure(variable.name, keys, x.equal(value, x.Lit(one, of)))
-        else:
-            if isinstance(of, t.Seq | t.Bag) and t.fixed(of):
-                length = Op.LEN if isinstance(of, t.Seq) else Op.BAG_LEN
-                yield from split(x.Apply(length, (value,), t.Int(0, of.bound or 0)), keys)
-            yield _Measure(variable.name, keys, value)
-
-    return list(split(read(variable), ()))
-
-
-def _list_orders(of: t.Type) -> Sequence[_Order]:
-    """Partial orders in which a type has no infinite chain."""
-
-    def both_ways(op: Op) -> Sequence[_Order]:
-        return (lambda old, new: apply(op, new, old), lambda old, new: apply(op, old, new))
-
-    match of:
-        case t.Bool():
-            return both_ways(Op.IMPLIES)
-        case t.Int():
-            return both_ways(Op.LE)
-        case t.Set():
-            return both_ways(Op.SUBSET)
-    return [lambda old, new: disj(x.equal(old, new), x.equal(new, default(of)))] * t.fixed(of)

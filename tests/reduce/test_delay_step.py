@@ -1,14 +1,19 @@
 """The delay step takes exactly the ticks that time may take."""
 
+import re
 from random import Random
 
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job, load
+from dsmc.base.frozen import replace
+from dsmc.checker.api import compile_job, load, program_of
+from dsmc.frontend.lower import lower
 from dsmc.reduce.delays import step
+from dsmc.reduce.delays.obstacles import Reason
 from tests.support import generator
 from tests.support.common import ROOT, system_of
+from tests.support.generator.shapes.schedules import write_alarms
 from tests.support.laws.delays import compare_with_ticks
 from tests.support.laws.law import AGREES
 
@@ -66,6 +71,7 @@ GUARDS = {
     "partial quantifier": "exists k in 0..1: [3][k] < a",
     "later operand": "a == 4 and used",
 }
+UNSTEADY = {"product", "divisor", "recursion", "partial quantifier"}
 
 TIMED_MODELS = [
     "commit_wait",
@@ -99,8 +105,9 @@ def test_no_deadline_is_skipped(name):
         "eventually seen { A.1.a == 5 }",
         "faults { restart A at most 1 }",
         "transition stays { A.1.done or not old(A.1.done) }",
+        "transition timely { A.1.done != old(A.1.done) implies A.1.a == 2 }",
     ],
-    ids=["constraint", "formula", "crash", "transition"],
+    ids=["constraint", "formula", "crash", "transition", "timed transition"],
 )
 def test_other_declarations(rest):
     assert list(compare_with_ticks(build("a == 2", rest, "fifo"))) == [AGREES]
@@ -122,16 +129,38 @@ def test_a_step_reaches_the_next_expiry_or_threshold(guard, ticks):
 
 
 @pytest.mark.parametrize(
-    ("guard", "rest"),
+    ("line", "reason"),
     [
-        ("a == 0", "faults { drift at most 1 }"),
-        ("a == 0", "transition slowly { A.1.a >= old(A.1.a) - 1 }"),
-        ("a == 0", "ltl soon { next A.1.done }"),
+        ("faults { drift at most 1 }", Reason.DRIFT),
+        ("transition slowly { A.1.a >= old(A.1.a) - 1 }", Reason.TRANSITION),
+        ("ltl soon { next A.1.a > 0 }", Reason.NEXT),
+        ("eventually low { A.1.o? > A.1.a }", Reason.PARTIAL),
+        ("eventually square { A.1.a * A.1.a == 4 }", Reason.UNSTEADY),
     ],
-    ids=["drift", "transition", "next"],
+    ids=["drift", "transition", "next", "partial", "product"],
 )
-def test_ticks_are_kept(guard, rest):
-    assert step.add_delays(build(guard, rest)) is None
+def test_each_obstacle_has_its_line(line, reason):
+    system = system_of(f"role A {{ timer a: 0..99 = 99; var o: option<0..9> }}\n{line}")
+    assert [(one.reason, one.span.line) for one in step.list_obstacles(system)] == [(reason, 2)]
+    assert (step.add_delays(system) is None) == (reason is not Reason.UNSTEADY)
+
+
+@pytest.mark.parametrize("name", sorted(GUARDS.keys() - UNSTEADY))
+def test_a_steady_guard_is_no_obstacle(name):
+    text = TEMPLATE.format(guard=GUARDS[name], rest="", network="fifo", clock="clock now: 0..9")
+    assert step.list_obstacles(system_of(re.sub(r"0\.\.[4-9]", "0..99", text))) == ()
+
+
+@pytest.mark.parametrize("counts_merges", [False, True])
+@pytest.mark.parametrize("network", ["unordered", "fifo"])
+def test_capped_messages_merge_at_the_end_of_a_step(spec, network, counts_merges):
+    text = f"""message Beat
+    network {network} delay at most 3
+    role A {{ punctual process {{ loop {{ send Beat to B; sleep 4 }} }} }}
+    role B {{ on Beat {{ }} }}
+    faults {{ pause B at most 1 }}"""
+    program = replace(program_of(*load(spec(text))), most_copies=2, counts_merges=counts_merges)
+    assert list(compare_with_ticks(lower(program))) == [AGREES]
 
 
 @pytest.mark.parametrize(
@@ -154,11 +183,8 @@ def test_only_wide_durations_get_a_delay_step(high, is_long):
 
 @pytest.mark.slow
 def test_random_guards():
-    rng = Random(1)
-    for _ in range(6):
-        first, second = rng.sample(sorted(GUARDS.values()), 2)
-        guard = f"({first}) {rng.choice(['and', 'or', 'and not'])} ({second})"
-        assert list(compare_with_ticks(build(guard))) == [AGREES], guard
+    for text in (write_alarms(Random(seed)) for seed in range(25)):
+        assert list(compare_with_ticks(system_of(text))) == [AGREES], text
 
 
 @pytest.mark.slow

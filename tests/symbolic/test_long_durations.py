@@ -10,6 +10,7 @@ from dsmc import Limits, Options, check, load
 from dsmc.checker.plan.requests import Query
 from dsmc.checker.run.engines import choose_engine
 from dsmc.frontend.variants import derive
+from dsmc.reports.commands.check import reductions_text
 from dsmc.traces.formats import FORMATS
 from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import words
@@ -68,6 +69,26 @@ scenario waits { Site.issue; ...; expect Site.1.now == 3600007; tick Site; Site.
 scenario works { ...; expect Site.1.used and Site.1.now == 7200000 }
 scenario late impossible { Site.issue; ...; expect Site.1.now == 3630001; Site.spend }
 """
+BEATS = """message Beat
+network unordered delay at most 1000
+role Leader { punctual process { loop { send Beat to Follower; sleep 5000 } } }
+role Follower { timer patience: 0..150000 = 150000; on Beat { patience := 150000 } }
+"""
+#: Specs in which `p` holds.
+DRAFTS = {
+    "month": """role A { clock now: 0..2**40; var done: bool
+      punctual process { sleep 2**32; done := true } }
+    invariant p { A.done implies A.now >= 2**32 }""",
+    "time of day": """role A { clock now: 0..200000000; var at: 0..200000000
+      punctual process { sleep 6; await now mod 86400000 == 5; at := now } }
+    invariant p { A.at in {0, 86400005} }""",
+    "wide parameter": """role A { timer t: 0..100000 = 100000; var got: 0..100000
+      deadline d(k in 5000..100000) when got == 0 and k >= t and k <= 6000 { got := k } }
+    invariant p { A.got in {0, 6000} }""",
+    "delay bound": """message Pay delay at most 60000
+    role A { var paid: bool; on start { send Pay to self }; on Pay { paid := true } }
+    eventually p { A.paid }""",
+}
 
 
 @pytest.fixture
@@ -171,3 +192,37 @@ def test_the_audit_withdraws_a_proof_that_lacks_a_tick(load_text):
         (result, *_) = run(load_text(LEASE)).results
     assert result.word == "unknown"
     assert "its delay step differs from the ticks" in result.note
+
+
+@pytest.mark.parametrize("name", DRAFTS)
+def test_a_draft_needs_few_states(load_text, name):
+    report = check(load_text(DRAFTS[name]), Options(engine="symbolic", limits=Limits(states=50)))
+    assert words(report)["p"] == "holds"
+
+
+@pytest.mark.slow
+def test_messages_that_pile_up_end_the_race(load_text):
+    text = BEATS.replace("5000 }", "50000 }") + "faults { partition at most 1 }"
+    report = check(load_text(text), Options(threads=1, limits=Limits(states=20_000_000)))
+    assert words(report) == {"no_deadlock": "holds"}
+    assert not any(entry.too_large for entry in report.attempts)
+
+
+@pytest.mark.parametrize(
+    ("line", "remedy"),
+    [
+        ("faults { drift at most 9 }", "choose the error once"),
+        ("model m { expect states 9 }", "expect only the verdict"),
+    ],
+)
+def test_an_unknown_result_says_why_ticks_were_kept(load_text, line, remedy):
+    report = check(load_text(BEATS + line), Options(limits=Limits(states=100), hunt=False))
+    assert f"spec.dsm:5); {remedy}" in report.notes[-1]
+    assert f"spec.dsm:5); {remedy}" in reductions_text(report)
+
+
+@pytest.mark.slow
+def test_unknown_liveness_names_the_step_that_repeats(load_text):
+    report = run(load_text(BEATS + "always eventually p { Follower.patience > 0 }"), hunt=False)
+    assert words(report)["p"] == "unknown"
+    assert all(part in report.notes[-1] for part in ("`send Beat", "spec.dsm:3", "bound it by"))

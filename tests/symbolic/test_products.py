@@ -179,3 +179,13 @@ def test_a_process_that_branches_on_a_remainder_has_no_deadlock(run):
           atomic { pick k in 1..TOP; if cents * k mod 7 == 3 { y := 1 } else { y := 2 } }
         } }""")
     assert words(report) == {"no_deadlock": "holds"}
+
+
+def test_an_open_query_for_a_run_names_the_property(spec, monkeypatch):
+    def leave_open(*_):
+        raise solver.OpenQueryError
+
+    monkeypatch.setattr(solver.LinearSolver, "minimise", leave_open)
+    text = "action put(a in Money, b in Money) { x := a * b }\ninvariant low { x != 35 }"
+    report = check(*load(spec(HEAD + text)), Options(threads=1, engine="symbolic", hunt=False))
+    assert f"Z3 left open at spec.dsm:{LINE + 1}" in report.result("low").note

@@ -16,8 +16,8 @@ class Reason(enum.Enum):
         "choose the error once, as in `pick ttl in TTL - SKEW..TTL + SKEW`, or add an offset to the clock",
     )
     TRANSITION = (
-        "a `transition` property or a refinement reads a timer, a clock or a timed message",
-        "use an `assert` in the step that it concerns, or an invariant",
+        "a `transition` property or a refinement observes the time in each tick",
+        "restrict it to other steps, as in `n != old(n) implies …`, or use an `assert`",
     )
     NEXT = ("`next` counts single ticks", "use `eventually` or `until`")
     PARTIAL = (
@@ -32,6 +32,11 @@ class Reason(enum.Enum):
         "each tick also updates a property, such as a refinement, that reads this time",
         "check that property in a model with short durations",
     )
+    COUNT = ("an expected number of states or steps counts single ticks", "expect only the verdict")
+    OPTION = (
+        "--all, --checkpoint, --engine c and --engine python need an explicit search",
+        "leave that option out",
+    )
 
     def __init__(self, text: str, remedy: str) -> None:
         self.text, self.remedy = text, remedy
@@ -42,6 +47,11 @@ class Obstacle(NamedTuple):
 
     reason: Reason
     span: Span
+
+    def describe(self) -> str:
+        """Return the reason with its line and its remedy."""
+        place = f" ({self.span.source.name}:{self.span.line})" if self.span.source.name else ""
+        return f"{self.reason.text}{place}; {self.reason.remedy}"
 
 
 class ObstacleError(Exception):

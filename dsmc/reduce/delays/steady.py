@@ -244,15 +244,14 @@ class Steadiness:
 
     def _keep_parts(self, *sides: x.Expr) -> x.Expr:
         """Options, tuples and records are compared field by field, up to the first difference."""
-        left, right = (inline(side, self._functions) for side in sides)
+        left, right = (_drop_widening(inline(side, self._functions)) for side in sides)
         of = left.type
         has_time = any(isinstance(e, x.Make) or self._locate(e) for e in (left, right))
         if not (has_time and isinstance(of, t.Option | t.Tuple | t.Record)):
             return conj(self.keep(left), self.keep(right))
         case = len(t.cases(of)) - 1
         tests: list[x.Expr] = [x.IsCase(side, case) for side in (left, right) if case]
-        for n, part in enumerate(t.field_types(of, case)):
-            tests.append(x.equal(x.Field(left, case, n, part), x.Field(right, case, n, part)))
+        tests += map(x.equal, _list_fields(left, case), _list_fields(right, case))
         condition: x.Expr = x.TRUE
         for test in reversed(tests):
             condition = conj(self.keep(test), restrict(test, condition))
@@ -342,6 +341,21 @@ def for_each(binder: x.Binder, condition: x.Expr) -> x.Expr:
         return condition
     plain = x.Binder(binder.name, binder.type, binder.domain, x.TRUE)
     return x.Fold(x.Quantifier.FORALL, (plain,), condition, t.BOOL)
+
+
+def _drop_widening(e: x.Expr) -> x.Expr:
+    """Leave out a conversion that only widens the integer fields of a value."""
+    if not (
+        isinstance(e, x.Convert) and isinstance(e.type, t.VARIANTS) and fits(e.of.type, e.type)
+    ):
+        return e
+    pairs = zip(t.parts(e.of.type), t.parts(e.type), strict=True)
+    return e.of if all(old == new or isinstance(old, t.Int) for old, new in pairs) else e
+
+
+def _list_fields(e: x.Expr, case: int) -> list[x.Expr]:
+    assert isinstance(e.type, t.VARIANTS)
+    return [x.Field(e, case, n, of) for n, of in enumerate(t.field_types(e.type, case))]
 
 
 def _is_same(first: x.Expr, last: x.Expr) -> x.Expr:

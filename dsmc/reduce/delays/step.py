@@ -20,6 +20,7 @@ from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
+from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
 from dsmc.ir.width import NARROW
 from dsmc.reduce.delays.obstacles import Obstacle, ObstacleError, Reason
@@ -150,7 +151,7 @@ class _Delay:
         param = y.Param(ticks.name, ticks.type, x.Apply(Op.RANGE, ends, t.Set(ticks.type)))
         step = replace(tick, params=(param,), guard=guard, body=self._stretch_block(tick.body))
         actions = tuple(rename_hiding(step) if one is tick else one for one in self._system.actions)
-        spans = dict.fromkeys(self._steady.unsteady)
+        spans = {(span.source.name, span.line): span for span in self._steady.unsteady}.values()
         obstacles = tuple(Obstacle(Reason.UNSTEADY, span) for span in spans)
         return Delayed(replace(self._system, actions=actions), obstacles)
 
@@ -167,13 +168,19 @@ class _Delay:
 
     def _limit_property(self, prop: y.Property) -> x.Expr:
         """A delay step may skip only states that no temporal formula tells apart from the first one."""
-        if isinstance(prop, y.Transition) and self._steady.reads_time(prop.expr):
+        if isinstance(prop, y.Transition) and self._steady.reads_time(self._at_tick(prop.expr)):
             raise ObstacleError(Reason.TRANSITION, prop.span)
         if not isinstance(prop, y.Temporal):
             return x.TRUE
         if f.has_next(prop.formula):
             raise ObstacleError(Reason.NEXT, prop.span)
         return conj(*map(self._watch, f.conditions(prop.formula)))
+
+    def _at_tick(self, e: x.Expr) -> x.Expr:
+        """Return what a `transition` property says about a tick, which leaves most variables unchanged."""
+        if isinstance(e, x.Global) and e.name not in s.assigned(self._tick.body):
+            return replace(e, old=False)
+        return simplify(x.map_children(self._at_tick, e))
 
     def _watch(self, condition: x.Expr) -> x.Expr:
         """The tick does not evaluate this condition, so it must add no range error."""

@@ -373,6 +373,7 @@ def _row(row: Row, never: str, *, is_counted: bool) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
+    from dsmc.checker.review.advice.ticks import list_tick_obstacles
     from dsmc.reduce.symmetry.detect import explain_asymmetry
 
     deciding = (e for e in report.attempts if not e.variant.startswith(LABELS))
@@ -387,6 +388,7 @@ def reductions_text(report: Report) -> str:
         for one in declined
         if one.switch != "symmetry"
     ]
+    lines += [f"declined the delay step: {one.describe()}" for one in list_tick_obstacles(report)]
     if report.attempts:
         head = ("attempt", "engine", "states", "seconds", "outcome")
         lines += ["", *table(list(map(_attempt, report.attempts)), head).splitlines()]

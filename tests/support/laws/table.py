@@ -22,6 +22,7 @@ from tests.support.laws import (
     scaling,
     scenarios,
     spellings,
+    termination,
     waits,
     widths,
 )
@@ -48,6 +49,7 @@ _MODULES = (
     scaling,
     scenarios,
     spellings,
+    termination,
     waits,
     widths,
 )

@@ -28,6 +28,7 @@ from tests.support.generator.shapes import (
     records,
     remote,
     replication,
+    schedules,
     steps,
     tallies,
     throws,
@@ -165,6 +166,8 @@ SHAPES = {
     "endless calls": Shape(
         remote.write_endless_calls, 2, ("lose", "duplicate", "restart"), solver=0.2, additions=0.6
     ),
+    "alarms": Shape(schedules.write_alarms, 1, ("restart", "pause"), additions=0.3),
+    "pollers": Shape(schedules.write_pollers, 1, ("delay", "drift", "restart"), (("ending",),)),
     "retries": Shape(
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),
