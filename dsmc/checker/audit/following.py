@@ -16,6 +16,7 @@ from typing import Any
 from dsmc.checker.audit.stages import Stage
 from dsmc.checker.audit.starts import Starts
 from dsmc.checker.audit.stepping import MismatchError, Stepper
+from dsmc.checker.audit.values import is_thinned
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
@@ -119,8 +120,13 @@ class _Search:
             or (action.name not in known and action.name not in combined)
         ]
         self.goals = {_VALUES, *decided}
+        # An unsent rejection chooses its fields, and the few values of a wide one may miss the run's.
+        received = {action.origin.receives for action in taken} - {""}
+        added = (a for a in stage.target.actions if a.name not in known)
         #: Whether the target might reach the goals in a way that the search did not try.
-        self.is_doubtful = False
+        self.is_doubtful = any(
+            a.origin.receives in received and is_thinned(a.params) for a in added
+        )
 
     def run(self, starts: Sequence[State], actions: Sequence[int]) -> bool:
         """Search with some actions, and return whether all goals have been reached."""

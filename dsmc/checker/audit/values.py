@@ -46,12 +46,17 @@ def narrow_choices(system: System) -> System:
     return narrowed
 
 
+def is_thinned(choices: Iterable[Param | s.Pick]) -> bool:
+    """Return whether `thin_out` leaves out values of one of these choices."""
+    return any(count_elements(choice.domain) > t.MAX_DENSE for choice in choices)
+
+
 def thin_out(system: System) -> PythonMachine:
     """Return a machine in which a very wide choice takes a few values that depend only on its range.
 
     So a reduced system and its source make the same choices, and one can follow the other.
     """
-    if all(count_elements(choice.domain) <= t.MAX_DENSE for choice in list_wide_choices(system)):
+    if not is_thinned(list_wide_choices(system)):
         return PythonMachine(system)
     # Narrowing would move the ends of a range, and differently in the two systems.
     return PythonMachine(replace(system, tries_all=True), _begin_step)

@@ -26,6 +26,8 @@ from dsmc.smt.abstraction import Prover
 
 #: The other parts of a reply on which its death depends may have this many values together.
 _MAX_VALUES = 64
+#: Each thread of a client may still await one of the lowest numbers.
+_LOWEST_TRIED = 8
 _CLIENT, _NUMBER = own("abandoned.client"), own("abandoned.number")
 
 
@@ -167,7 +169,16 @@ def _renumber_store(found: Abandoned, store: Store) -> s.Statement:
 
 
 def _find_lowest(found: Abandoned, client: x.Expr, number: x.Expr) -> x.Expr:
-    """Return the lowest abandoned number of a client if this one is abandoned, and otherwise this one."""
+    """Return the lowest abandoned number of a client if this one is abandoned, and otherwise this one.
+
+    Any abandoned number will do, so only the ends of a wide type are tried.
+    """
+    of = number.type
+    if isinstance(of, t.Int) and of.high - of.low >= t.MAX_DENSE:
+        first = number
+        for value in reversed((*range(of.low, of.low + _LOWEST_TRIED), of.high)):
+            first = x.Cond(found.holds_for(client, x.Lit(value, of)), x.Lit(value, of), first, of)
+        return x.Cond(found.holds_for(client, number), first, number, of)
     lower = x.Local(own("abandoned.lowest"), number.type)
     binder = x.Binder(lower.name, lower.type, x.whole(lower.type), x.TRUE)
     lowest = x.Fold(x.Quantifier.CHOOSE, (binder,), found.holds_for(client, lower), lower.type)

@@ -67,7 +67,7 @@ def find_echoes(network: Network) -> Iterator[Echo]:
     """Yield the integer fields of unordered requests that are echoed, and have no other use."""
     for request in (route for route in network.routes if not route.is_fifo):
         for number in request.locals[2:]:
-            if isinstance(number.type, t.Int) and 1 < (t.size(number.type) or 0) <= t.MAX_DENSE:
+            if isinstance(number.type, t.Int) and number.type.low < number.type.high:
                 flow = _Flow(network, request, number, _guess_store(network, request, number))
                 echo = flow.follow()
                 if echo.replies and flow.objections:
