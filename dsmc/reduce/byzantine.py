@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -24,7 +23,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
 from dsmc.reduce.budgets import is_only_spent
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Step
 from dsmc.reduce.symmetry.observed import narrow
@@ -34,7 +33,6 @@ from dsmc.smt.interrupts import heeded
 
 #: After a role: how many of its nodes are still to turn before any other step.
 TURNING = own("turning")
-_Obstacle = tuple[str, Span]
 _PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError)
 
 
@@ -107,27 +105,43 @@ class _Turn:
 
     # ------------------------------------------------------------ conditions
 
-    def list_obstacles(self) -> Iterator[_Obstacle]:
+    def list_obstacles(self) -> Iterator[Refusal]:
         """The reasons why it may matter when a node turns, with those that need no solver first."""
         network, system, span = self._network, self._network.system, self._step.action.origin.span
         for prop in system.properties:
             if not isinstance(prop, _PRESERVED):
-                yield f"`{prop.name}` is not a property of single states", prop.span
+                yield Refusal(
+                    f"`{prop.name}` is not a property of single states", prop.span, Remedy.APART
+                )
         if system.within != x.TRUE:
-            yield "`explore while` could tell when a node turns", system.within.span
+            yield Refusal(
+                "`explore while` could tell when a node turns", system.within.span, Remedy.GUARDS
+            )
         if {route.channel.name for route in network.routes} != set(system.channels):
-            yield "messages in flight are timed, altered or inspected", span
+            yield Refusal("messages in flight are timed, altered or inspected", span, Remedy.NONE)
         if not self._is_plain():
-            yield "the fault has a condition, or does more than reset variables", span
+            yield Refusal(
+                "the fault has a condition, or does more than reset variables",
+                span,
+                Remedy.PLAIN_FAULT,
+            )
         steps = [step for step in network.steps if step is not self._step]
         for step in steps:
             yield from self._list_shared_uses(step)
         for step in steps:
             if not self._only_gains(step):
-                yield "a step may be prevented or changed by `signed`", step.action.origin.span
+                yield Refusal(
+                    "a step may be prevented or changed by `signed`",
+                    step.action.origin.span,
+                    Remedy.NONE,
+                )
         for prop in system.properties:
             if isinstance(prop, y.Invariant | y.Reachable) and not self._ignores_past(prop.expr):
-                yield f"`{prop.name}` depends on the variables of a Byzantine node", prop.span
+                yield Refusal(
+                    f"`{prop.name}` depends on the variables of a Byzantine node",
+                    prop.span,
+                    Remedy.CORRECT_NODES,
+                )
 
     def _is_plain(self) -> bool:
         """Can a correct node always turn, within the budget, and does that only set its own variables?"""
@@ -149,7 +163,7 @@ class _Turn:
         keys = next(reads(place)).keys
         return bool(keys) and keys[0] is not None and narrow(keys[0]) == self._node
 
-    def _list_shared_uses(self, step: Step) -> Iterator[_Obstacle]:
+    def _list_shared_uses(self, step: Step) -> Iterator[Refusal]:
         """The ways other than messages in which a step connects a node of the role to the others."""
         network, span, is_own = self._network, step.action.origin.span, self._is_own(step)
         block = without_drops(step.block)
@@ -169,12 +183,14 @@ class _Turn:
             shared |= network.reads(*risky) & self._private
         for name in sorted(shared):
             label = label_variable(network.system.variable(name))
-            yield f"`{label}` is not private to one node of {self.role.name}", span
+            yield Refusal(
+                f"`{label}` is not private to one node of {self.role.name}", span, Remedy.NONE
+            )
         for message in filter(None, map(network.sent_by, s.walk(block))):
             if is_own and narrow(message.sender) != self._node:
-                yield "a message is sent in another node's name", span
+                yield Refusal("a message is sent in another node's name", span, Remedy.NONE)
             if not all(total(field, network.functions) for field in message.fields):
-                yield "a field of a message may be undefined", span
+                yield Refusal("a field of a message may be undefined", span, Remedy.NONE)
 
     def _expand_calls(self, e: x.Expr, active: tuple[str, ...] = ()) -> x.Expr:
         """An expression that reads the same places without calls. Recursion reads whole variables."""

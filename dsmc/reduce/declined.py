@@ -1,16 +1,53 @@
-"""Collects the reasons why reductions do not apply, for `--explain-reductions`.
+"""Collects the reasons why reductions do not apply, for unknown results and `--explain-reductions`.
 
 An analysis calls `decline` where it gives up. That never affects its result.
 """
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE, Span
+
+
+class Remedy(enum.Enum):
+    """What to write so that a reduction applies. Reports list them in this order."""
+
+    NARROW_TYPE = "declare only the values that occur"
+    FRESH_NUMBER = "number the requests with a counter that only grows, and ignore other replies"
+    ONE_CALLER = "give each thread its own `RemoteCall`, with a `serve` that does not wait"
+    GHOST = "record what it needs in a ghost variable"
+    FIRE_ONCE = "let the handler make its own guard false"
+    WHOLE_VOTES = "collect the fields of the votes as they are, and compute in the handler"
+    PLAIN_TALLY = "count the votes in an `on` handler"
+    CORRECT_NODES = "state it only for the correct nodes"
+    DEFINED = "test first that it is defined"
+    PLAIN_FAULT = "give the fault a budget with `at most`, and no `when`"
+    BOUND_FAULT = "give the fault a budget with `at most`"
+    BOUND_STEP = (
+        "bound it by a counter or a clock, or state the property as an invariant with a ghost timer"
+    )
+    SIMPLE_FORMULA = "write it without `until` and `next`"
+    GUARDS = "bound the runs by guards instead"
+    UNORDERED = "declare the messages `unordered`, if their order does not matter"
+    FEWER_NODES = "use fewer nodes"
+    OWN_MODEL = "check this fault in a smaller model of its own"
+    APART = "check the invariants without it, with `-p`"
+    #: The design rules the reduction out, or other advice covers it. Only `--explain-reductions` shows it.
+    NONE = ""
+
+
+class Refusal(NamedTuple):
+    """Why an analysis gives up, the place in the spec that causes it, and what to write instead."""
+
+    reason: str
+    span: Span
+    remedy: Remedy
 
 
 class Declined(Frozen):
@@ -20,15 +57,25 @@ class Declined(Frozen):
     reason: str
     file: str
     line: int
+    remedy: Remedy = Remedy.NONE
+
+    def describe(self) -> str:
+        """Return the reason with its place and its remedy."""
+        text = f"{self.reason} ({self.file}:{self.line})" if self.file else self.reason
+        return text if self.remedy is Remedy.NONE else f"{text}; {self.remedy.value}"
 
 
 _COLLECTED: ContextVar[list[Declined] | None] = ContextVar("declined", default=None)
 
 
-def decline(switch: str, reason: str, span: Span = NOWHERE) -> None:
+def decline(switch: str, reason: str, span: Span, remedy: Remedy) -> None:
     """Record a reason, if they are being collected."""
     if (found := _COLLECTED.get()) is not None:
-        found.append(Declined(switch, reason, span.source.name, span.line))
+        found.append(Declined(switch, reason, span.source.name, span.line, remedy))
+
+
+# Callers of earlier releases omit these. The type checker requires both.
+decline.__defaults__ = (NOWHERE, Remedy.NONE)
 
 
 @contextmanager

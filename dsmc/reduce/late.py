@@ -23,7 +23,7 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, total
 from dsmc.reduce.budgets import is_only_spent
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.slice import taking
 
 #: Who asks for one of these sees whether a message is lost.
@@ -39,13 +39,18 @@ def without_losses(system: y.System) -> y.System:
         return system
     for prop in system.properties:
         if isinstance(prop, NOTICE):
-            decline("late", f"`{prop.name}` can tell a lost message from a slow one", prop.span)
+            decline(
+                "late",
+                f"`{prop.name}` can tell a lost message from a slow one",
+                prop.span,
+                Remedy.APART,
+            )
             return system
     unnoticed = Unnoticed(system)
     left_out = {*filter(unnoticed.is_loss, losses), *filter(unnoticed.is_consumption, consuming)}
     for loss in (loss for loss in losses if loss not in left_out):
         reason = "the messages are in queues or inspected, or the condition may be undefined"
-        decline("late", reason, loss.origin.span)
+        decline("late", reason, loss.origin.span, Remedy.OWN_MODEL)
     # Later analyses know by its origin that a crash interrupts a delivery.
     origins = {
         action: replace(twin.origin, whole=action.origin.whole)

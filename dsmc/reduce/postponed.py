@@ -21,7 +21,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
 from dsmc.reduce.budgets import most
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.late import Unnoticed
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Envelope, Network, Route
@@ -59,7 +59,7 @@ def find_budgets(
         used = network.reads(*head_of(fault), *evaluated(fault.body)) & written
         if len(own_budgets) != 1 or used - own_budgets - changed or fault.origin.kind.is_own:
             reason = f"`{fault.origin.fault or fault.origin.title}` is unlimited or has a condition"
-            decline("unobserved_faults", reason, fault.origin.span)
+            decline("unobserved_faults", reason, fault.origin.span, Remedy.PLAIN_FAULT)
             return ()
         spent |= own_budgets
     others = (action for action in network.system.actions if action not in faults)
@@ -74,7 +74,7 @@ def list_losses(network: Network) -> list[y.Action]:
     losses = [a for a in system.actions if network.checks_rest and a.origin.fault == "lose"]
     if losses and (network.merging or not all(map(Unnoticed(system).is_loss, losses))):
         reason = "the lost messages are in queues, are inspected or merge with their duplicates"
-        decline("unobserved_faults", reason, losses[0].origin.span)
+        decline("unobserved_faults", reason, losses[0].origin.span, Remedy.OWN_MODEL)
         return []
     return losses
 

@@ -19,7 +19,7 @@ from dsmc.ir.names import own
 from dsmc.ir.scopes import check_names, rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.interface import Applied, Goal, Identity, Reduced, list_names
 from dsmc.reduce.protocol.network import Network, blocks
 from dsmc.reduce.slice import Slice, slice_with_fairness
@@ -48,7 +48,7 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     if not any(prop.form for prop in temporal):
         return None
     if system.within != x.TRUE:
-        decline("quiescence", "`explore while` cuts runs short", system.within.span)
+        decline("quiescence", "`explore while` cuts runs short", system.within.span, Remedy.GUARDS)
         return None
     others = [p for p in goal.select(system) if isinstance(p, y.Reachable)]
     errors = [p for p in system.properties if isinstance(p, y.NoError | y.Assertion)]
@@ -125,7 +125,8 @@ def _is_decided_at_end(prop: y.Temporal, clauses: Sequence[_Clause]) -> bool:
 def _is_supported(prop: y.Temporal, clauses: Sequence[_Clause]) -> bool:
     is_supported = _is_decided_at_end(prop, clauses)
     if prop.form and not is_supported:
-        decline("quiescence", f"`{prop.name}` depends on more than the end of a run", prop.span)
+        reason = f"`{prop.name}` depends on more than the end of a run"
+        decline("quiescence", reason, prop.span, Remedy.SIMPLE_FORMULA)
     return is_supported
 
 

@@ -18,7 +18,7 @@ from dsmc.ir.access import head_of, list_conditions, variables_in
 from dsmc.ir.build import build_head, defined
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 
 _FAILURES = (y.NoError, y.Assertion)
 
@@ -39,7 +39,7 @@ def sliced(system: y.System, *, solve: bool = False) -> Slice:
     """
     for prop in system.properties:
         if isinstance(prop, (*y.AT_REST, y.Scenario, y.Temporal)):
-            decline("slices", f"`{prop.name}` depends on every step", prop.span)
+            decline("slices", f"`{prop.name}` depends on every step", prop.span, Remedy.NONE)
             return Slice(system, ())
     found = _Slicer(system).build()
     if solve:

@@ -32,7 +32,7 @@ from dsmc.ir.build import (
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.delays.untimed import hide_ageing
 from dsmc.reduce.measures import Measure, list_measures, list_orders, list_progress, list_waits
 from dsmc.reduce.protocol.formulas import evaluated
@@ -44,10 +44,6 @@ from dsmc.smt.abstraction import Prover
 MAX_QUERIES = 1_500
 #: Larger types are not used to distinguish cases.
 _MAX_CASES = 8
-_BOUND_FAULT = "give the fault a budget with `at most`"
-_BOUND_STEP = (
-    "bound it by a counter or a clock, or state the property as an invariant with a ghost timer"
-)
 _SENT = internal(own("sent"), t.BOOL)
 
 #: The messages on a route, or in a channel that has no routes.
@@ -69,8 +65,8 @@ def prove_termination(network: Network) -> bool:
     if proof.changing:
         origin = proof.find_cause()
         title, span = (origin.title, origin.span) if origin else ("a delivery", NOWHERE)
-        remedy = _BOUND_FAULT if origin and origin.fault else _BOUND_STEP
-        decline("quiescence", f"{reason.format(title)}; {remedy}", span)
+        remedy = Remedy.BOUND_FAULT if origin and origin.fault else Remedy.BOUND_STEP
+        decline("quiescence", reason.format(title), span, remedy)
     return not proof.changing
 
 

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator, Sequence
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -33,7 +32,7 @@ from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
 from dsmc.ir.total import total
 from dsmc.reduce.budgets import changes, is_only_spent
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.postponed import (
     Postponed,
     always_completes,
@@ -172,7 +171,7 @@ class _Crash:
         ours = (a for a in system.actions if a.origin.role == role.name)
         self.cuts = {action.name for action in ours if action.origin.interrupted_by == self._fault}
 
-    def list_obstacles(self) -> Iterator[tuple[str, Span]]:
+    def list_obstacles(self) -> Iterator[Refusal]:
         """How the crash may affect another node, or bring about a violation or a witness."""
         network, step, effect = self._network, self._step, self._effect
         written, values = s.assigned(effect), evaluated(effect)
@@ -180,22 +179,24 @@ class _Crash:
         code, span = sum(recoveries, effect), step.action.origin.span
         fault = f"a {self._fault} of {self.role.name}"
         if self.restarts and s.assigned(code) != {self._up.name}:
-            yield f"{fault} changes its variables", span
+            yield Refusal(f"{fault} changes its variables", span, Remedy.NONE)
         for name in sorted((written | network.reads(*values)) - self._private):
             label = label_variable(network.system.variable(name))
-            yield f"{fault} involves `{label}`, which is not private to the node", span
+            yield Refusal(
+                f"{fault} involves `{label}`, which is not private to the node", span, Remedy.NONE
+            )
         if (
             not always_completes(code)
             or any(isinstance(st, s.Assert) for st in s.walk(code))
             or any(map(network.sent_by, s.walk(step.body)))
             or not all(total(e, network.functions) for e in evaluated(code))
         ):
-            yield f"{fault} may block, fail or send a message", span
+            yield Refusal(f"{fault} may block, fail or send a message", span, Remedy.NONE)
         if step.guard != simplify(conj(*self._list_usual_tests())):
-            yield f"{fault} has a condition", span
+            yield Refusal(f"{fault} has a condition", span, Remedy.PLAIN_FAULT)
         for prop in network.system.properties:
             if not self._preserves(prop):
-                yield f"{fault} may decide `{prop.name}`", prop.span
+                yield Refusal(f"{fault} may decide `{prop.name}`", prop.span, Remedy.NONE)
 
     def _list_usual_tests(self) -> list[x.Expr]:
         """The guard of a fault without a `when` condition."""

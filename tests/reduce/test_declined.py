@@ -1,6 +1,8 @@
-"""`--explain-reductions` names the line that prevented a reduction."""
+"""An unknown result and `--explain-reductions` name the line that prevented a reduction."""
 
-from dsmc import Options, check, load
+import pytest
+
+from dsmc import Limits, Options, check, load
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import reductions_text
 
@@ -47,3 +49,72 @@ role C { var won: bool
   process { receive 2 of Vote from S as votes { won := true } } }
 invariant i { not C.1.won }""")
     assert f"transitions: a waiting vote could block its FIFO link ({path}:6)" in explain(path)
+
+
+#: For each reduction: a spec whose first line prevents it, the advice, and the edit that follows that.
+REFUSALS = {
+    "monitors": (
+        """history h: register<0..2**32 - 1> = 0
+        role C { process { begin h.write(1); end h.write; begin h.read; end h.read -> 1 } }
+        guarantee read_your_writes(h)""",
+        "declare only the values that occur",
+        ("2**32 - 1", "1"),
+    ),
+    "saturation": (
+        """role C { var tries: 0..2**32 - 1 = 0
+          timeout retry when tries < 5 { tries += 1; send M to S } }
+        message M
+        role S { var got: bool = false; on M { got := true }; action clear { got := false } }
+        invariant either_way { S.got or not S.got }""",
+        "declare only the values that occur",
+        ("2**32 - 1", "5"),
+    ),
+    "dead messages": (
+        """invariant once { not (A.got and M in network) }
+        message M
+        role A { var got: bool; ghost waits: bool = true
+          start { send M to self }; on M { got := true; waits := false } }""",
+        "in a ghost variable",
+        ("M in network", "A.waits"),
+    ),
+    "quorum transitions": (
+        """role C { process { receive 2 of Vote from S as votes { skip } } }
+        message Vote fifo
+        role S[2] { start { send Vote to C.1 } }""",
+        "declare the messages `unordered`",
+        ("fifo", "unordered"),
+    ),
+    "local steps": (
+        """role C { punctual process { a.call(S, true) }
+          punctual process { a.call(S, false) } }
+        import "std/rpc.dsm"
+        use a: RemoteCall<C, S, bool, bool> { const TIMEOUT = 3; const DELAY = 1 }
+        use b: RemoteCall<C, S, bool, bool> { const TIMEOUT = 3; const DELAY = 1 }
+        role S { on a.serve(_, v) { return v }; on b.serve(_, v) { return v } }""",
+        "give each thread its own `RemoteCall`",
+        ("a.call(S, false)", "b.call(S, false)"),
+    ),
+}
+LARGE = """
+var n: 0..999 = 0
+action grow when n < 900 { n += 1 }
+invariant small { n != 950 }"""
+
+
+def list_refusals(path, states):
+    reductions = Reductions(after=0, saturating=0, nonblocking=False, slices=False)
+    options = Options(reductions=reductions, engine="python", limits=Limits(states), hunt=False)
+    return [note for note in check(load(path)[0], options).notes if note.startswith("not reduced")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("title", REFUSALS)
+def test_an_unknown_result_says_what_to_write_instead(spec, title):
+    text, advice, edit = REFUSALS[title]
+    (note,) = list_refusals(path := spec(text + LARGE), 20)
+    assert all(part in note for part in (f"by {title}:", f"({path}:1)", advice))
+    assert not list_refusals(spec(text.replace(*edit) + LARGE), 20)
+
+
+def test_a_decided_result_lists_no_refusals(spec):
+    assert not list_refusals(spec(REFUSALS["dead messages"][0]), None)

@@ -17,7 +17,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Observer, map_property
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.monitors.broadcast import BroadcastMonitor, list_destination_types
 from dsmc.reduce.monitors.commitment import CommitMonitor, SagaEffectMonitor, SagaMonitor
 from dsmc.reduce.monitors.dependencies import DependencyMonitor
@@ -73,12 +73,7 @@ def add_monitors(
         clients = _find_clients(system, observer)
         if not kinds or not clients or observer.history.definition is not None:
             if observer in active:
-                name = observer.promise.guarantee
-                decline(
-                    "monitors",
-                    f"no monitor follows `{name}` on this history",
-                    observer.history.span,
-                )
+                decline("monitors", *_explain_no_monitor(observer))
             continue
         kind, checks = kinds[0], Checks()
         if observer in active:
@@ -95,7 +90,12 @@ def add_monitors(
                 kind = attempts[-1][0] if attempts else kind
                 reason = f"a run that satisfies `{observer.promise.guarantee}` raised the alarm"
                 if failures:
-                    decline("monitors", f"{reason}{kind.false_alarm}", observer.history.span)
+                    decline(
+                        "monitors",
+                        f"{reason}{kind.false_alarm}",
+                        observer.history.span,
+                        Remedy.NONE,
+                    )
                 continue
             if not own.issubset(wanted):
                 continue
@@ -126,6 +126,18 @@ def has_restarting_client(system: y.System) -> bool:
     clients = {action.origin.role for action in system.actions if invokes(action)}
     restarted = {a.origin.role for a in system.actions if a.origin.fault in ("restart", "outage")}
     return not clients.isdisjoint(restarted)
+
+
+def _explain_no_monitor(observer: y.Observer) -> Refusal:
+    """Blame the types of the history if a monitor would follow it with Boolean arguments."""
+    history, name = observer.history, observer.promise.guarantee
+    methods = tuple(replace(one, asks=(t.BOOL,) * len(one.asks)) for one in history.methods)
+    small = replace(observer, history=replace(history, methods=methods))
+    gained = (kind for kind in _MONITORS if kind.supports(small) and not kind.supports(observer))
+    if history.definition is None and any(kind.list_checks(small, [small]) for kind in gained):
+        reason = f"the types of `{history.name}` have too many values for a monitor of `{name}`"
+        return Refusal(reason, history.span, Remedy.NARROW_TYPE)
+    return Refusal(f"no monitor follows `{name}` on this history", history.span, Remedy.NONE)
 
 
 def _find_clients(system: y.System, observer: Observer) -> tuple[t.Type, ...]:

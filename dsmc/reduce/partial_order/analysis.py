@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.access import renamed
 from dsmc.ir.connectives import alternatives, conjuncts
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.partial_order.sets import StubbornSets, Target, to_bits
 from dsmc.reduce.partial_order.transitions import Transition, split_actions, split_conjunction
 from dsmc.smt import scalar as sc
@@ -40,11 +41,13 @@ def find_stubborn_sets(system: y.System, names: Collection[str]) -> StubbornSets
         with heeded():
             return _Analysis(*_relate(system)).build(names)
     except _DeclinedError as error:
-        decline("partial_order", str(error))
+        decline("partial_order", str(error), NOWHERE, Remedy.NONE)
     except Unsupported as error:
-        decline("partial_order", f"the SMT encoding does not support {error.what}")
+        decline(
+            "partial_order", f"the SMT encoding does not support {error.what}", NOWHERE, Remedy.NONE
+        )
     except OutOfWorkError:
-        decline("partial_order", "the analysis reached its budget")
+        decline("partial_order", "the analysis reached its budget", NOWHERE, Remedy.NONE)
     return None
 
 

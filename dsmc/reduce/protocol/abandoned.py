@@ -10,6 +10,7 @@ import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -19,6 +20,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import Remedy
 from dsmc.reduce.protocol.echoes import Echo, ReplyField, Store
 from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.network import Network, Route, Step, blocks
@@ -56,16 +58,18 @@ def find_abandoned(
             _restate(one, dead.get(one.route, x.FALSE), echo.number.type) for one in echo.replies
         ]
         found = Abandoned(echo, conj(*tests), frozenset(stored | network.reads(*tests)))
+        handlers = network.deliveries(echo.replies[0].route)
+        span = handlers[0].action.origin.span if handlers else NOWHERE
         if x.FALSE in tests:
-            echo.decline("is not known to make a reply dead")
+            echo.decline("is not known to make a reply dead", span, Remedy.FRESH_NUMBER)
         elif stored & taken:
-            echo.decline("is stored in a variable that another reduction uses")
+            echo.decline("is stored in a variable that another reduction uses", span, Remedy.NONE)
         elif not prover.proves_stable(found.condition, blocks(network.writers(found.condition))):
-            echo.decline("may be awaited again")
+            echo.decline("may be awaited again", span, Remedy.FRESH_NUMBER)
         elif not _dies_alike(prover, found, dead.get(echo.request, x.FALSE)):
-            echo.decline("decides whether the request itself is dead")
+            echo.decline("decides whether the request itself is dead", span, Remedy.NONE)
         elif not _joins_alike(network, prover, found):
-            echo.decline("may be sent again once it is abandoned")
+            echo.decline("may be sent again once it is abandoned", span, Remedy.NONE)
         else:
             taken |= stored
             yield found

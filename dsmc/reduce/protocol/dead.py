@@ -15,11 +15,12 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import of_property
 from dsmc.ir.build import any_of, conj, fields_of, implies, narrowed, quantify
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.expiry import guess_expired
 from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.inert import inert_condition
@@ -121,12 +122,21 @@ def find_dead(
         prefix = f"dead{network.routes.index(route)}"
         conditions[route] = x.renamed(found, {n: own(f"{prefix}.{n}") for n in x.bound_in(found)})
 
+    _decline_observed(network)
     for route in network.routes:
         solve(route)
         if conditions[route] == x.FALSE and (steps := network.deliveries(route)):
             reason = f"no state was found after which `{route.kind}` can never have an effect"
-            decline("dead_messages", reason, steps[0].action.origin.span)
+            decline("dead_messages", reason, steps[0].action.origin.span, Remedy.NONE)
     return {route: conditions[route] for route in network.routes if conditions[route] != x.FALSE}
+
+
+def _decline_observed(network: Network) -> None:
+    """Name the properties that leave a channel without routes."""
+    for prop in network.system.properties:
+        if network.reads(*of_property(prop)).intersection(network.system.channels):
+            reason = f"`{prop.name}` reads the messages in flight"
+            decline("dead_messages", reason, prop.span, Remedy.GHOST)
 
 
 def _extend_by_decisions(

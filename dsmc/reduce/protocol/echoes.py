@@ -17,7 +17,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import list_conditions, reads_state
 from dsmc.ir.ops import Op
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.formulas import evaluated, has_mark
 from dsmc.reduce.protocol.network import Envelope, Network, Route
 
@@ -57,10 +57,10 @@ class Echo(Frozen):
         """The index of the number in an element of the request's channel."""
         return self.request.locals.index(self.number)
 
-    def decline(self, reason: str, span: Span = NOWHERE) -> None:
+    def decline(self, reason: str, span: Span, remedy: Remedy) -> None:
         """Record why requests are not merged. The reason continues a sentence about the field."""
         field, _ = t.cases(self.request.element)[0][1][self.position]
-        decline("abandoned_requests", f"`{field}` of `{self.request.kind}` {reason}", span)
+        decline("abandoned_requests", f"`{field}` of `{self.request.kind}` {reason}", span, remedy)
 
 
 def find_echoes(network: Network) -> Iterator[Echo]:
@@ -71,7 +71,7 @@ def find_echoes(network: Network) -> Iterator[Echo]:
                 flow = _Flow(network, request, number, _guess_store(network, request, number))
                 echo = flow.follow()
                 if echo.replies and flow.objections:
-                    echo.decline(*flow.objections[0])
+                    echo.decline(*flow.objections[0], Remedy.NONE)
                 elif echo.replies:
                     yield echo
 

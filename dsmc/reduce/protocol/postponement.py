@@ -26,7 +26,7 @@ from dsmc.ir.build import (
     read,
 )
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.protocol.dead import strengthen_until_stable
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.inert import inert_condition
@@ -46,11 +46,12 @@ def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
     """Can the quorum's messages wait in flight without blocking or absorbing others?"""
     obstacle = next(_list_obstacles(network, prover, quorum), None)
     if obstacle:
-        decline("quorums", obstacle, locate_quorum(network, quorum.variable))
+        decline("quorums", *obstacle)
     return not obstacle
 
 
-def _list_obstacles(network: Network, prover: Prover, quorum: Quorum) -> Iterator[str]:
+def _list_obstacles(network: Network, prover: Prover, quorum: Quorum) -> Iterator[Refusal]:
+    span = locate_quorum(network, quorum.variable)
     steps = [collector.step for collector in quorum.collectors]
     copied = {step.route for step in steps if not step.consumes}
     for step in steps:
@@ -58,13 +59,17 @@ def _list_obstacles(network: Network, prover: Prover, quorum: Quorum) -> Iterato
             continue
         merges = step.route.channel.name in network.merging
         if merges and (network.checks_rest or step.route not in copied):
-            yield f"a waiting `{step.route.kind}` could merge with its duplicates"
+            yield Refusal(
+                f"a waiting `{step.route.kind}` could merge with its duplicates", span, Remedy.NONE
+            )
     if list_queued(quorum) and not _can_wait_in_queues(network, quorum):
-        yield "a waiting vote could block its FIFO link"
+        yield Refusal("a waiting vote could block its FIFO link", span, Remedy.UNORDERED)
     if keeps_messages(network, quorum) and not _fires_once(network, prover, quorum):
-        yield "the handler could run again on the same votes"
+        yield Refusal("the handler could run again on the same votes", span, Remedy.FIRE_ONCE)
     if (t.size(quorum.number.binders[0].type) or 0) > _MAX_SENDERS:
-        yield f"there are more than {_MAX_SENDERS} possible voters"
+        yield Refusal(
+            f"there are more than {_MAX_SENDERS} possible voters", span, Remedy.FEWER_NODES
+        )
 
 
 def list_queued(quorum: Quorum) -> set[int]:

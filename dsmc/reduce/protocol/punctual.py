@@ -13,8 +13,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.build import conj, exists, fields_of, narrowed, read, status_of
+from dsmc.ir.faults import DRIFT, PAUSE, SLOW
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.branches import join_branches
 from dsmc.reduce.protocol.formulas import evaluated, has_mark
 from dsmc.reduce.protocol.instant import CallChannels, Instant
@@ -33,6 +35,8 @@ def find_punctual_processes(
     counters = [v for v in y.Purpose.COUNTER.select(system.variables).values() if v.name in written]
     # The tick of a clock that drifts belongs to one node, and waits for no other.
     ticks = [a for a in system.actions if a.origin.construct is y.Construct.TICK]
+    if ticks:
+        _decline_timing_faults(system, {v.owner.name for v in counters if v.owner})
     if not counters or len(ticks) != 1 or ticks[0].origin.role:
         return
     instant = Instant(network, ticks[0])
@@ -40,6 +44,15 @@ def find_punctual_processes(
         process = _PunctualProcess(instant, counter, operations, taken)
         if process.local or process.right:
             yield process
+
+
+def _decline_timing_faults(system: y.System, roles: Collection[str]) -> None:
+    for origin in (action.origin for action in system.actions if not action.origin.variants):
+        if origin.role in roles and origin.fault in (DRIFT, PAUSE, SLOW):
+            reason = (
+                f"with `{origin.fault}`, the steps of {origin.role} between two waits stay apart"
+            )
+            decline("local_steps", reason, origin.span, Remedy.OWN_MODEL)
 
 
 class _PunctualProcess(Process):
@@ -65,6 +78,10 @@ class _PunctualProcess(Process):
         calls = list(filter(self._is_only_caller, every))
         #: The channels that another thread may renumber or fill while this one is at a control point.
         self._contested = {name for one in every if one not in calls for name in one}
+        for step in filter(self._is_contested, own_steps):
+            if step.action.name in self._instant.renumbered:
+                reason = "other steps may use the messages of this call"
+                decline("local_steps", reason, step.action.origin.span, Remedy.ONE_CALLER)
 
         urgent = {
             point: steps for point in self.points if (steps := self._list_urgent(point, taken))

@@ -40,13 +40,15 @@ from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.errors import RangeErrors
 from dsmc.reduce.protocol.formulas import evaluated, rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Step, blocks
 
 if TYPE_CHECKING:
     from dsmc.smt.abstraction import Prover
+
+_NOT_UNDERSTOOD = "the votes are used in a way that is not understood"
 
 
 class Collector(Frozen):
@@ -70,9 +72,11 @@ class _UnrecognisedError(Exception):
     """The variable is not used as the collection of a quorum."""
 
 
-def _require(condition: object, reason: str = "") -> None:
+def _require(
+    condition: object, reason: str = _NOT_UNDERSTOOD, remedy: Remedy = Remedy.NONE
+) -> None:
     if not condition:
-        raise _UnrecognisedError(reason)
+        raise _UnrecognisedError(reason, remedy)
 
 
 def locate_quorum(network: Network, collection: y.Variable) -> Span:
@@ -103,8 +107,8 @@ def find_quorums(network: Network, prover: Prover) -> list[Quorum]:
             try:
                 found.append(Quorum(network, prover, variable, variable.owner))
             except _UnrecognisedError as error:
-                reason = str(error) or "the votes are used in a way that is not understood"
-                decline("quorums", reason, locate_quorum(network, variable))
+                reason, remedy = error.args
+                decline("quorums", reason, locate_quorum(network, variable), remedy)
     return found
 
 
@@ -140,7 +144,7 @@ def _find_store(effects: Sequence[s.Statement]) -> tuple[list[x.Expr], x.Expr, x
             return _find_store([s.Assign(s.Place(place.base, (*place.path, s.Key(key))), value)])
         case [s.Assign(place, value)] if place.path:
             return [], place.value, value
-    raise _UnrecognisedError
+    raise _UnrecognisedError(_NOT_UNDERSTOOD, Remedy.NONE)
 
 
 class Quorum:
@@ -241,7 +245,9 @@ class Quorum:
             return
         _require(me(self.role) in step.locals and step.action.name not in self._network.fired)
         _require(not self.is_read_by(*evaluated(picks(step.params))))
-        _require(self._prover.proves_defined(step.guard), "the guard may be undefined")
+        _require(
+            self._prover.proves_defined(step.guard), "the guard may be undefined", Remedy.DEFINED
+        )
         _require(self._prover.proves_defined(conj(*self.independent(step))))
         used = map(self._network.system.variable, self._network.reads(*evaluated(step.block)))
         partners = {v.name for v in used if may_be_collection(v)} - {self.variable.name}
@@ -264,7 +270,7 @@ class Quorum:
             if found == key and (isinstance(key, x.Lit) or key in step.locals):
                 continue
             if step.route or not (isinstance(key, x.Local) and isinstance(found, x.Local)):
-                raise _UnrecognisedError
+                raise _UnrecognisedError(_NOT_UNDERSTOOD, Remedy.NONE)
             params = tuple(p for p in step.params if p != ranging(x.Local(found.name, key.type)))
             _require(len(params) < len(step.params))
             _require(not any(found.name in unbound(e) for e in evaluated(picks(params))))
@@ -331,7 +337,7 @@ class Quorum:
         )
         _require(prover.proves(implies(conj(*guard), defined(collector.sender, collector.entry))))
         is_same = prover.proves(implies(firing, x.equal(stored, collector.entry)))
-        _require(is_same, "what is kept of a vote depends on when it arrives")
+        _require(is_same, "what is kept of a vote depends on when it arrives", Remedy.WHOLE_VOTES)
 
         def lasts(test: x.Expr) -> bool:
             steps, is_dropped = blocks(self._network.writers(test)), x.IsCase(stored, 0)

@@ -23,7 +23,7 @@ from dsmc.ir.names import FROM, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.dead import strengthen_until_stable
 from dsmc.reduce.protocol.formulas import evaluated, has_mark
 from dsmc.reduce.protocol.inert import inert_condition
@@ -211,7 +211,7 @@ def _abstract(
         is_tame = choices <= _MAX_GUESSES and _only_gives_up(network, prover, handlers)
     if not is_tame:
         reason = f"an unsent {route.kind} could do more than make its receiver give up"
-        decline("rejections", reason, handlers[0].action.origin.span)
+        decline("rejections", reason, handlers[0].action.origin.span, Remedy.NONE)
         return None
     condition = conj(*(x.equal(name, value) for name, value in constants.items()))
     return Rejection(route, condition, tuple(actions), bool(bounds))

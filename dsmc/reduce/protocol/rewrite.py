@@ -12,7 +12,7 @@ from dsmc.ir import system as y
 from dsmc.ir.build import any_of, implies
 from dsmc.ir.names import own
 from dsmc.reduce.dead import Forgotten, followed_by, forgetful
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.former_dead import FormerPair
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.abandoned import Abandoned, find_abandoned
@@ -214,15 +214,14 @@ class Rewriter:
         """Sort the steps by round, except those that another reduction moves."""
         network = self._network
         for step in (step for process in processes for step in process.receipts):
-            decline(
-                "rounds", "a reply is received in the step that sends it", step.action.origin.span
-            )
+            reason = "a reply is received in the step that sends it"
+            decline("rounds", reason, step.action.origin.span, Remedy.NONE)
             return None
         unsent = {r.route: r.condition for r in self._rejections if not r.is_bounded}
         try:
             closure = prove_closure(self._sending, self._prover, whole, unsent)
         except NotClosedError as error:
-            decline("rounds", error.reason, error.span)
+            decline("rounds", error.reason, error.span, Remedy.NONE)
             return None
         stamps = {
             action.name: replace(closure.stamps[handler], limit=None)  # a limit names a message

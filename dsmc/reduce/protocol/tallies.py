@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -23,7 +24,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.errors import RangeErrors
 from dsmc.reduce.protocol.formulas import evaluated, has_mark, unbound
 from dsmc.reduce.protocol.network import Network, Step, without_drop
@@ -41,20 +42,25 @@ class _NoTallyError(Exception):
     """The receipts that write the variables cannot be postponed."""
 
 
-def _require(condition: object, step: Step, reason: str) -> None:
+def _require(condition: object, step: Step, reason: str, remedy: Remedy = Remedy.NONE) -> None:
     if not condition:
-        decline("tallies", reason, step.action.origin.span)
+        decline("tallies", reason, step.action.origin.span, remedy)
         raise _NoTallyError
 
 
 def find_tallies(network: Network, prover: Prover, taken: Collection[Step]) -> list[Tally]:
     """Tallies that share no action with each other, and use no step `taken` by another reduction."""
     candidates = dict.fromkeys(_list_candidates(network))
-    if candidates and network.checks_rest:
-        decline("tallies", "`quiescent` and `no deadlock` need every message to be received")
+    rest = next((prop for prop in network.system.properties if isinstance(prop, y.AT_REST)), None)
+    if candidates and rest:
+        decline(
+            "tallies", f"`{rest.name}` needs every message to be received", rest.span, Remedy.APART
+        )
         return []
     if candidates and any(route.is_fifo for route in network.routes):
-        decline("tallies", "a postponed message would block its FIFO queue")
+        queued = (st.action.origin.span for st in network.steps if st.route and st.route.is_fifo)
+        reason = "a postponed message would block its FIFO queue"
+        decline("tallies", reason, next(queued, NOWHERE), Remedy.UNORDERED)
         return []
     found: list[Tally] = []
     for role, variables in candidates:
@@ -173,7 +179,7 @@ class Tally:
         _require(self._reads_only_own(changing, *used), step, _SHARED)
         counters = y.Purpose.COUNTER.select(network.system.variables).keys()
         is_process = counters & (network.reads(step.guard) | step.writes)
-        _require(not is_process, step, "the message is received by a process")
+        _require(not is_process, step, "the message is received by a process", Remedy.PLAIN_TALLY)
         self._inputs |= changing
         self._tests |= dict.fromkeys(tests)
 

@@ -23,8 +23,9 @@ from dsmc.ir.fresh import rename_locals
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.width import is_wide_integer
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.channels import (
     flatten,
@@ -77,7 +78,7 @@ class _Chooser:
     def list_silent(self, facts: Facts) -> list[s.Block]:
         silent = (self._find_silent(action, facts) for action in self._steps if facts.channels)
         if not (found := list(dict.fromkeys(filter(None, silent)))):
-            decline("saturation", *self._explain())
+            decline("saturation", *self._explain(), Remedy.NONE)
         return found
 
     def choose(self) -> Facts:
@@ -99,7 +100,7 @@ class _Chooser:
             if counted is None:
                 return facts
             reason = f"`{counted.origin.title}` may act again on a repeated message"
-            decline("saturation", reason, counted.origin.span)
+            decline("saturation", reason, counted.origin.span, Remedy.NONE)
             allowed = self._select(allowed.channels - {get_inbox(counted)})
 
     def is_flooded(self, facts: Facts) -> bool:
@@ -110,7 +111,7 @@ class _Chooser:
             for send in list_sends(code, exact):
                 kind = self._system.variable(send.channel.name).subject
                 reason = f"`{action.origin.title}` repeats `{kind}`, which stays exact"
-                decline("saturation", reason, action.origin.span)
+                decline("saturation", reason, action.origin.span, Remedy.NONE)
                 return True
         return False
 
@@ -205,6 +206,8 @@ class _Chooser:
         counts = functools.cache(self._counts)
         names = self._free - {name for _, name in self._filled}
         for action in () if self._at_rest else self._timers:
+            if action.origin.kind is y.Kind.TIMEOUT and list_sends(action.body, self._bags):
+                self._decline_wide_counters(action)
             for name in filter(counts, names & s.assigned(action.body)):
                 silent = self._find_silent(action, Facts(self._bags, frozenset({name})))
                 if name in s.assigned(silent):
@@ -237,10 +240,23 @@ class _Chooser:
         return {st.place.base.name for a in alone for st in s.walk(a.body) if _decides(st)}
 
     def _counts(self, name: str) -> bool:
+        """Is the variable a counter with few values?"""
+        _, of = _split_type(self._system.variable(name).type)
+        return (t.size(of) or 0) <= _MAX_VALUES and self._only_advances(name)
+
+    def _decline_wide_counters(self, action: y.Action) -> None:
+        """Name the counters of a retransmission that stay exact because of their types."""
+        for name in sorted(s.assigned(action.body)):
+            variable = self._system.variable(name)
+            is_wide = is_wide_integer(_split_type(variable.type)[1], _MAX_VALUES)
+            if is_wide and self._only_advances(name) and not self._find_reader(name):
+                reason = f"`{label_variable(variable)}` has more than {_MAX_VALUES} values"
+                decline("saturation", reason, variable.span, Remedy.NARROW_TYPE)
+
+    def _only_advances(self, name: str) -> bool:
         """Is the variable only reset and advanced in one direction, and part of no message?"""
         sends = (send for code in self._unfolded for send in list_sends(code, self._bags))
-        _, of = _split_type(self._system.variable(name).type)
-        if (t.size(of) or 0) > _MAX_VALUES or name in variables_in(send.message for send in sends):
+        if name in variables_in(send.message for send in sends):
             return False
         stores = (st for code in self._unfolded for st in s.walk(code) if isinstance(st, s.Assign))
         values = {st.value for st in stores if st.place.base.name == name}

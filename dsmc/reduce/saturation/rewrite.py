@@ -6,6 +6,7 @@ import itertools
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -18,7 +19,7 @@ from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import can_head_fail
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.postponed import always_completes
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.channels import (
@@ -67,11 +68,11 @@ def saturate(
         if max(map(_measure_nesting, code)) <= _MAX_NESTING:
             return saturated, facts
         if not facts.variables:
-            decline("saturation", "its steps would nest too many loops")
+            decline("saturation", "its steps would nest too many loops", NOWHERE, Remedy.NONE)
             return None
         largest = max(map(system.variable, sorted(facts.variables)), key=count_entries)
         reason = f"`{label_variable(largest)}` stays exact: a step would pick too many values"
-        decline("saturation", reason)
+        decline("saturation", reason, NOWHERE, Remedy.NONE)
         exact.add(largest.name)
 
 

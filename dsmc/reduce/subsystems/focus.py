@@ -21,7 +21,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.total import total
 from dsmc.reduce.budgets import is_only_spent
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.subsystems.ownership import Access, Extent, Ownership, Use
 
 _SWITCH = "subsystems"
@@ -44,7 +44,9 @@ def focus_on_one(system: y.System, properties: Sequence[y.Property]) -> Focused 
     names = (of for of in (*system.roles, *types) if isinstance(of, t.Role | t.Symbols | t.Enum))
     keys = sorted(dict.fromkeys(names), key=lambda of: -t.names_count(of))
     if system.within != x.TRUE:
-        decline(_SWITCH, "`explore while` may depend on all subsystems", system.within.span)
+        decline(
+            _SWITCH, "`explore while` may depend on all subsystems", system.within.span, Remedy.NONE
+        )
         return None
     for key in (key for key in keys if t.names_count(key) > 1):
         try:
@@ -55,6 +57,7 @@ def focus_on_one(system: y.System, properties: Sequence[y.Property]) -> Focused 
                 _SWITCH,
                 f"the members of {t.show(key)} are dependent: {error.args[0]}",
                 error.args[1],
+                Remedy.NONE,
             )
     return None
 

@@ -26,7 +26,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.show import show
 from dsmc.ir.system import Observer
 from dsmc.ir.total import NO_FACTS, Facts, facts_of, total
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.first import never_given
 from dsmc.reduce.symmetry.any_order import allow_any_order
 from dsmc.reduce.symmetry.choices import PRESERVED, pick_choices
@@ -126,7 +126,7 @@ def find_group(system: y.System) -> tuple[Symmetric, ...]:
     found = symmetry(system)
     # The default value of a local variable names a node, but the spec does not.
     for reason in _list_reasons(symmetry(make_locals_optional(system))) if found.reasons else ():
-        decline("symmetry", reason.sentence, reason.span)
+        decline("symmetry", reason.sentence, reason.span, Remedy.NONE)
     return found.group
 
 

@@ -16,7 +16,6 @@ from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
-from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
@@ -25,7 +24,6 @@ from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
-from dsmc.reduce.declined import Declined
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reports.basis import get_basis
 from dsmc.reports.document import (
@@ -373,18 +371,18 @@ def _row(row: Row, never: str, *, is_counted: bool) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
+    from dsmc.checker.review.advice.refusals import list_declined
     from dsmc.checker.review.advice.ticks import list_tick_obstacles
     from dsmc.reduce.symmetry.detect import explain_asymmetry
 
-    deciding = (e for e in report.attempts if not e.variant.startswith(LABELS))
-    declined = dict.fromkeys(one for entry in deciding for one in entry.declined)
+    declined = list_declined(report)
     causes = [
         (r.sentence, r.span.source.name, r.span.line) for r in explain_asymmetry(report.system)
     ]
     causes += [(one.reason, one.file, one.line) for one in declined if one.switch == "symmetry"]
     lines = _group_causes(causes) or ["nothing in the spec breaks symmetry"]
     lines += [
-        f"declined {SWITCHES[one.switch].title}: {_describe_declined(one)}"
+        f"declined {SWITCHES[one.switch].title}: {one.describe()}"
         for one in declined
         if one.switch != "symmetry"
     ]
@@ -404,10 +402,6 @@ def _group_causes(causes: list[tuple[str, str, int]]) -> list[str]:
         f"{reason} ({file}:{', '.join(map(str, sorted(lines)))})" if file else reason
         for (reason, file), lines in places.items()
     ]
-
-
-def _describe_declined(one: Declined) -> str:
-    return f"{one.reason} ({one.file}:{one.line})" if one.file else one.reason
 
 
 def _attempt(entry: LogEntry) -> tuple[str, ...]:

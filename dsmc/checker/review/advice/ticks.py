@@ -28,8 +28,7 @@ def explain_unknown(report: Report, options: Options) -> Iterator[str]:
     if (has_delays or list_wide_choices(system)) and any(isinstance(p, Temporal) for p in unknown):
         declined = (one for entry in report.attempts for one in entry.declined)
         if cause := next((one for one in declined if one.switch == "quiescence"), None):
-            place = f" ({cause.file}:{cause.line})" if cause.file else ""
-            yield f"liveness needs an explicit search: {cause.reason}{place}"
+            yield f"liveness needs an explicit search: {cause.describe()}"
 
 
 def list_tick_obstacles(report: Report) -> list[Obstacle]:

@@ -7,13 +7,14 @@ from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.stubborn import StubbornMachine
+from dsmc.base.source import NOWHERE
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.growing import some_of
 from dsmc.engine.machine import State
 from dsmc.engine.sampling import list_nearest, repeat_walks, sample_successors
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.expr import TRUE
-from dsmc.reduce.declined import decline
+from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.interface import Applied, Disable, Fallback, Goal, Identity, Reduced, list_switches
 from dsmc.reduce.partial_order.analysis import find_stubborn_sets
 from dsmc.reduce.partial_order.sets import StubbornSets
@@ -36,7 +37,7 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
         return part
     full = PythonMachine(system)
     if goal.allowed.pays < 1 and _has_fewer_states(full, _SMALL):
-        decline("partial_order", f"there are fewer than {_SMALL:,} states")
+        decline("partial_order", f"there are fewer than {_SMALL:,} states", NOWHERE, Remedy.NONE)
         return part
     if (sets := find_stubborn_sets(system, required)) is None:
         return part
@@ -55,7 +56,12 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
     else:
         sets = sets.keep_lengths()
     if share > goal.allowed.pays and not _has_fewer_states(StubbornMachine(sets), _TINY):
-        decline("partial_order", f"stubborn sets would retain {share:.0%} of the transitions")
+        decline(
+            "partial_order",
+            f"stubborn sets would retain {share:.0%} of the transitions",
+            NOWHERE,
+            Remedy.NONE,
+        )
         return part
     record = Applied(
         ("partial_order",),
