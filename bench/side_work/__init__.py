@@ -110,6 +110,12 @@ MECHANISMS = (
         states=300_000,
     ),
     Mechanism(
+        "merged steps of punctual threads",
+        {"dsmc.reduce.protocol.rewrite.find_punctual_processes": lambda *_: ()},
+        Case("timed_calls", _BENCH / "side_work/timed_calls.dsm", body="expect all hold"),
+        states=2_000_000,
+    ),
+    Mechanism(
         "liveness shortcuts",
         {"dsmc.search.temporal.shortcuts.SHORTCUTS": ()},
         Case("twophase_ends, unreduced", _BENCH / "liveness/twophase_ends.dsm", body="const N = 8"),
