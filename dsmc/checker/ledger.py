@@ -11,7 +11,8 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
    Only `search.loop` issues certificates. Each says if the proof is probabilistic (fingerprints) or
    bounded (`explore while`); the verdict is still "holds", and the report states the qualification.
    A hit is dropped only if a range error hides its run (`StateSpace.recover_runs`). The symbolic engine
-   is exhausted only once its regions have passed an audit (`search.symbolic.audit`).
+   is exhausted only once its regions have passed an audit (`search.symbolic.audit`). Its coarse search
+   gives only proofs, and its search with few zones only runs (`Precision`).
 2. `record_reduced_search`: the same on a reduced system, if every reduction preserves the property.
 3. `record_static_proofs`: a reduction proved it without a search, and what that assumes is proved.
 4. `record_temporal`: the graph of the system, or of a reduced one, has no fair violating cycle
@@ -64,7 +65,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.results import Result
 from dsmc.engine.doubts import DoubtKind
-from dsmc.engine.outcome import NOT_TOLD, Run, Verdict
+from dsmc.engine.outcome import NOT_TOLD, Precision, Run, Verdict
 from dsmc.engine.stop import NO_TRACE
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Claims
@@ -354,8 +355,15 @@ class Ledger(Frozen):
 
 def record_search(found: SearchResult) -> Ledger:
     """Record a search of the system itself: proofs from its certificate, and a run for each hit."""
-    runs = Ledger({n: RunFound(run) for n, run in found.runs.items()})
-    return Ledger(_record_end(found, reductions=())) + runs
+    runs = {n: RunFound(run) for n, run in found.runs.items()}
+    return Ledger(_record_end(found, reductions=())) + record_hits(found, runs)
+
+
+def record_hits(found: SearchResult, runs: Mapping[int, RunFound]) -> Ledger:
+    """Record the runs of a search. A coarse one has none, and one with few zones may miss shorter ones."""
+    if found.precision is Precision.FEW_ZONES:
+        return Ledger({n: replace(one, shortest=one.run is NOT_TOLD) for n, one in runs.items()})
+    return Ledger(runs if found.precision is Precision.EXACT else {})
 
 
 def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
@@ -369,7 +377,9 @@ def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
 
 def _record_end(found: SearchResult, reductions: tuple[str, ...]) -> dict[int, Entry]:
     """Prove what an exhausted search evaluated and never hit. A hit without a run stays open."""
-    lost = found.hit - found.runs.keys()
+    if found.precision is Precision.FEW_ZONES:
+        return {}
+    lost = found.hit - found.runs.keys() if found.precision is Precision.EXACT else frozenset()
     refused: dict[int, Entry] = {n: Open(reason) for n, reason in found.refused.items()}
     if isinstance(found.end, Unfinished):
         return refused | dict.fromkeys(lost, Open(found.end.reason))

@@ -97,6 +97,16 @@ class PausedSearches:
             self.spaces.popitem()[1].close()
 
 
+class Precision(enum.IntEnum):
+    """How the states of a symbolic search relate to those of its system. C has the same numbers."""
+
+    EXACT = 0
+    #: It has every state and more, so its hits mean nothing.
+    COARSE = 1
+    #: It has only some states, so it proves nothing.
+    FEW_ZONES = 2
+
+
 class SearchConfig(Frozen):
     """Which engine searches (`auto`, `python`, `c`, `symbolic`), and the settings of the C engine."""
 
@@ -116,6 +126,9 @@ class SearchConfig(Frozen):
     provenance: Provenance = Provenance()
     #: Keeps the states of the symbolic engine between its turns.
     paused: PausedSearches | None = None
+    precision: Precision = Precision.EXACT
+    #: With few zones, how many are kept of those that are similar.
+    most_similar: int = 1
 
 
 class Run(Frozen):

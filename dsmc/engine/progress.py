@@ -60,6 +60,8 @@ class Effort(NamedTuple):
     values: int = 0
     #: The work of the solver (see `base.work`).
     solving: float = 0.0
+    #: Whether a symbolic search in C has many regions in one shape, or mostly waits for Python.
+    is_fragmented: bool = False
 
 
 class WideProgress(Progress):

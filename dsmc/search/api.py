@@ -14,7 +14,7 @@ from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.outcome import Limits, Precision, SearchConfig
 from dsmc.engine.progress import Watcher
 from dsmc.engine.simulate import Plan, Simulated, simulate
 from dsmc.engine.stop import catch_stop, raise_stop
@@ -95,12 +95,19 @@ def _open_symbolic(
     requested: float,
 ) -> Iterator[StateSpace]:
     """Yield a space of the symbolic engine. One that may be paused lives as long as `config.paused`."""
-    from dsmc.search.handles.turns import TurnSpace
-
     spaces = config.paused.spaces if config.paused else {}
     key = machine.system, goal, symmetric
     if key not in spaces:
-        spaces[key] = TurnSpace(machine, goal, config, limits, symmetric, requested)
+        arguments = machine, goal, config, limits, symmetric, requested
+        if config.precision is Precision.EXACT:
+            from dsmc.search.handles.turns import TurnSpace
+
+            spaces[key] = TurnSpace(*arguments)
+        else:
+            from dsmc.search.handles.approximate import ApproximateSpace, stop_if_declined
+
+            with stop_if_declined():
+                spaces[key] = ApproximateSpace(*arguments)
     spaces[key].requested = requested
     with nullcontext(spaces[key]) if config.paused else closing(spaces[key]) as space:
         yield space

@@ -16,7 +16,7 @@ from contextlib import suppress
 
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, overtime
-from dsmc.engine.outcome import NOT_TOLD, Limits, Pump, Run, is_full
+from dsmc.engine.outcome import NOT_TOLD, Limits, Precision, Pump, Run, is_full
 from dsmc.engine.progress import (
     ObservedMilestone,
     Progress,
@@ -112,8 +112,10 @@ class _Loop(Control):
             return Unfinished(states_limit(self._limits.states or 0))
         if self._stop:
             return Unfinished(self._stop)
+        if self._is_too_coarse():
+            return Unfinished()
         if event is Event.EXHAUSTED:
-            return self._certify()
+            return Unfinished() if self._space.precision is Precision.FEW_ZONES else self._certify()
         if event is Event.CROWDED:
             self._pump = self._space.find_pump(self.seconds_left)
             if self._pump is not None:
@@ -124,6 +126,12 @@ class _Loop(Control):
         if hit & self._goal.stop_at_any:
             return Unfinished(FIRST_FOUND)
         return Unfinished() if self._goal.is_reached(hit) else None
+
+    def _is_too_coarse(self) -> bool:
+        """Return whether a coarse search has hit a range error or an alarm, which would void its proofs."""
+        space = self._space
+        fatal = self._goal.stop_at_any | {space.error}
+        return space.precision is Precision.COARSE and not fatal.isdisjoint(space.list_hits())
 
     def _certify(self) -> Exhausted:
         """Issue the certificate for a space that was exhausted without reaching a limit."""
@@ -220,9 +228,10 @@ class _Loop(Control):
             space.catch_up()
         space.save_checkpoint(_get_reason(end))
         seconds, measured = self._seconds, space.measure(is_exhausted=isinstance(end, Exhausted))
-        runs, spurious, stopped = self._collect_runs()
+        has_runs = space.precision is not Precision.COARSE
+        runs, spurious, stopped = self._collect_runs() if has_runs else Recovered({})
         hit, notes = frozenset(space.list_hits()) - spurious, space.list_notes()
-        lacks_run = bool(hit - runs.keys() - self._goal.untraced)
+        lacks_run = has_runs and bool(hit - runs.keys() - self._goal.untraced)
         if lacks_run:
             stopped, notes = stopped or Stop(Cause.LOST_TRACE), (*notes, NO_TRACE)
         if stopped:
@@ -235,7 +244,9 @@ class _Loop(Control):
             stopped=_get_reason(end) or measured.stopped,
         )
         pump = space.get_growth() if statistics.cause in RESUMABLE else self._pump
-        return SearchResult(end, hit, runs, statistics, pump, notes, space.list_refused())
+        return SearchResult(
+            end, hit, runs, statistics, pump, notes, space.list_refused(), space.precision
+        )
 
     def _collect_runs(self) -> Recovered:
         """Find the run to each hit, as far as the limits allow."""

@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.engine.outcome import Pump, Run, Statistics
+from dsmc.engine.outcome import Precision, Pump, Run, Statistics
 
 
 class Store(enum.Enum):
@@ -61,6 +61,7 @@ class SearchResult(Frozen):
     notes: tuple[str, ...] = ()
     #: The properties that the engine could not evaluate everywhere, each with the reason.
     refused: Mapping[int, str] = {}
+    precision: Precision = Precision.EXACT
 
     def revoke(self, reason: str) -> SearchResult:
         """Return the result without its certificate, as if the search had stopped for a reason."""

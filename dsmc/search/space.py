@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from typing import NamedTuple, Protocol
 
-from dsmc.engine.outcome import Pump, Run, Statistics
+from dsmc.engine.outcome import Precision, Pump, Run, Statistics
 from dsmc.engine.progress import Effort, Progress
 from dsmc.search.result import Store
 
@@ -106,6 +106,8 @@ class StateSpace(ABC):
     has_fixed_batches = False
     #: Whether `search.temporal` can build a graph from the stored states.
     has_liveness_graph = False
+    #: Whether its states are exactly those of the system.
+    precision = Precision.EXACT
 
     @abstractmethod
     def begin(self, control: Control) -> Event:

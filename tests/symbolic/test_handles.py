@@ -46,6 +46,12 @@ OWN_CASES = {
     "one of two counts down": """
         action put(v in 0..4) when n == 0 { n := 1; x := v; y := v }
         action pass(v in 1..2) when n == 1 and v <= x { n := 2; x -= v }""",
+    "one falls as another rises": """
+        action put(v in 0..4) when n == 0 { n := 1; x := v; y := 4 - v }""",
+    "a hole in a hull": """
+        action wide(v in 0..2, w in 0..1) when n == 0 { n := 1; x := v; y := w }
+        action tall(v in 0..1, w in 0..2) when n == 0 { n := 1; x := v; y := w }
+        action corner when n == 1 { x := 2; y := 2 }""",
     "a gap between zones": """
         action low(v in -4..-1) when n == 0 { n := 1; x := v }
         action high(v in 1..4) when n == 0 { n := 1; x := v }
@@ -109,35 +115,35 @@ FAULTS = {
     ),
     "zones: a related choice is shifted": (
         "a related choice",
-        "terms.h",
-        "other != node && !are_independent(z, node, other)",
+        "deadlines.h",
+        "!are_independent(z, cut, i, j)",
         "0",
     ),
     "zones: a shift forgets its range": (
         "a clock",
-        "terms.h",
-        "place_node(z, node, origin, low, high)",
-        "place_node(z, node, origin, low, low)",
+        "deadlines.h",
+        "above[i] = BOUND(z, old, from)",
+        "above[i] = -BOUND(z, from, old)",
     ),
     "zones: timers are independent of all else": (
-        "one of two counts down",
-        "zones.h",
-        "if (!b->minus && !(are",
-        "if (0 && !(are",
+        "one falls as another rises",
+        "deadlines.h",
+        "if (!(starts & (starts - 1)))",
+        "if (1)",
     ),
     "subsumption: upper bounds are ignored": (
         "a longer range",
-        "handles.h",
-        "bound_gap(inner, terms[i], terms[j]) > BOUND(outer, i, j)",
+        "regions.h",
+        "bound_gap(&inner, nodes[i], nodes[j]) > BOUND(&outer, i, j)",
         "0",
     ),
     "subsumption: equal terms are ignored": (
         "equal and unrelated terms",
-        "handles.h",
+        "regions.h",
         "given != (wanted < SMALL ? wanted : matched[wanted - SMALL])",
         "wanted < SMALL && given != wanted",
     ),
-    "subsumption: a union closes a gap": ("a gap between zones", "zones.h", " + 2 <= ", " + 3 <= "),
+    "subsumption: a union closes a gap": ("a hole in a hull", "zones.h", " + 2 <= ", " + 3 <= "),
     "rest: one step is enabled everywhere": (
         "partial rest",
         "handles.h",
@@ -210,7 +216,7 @@ def test_states_include_their_delays(most_minimised, monkeypatch):
 
 @pytest.mark.usefixtures("unaudited")
 def test_a_fault_in_including_delays_is_caught(monkeypatch):
-    plant(monkeypatch, "handles.h", "if (has_gap(&zones[0], &zones[1]))", "if (0)")
+    plant(monkeypatch, "regions.h", "(!may_add && has_gap(&hull, &added))", "0")
     with pytest.raises(Mismatch, match="state"):
         compare_handles(add_delays(compile_job(load_text(TIMED))))
 

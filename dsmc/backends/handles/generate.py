@@ -19,6 +19,7 @@ from dsmc.backends.c.codegen.steps import list_default_words
 from dsmc.backends.handles import interface
 from dsmc.backends.handles.interface import COMMON_OPERATIONS, STORE, Primitive, Question
 from dsmc.backends.handles.rewrite import Rewritten
+from dsmc.backends.symbolic.operations import FEW_QUOTIENTS
 from dsmc.backends.symbolic.paths import MOST_FORKS, MOST_VALUES
 from dsmc.base.escaping import escape_c
 from dsmc.ir import expr as x
@@ -92,6 +93,7 @@ class _Writer:
             *self._write_condition("has_same_shape", rewritten.has_same_shape),
             *self._write_condition("has_same_values", rewritten.has_same_values),
             *self._write_code("list_slots", rewritten.list_slots),
+            *self._write_code("list_parameters", rewritten.list_parameters),
             *self._write_code("fill_slots", rewritten.fill_slots),
             *self._write_code("rename_handles", rewritten.rename_handles),
             *self._write_code("erase_handles", rewritten.erase_handles),
@@ -112,12 +114,12 @@ class _Writer:
         lines = [
             *map(read_header, ("model.h", "values.h")),
             *self._write_constants(uses_zones=uses_zones),
-            *map(read_header, ("zones.h", "terms.h")),
+            *map(read_header, ("zones.h", "deadlines.h", "paths.h", "sums.h", "terms.h")),
             *pool.lines,
             *functions,
             *(line for _, shared in pool.shared.values() for line in shared),
             *state_code,
-            read_header("handles.h"),
+            *map(read_header, ("regions.h", "handles.h")),
             *actions,
             *_write_function("void take_actions(ctx *c, const u64 *s)", calls),
             *_write_function("void take_delay(ctx *c, const u64 *s)", delays),
@@ -137,6 +139,8 @@ class _Writer:
             "MOST_ROUNDS": t.MAX_DENSE,
             "USES_ZONES": uses_zones,
             "HAS_DELAYS": self._rewritten.delay is not None,
+            "HAS_DEADLINES": self._rewritten.delay is not None,
+            "FEW_QUOTIENTS": FEW_QUOTIENTS,
             "FLAG_WORDS": len(system.properties) // 64 + 1,
             "UNDEFINED": _UNDEFINED,
             "WORDS": self._layout.words,
@@ -155,7 +159,10 @@ class _Writer:
 
     def _write_model(self, load: str) -> list[str]:
         system, layout = self._system, self._layout
-        shapes = ", ".join(self._pool.shape(of) for of in layout.boxed.values())
+        shapes = ", ".join(
+            "&store_shape" if name == STORE.name else self._pool.shape(of)
+            for name, of in layout.boxed.items()
+        )
         fields = {
             "abi": ABI,
             "words": layout.words,
@@ -260,7 +267,7 @@ class _Writer:
         action = self._system.actions[number]
         kind = action.origin.kind
         prevents = _Kind.AT_REST * kind.is_work | _Kind.DEADLOCKED * kind.is_own
-        e.w.line("restart(c);")
+        e.w.line("begin_action(c);")
         with e.w.block("do"):
             e.w.line(
                 f"int result = path_{number}({', '.join(['c, s, begin_step(c, s)', *arguments])});"
@@ -270,6 +277,7 @@ class _Writer:
                     e.w.line(f"if (result == 1 && is_wanted(c, {n})) record_hit(c, {n});")
             e.w.line(f"end_step(c, s, result, {prevents});")
         e.w.line("while (again(c));")
+        e.w.line(f"end_action(c, {prevents});")
 
 
 def _write_function(head: str, lines: Sequence[str]) -> list[str]:

@@ -112,7 +112,7 @@ class Integers(Builder):
         if not is_held(value.type):
             return value
         if isinstance(of, t.Int):
-            return Primitive.SETTLE_TERM.call(value, of=of)
+            return Primitive.SETTLE_TERM.call(value, x.number(of.low), x.number(of.high), of=of)
         return self.map_integers(value, of, of, of, lambda e, own, _: self.release(e, own))
 
     def convert(self, value: x.Expr, source: Type, target: Type) -> x.Expr:

@@ -1,4 +1,4 @@
-"""What rewritten code, `runtime/terms.h` and the oracle in Python agree on."""
+"""What rewritten code, `runtime/paths.h` and the oracle in Python agree on."""
 
 from __future__ import annotations
 

@@ -42,6 +42,8 @@ class Rewritten(NamedTuple):
     delay: int | None
     #: Passes each handle to `add_slot`. States of one shape have theirs in the same order.
     list_slots: s.Block
+    #: The same for the variables that only the initialisation writes.
+    list_parameters: s.Block
     #: Gives a shape its handles from `take_slot`, in that order.
     fill_slots: s.Block
     rename_handles: s.Block
@@ -108,12 +110,14 @@ class _Rewriter:
             raise UnsupportedError(obstacle)
         store = y.Variable(STORE.name, STORE.type, y.Storage.INTERNAL)
         hidden = unused | {REPORTED, *(observer.variable for observer in source.observers)}
+        written = {name for action in system.actions for name in s.assigned(action.body)}
         return Rewritten(
             replace(system, variables=(*variables, store)),
             ints.operations,
             ints.may_be_nonlinear,
             source.actions.index(delay) if (delay := find_delay(source)) else None,
-            tuple(self._list_slots()),
+            tuple(self._list_slots(self._held)),
+            tuple(self._list_slots(name for name in self._held if name not in written)),
             self._assign_held(
                 lambda e, of: self._map_handles(e, of, lambda _: Primitive.TAKE_SLOT.call())
             ),
@@ -263,7 +267,7 @@ class _Rewriter:
             s.Assign(s.Place(variable), change(variable, of)) for variable, of in variables
         )
 
-    def _list_slots(self) -> Iterator[s.Statement]:
+    def _list_slots(self, names: Iterable[str]) -> Iterator[s.Statement]:
         ints = self._ints
 
         def add_slot(handle: x.Expr, _: t.Int) -> s.Block:
@@ -279,9 +283,9 @@ class _Rewriter:
                 x.Quantifier.SEQ, pairs, lambda e: list_fields(e, 0)[1], t.Seq(element)
             )
 
-        for name, of in self._held.items():
+        for name in names:
             yield from ints.visit_integers(
-                x.Global(name, self._types[name]), of, add_slot, sort_by_shape
+                x.Global(name, self._types[name]), self._held[name], add_slot, sort_by_shape
             )
 
 

@@ -25,7 +25,7 @@ Change: TypeAlias = Callable[[Value], Value]
 
 #: A division forks on its result if the type of the dividend leaves at most so many. Otherwise the
 #: quotient becomes an unknown, which is harder to eliminate later.
-_FEW_QUOTIENTS = 4
+FEW_QUOTIENTS = 4
 #: The most unknowns that a factor itself multiplies.
 _MOST_DEGREE = 2
 
@@ -84,7 +84,7 @@ def _divide_by_positive(dividend: Number, divisor: Number, of: t.Int) -> tuple[N
         quotient = divisor.explorer.divide(dividend, divisor)
     elif isinstance(dividend, Term):
         least, most = of.low // divisor, of.high // divisor
-        if most - least < _FEW_QUOTIENTS:
+        if most - least < FEW_QUOTIENTS:
             quotient = next((q for q in range(least, most) if dividend < (q + 1) * divisor), most)
         else:
             quotient = dividend.explorer.divide(dividend, divisor)

@@ -1,8 +1,8 @@
 """The plan for a system whose wide choices can be enumerated, although that may take too long.
 
 The explicit engines begin, so a system that they decide at once keeps its counts. Then they take turns with
-the symbolic engine, which continues where it has paused. Both get the same work, so the check takes about
-twice as long as the better one alone. Like the rest of the plan, this is pure.
+the symbolic engine, which continues where it has paused. Unless durations are long, both get the same work,
+so the check takes about twice as long as the better one alone. Like the rest of the plan, this is pure.
 """
 
 from __future__ import annotations
@@ -29,6 +29,8 @@ from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 HEAD_START = 0.75
 #: The same if single ticks may be enough. Their runs are the shortest, and list every tick.
 TICKS_HEAD_START = 2.0
+#: Single ticks seldom win after their head start, so a delay step then gets this multiple of their work.
+_DELAY_FACTOR = 4
 #: Their work between two turns: at least this much, and this share of all so far.
 _LEAST_TURN, _TURN_SHARE = 0.5, 1 / 8
 #: The work that transitions do not show: to compile a system or to analyse it, to store a state, and for C
@@ -115,7 +117,8 @@ class _Rival:
     def _catch_up(self, searched: float) -> Advice:
         if (work := searched + self._charged) >= self._due:
             self._due = work + max(_LEAST_TURN, _TURN_SHARE * work)
-            yield from self._take_turn(work)
+            is_favoured = self._query.has_delays and (self._has_begun or not self._query.may_tick)
+            yield from self._take_turn(work * _DELAY_FACTOR if is_favoured else work)
         return self.has_won
 
     def _take_turn(self, work: float) -> Advice:

@@ -11,7 +11,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger
 from dsmc.engine.doubts import Doubt
-from dsmc.engine.outcome import Limits, SearchConfig, Statistics
+from dsmc.engine.outcome import Limits, Precision, SearchConfig, Statistics
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import Reductions
 from dsmc.search.goal import Goal
@@ -125,6 +125,8 @@ class Reason(enum.Enum):
     FEWER_FAULTS = "with fault budgets of 1"
     BREADTH_FIRST = "breadth-first search"
     STALLS = "liveness at rest"
+    COARSE = "coarse zones"
+    FEW_ZONES = "few zones"
     INVARIANT = "inductive invariant"
     AUDIT = "audit"
 
@@ -242,6 +244,23 @@ class Hunt(Frozen):
     cut: Cut | None = None
 
 
+class Approximation(Frozen):
+    """Give some `work` to an approximate search of the system that a paused `attempt` explores."""
+
+    attempt: Attempt
+    #: The properties that it need not evaluate.
+    ignored: frozenset[int]
+    work: float
+    precision: Precision
+    #: See `SearchConfig`.
+    most_similar: int = 1
+
+    @property
+    def reason(self) -> Reason:
+        """The name of the search in the log."""
+        return Reason.COARSE if self.precision is Precision.COARSE else Reason.FEW_ZONES
+
+
 class Proving(Frozen):
     """Try to prove properties by a learnt invariant, unless the check has tried that before.
 
@@ -281,11 +300,21 @@ class Snapshot(Frozen):
     seconds_paused: float = 0.0
     #: The share of the check's time limit that has passed.
     time_used: float = 0.0
+    #: See `Effort`.
+    is_fragmented: bool = False
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
 Steps: TypeAlias = Generator[
-    Attempt | Preparation | Hunt | SymbolicTurn | Proving | Auditing | Incident | Announcement,
+    Attempt
+    | Preparation
+    | Hunt
+    | Approximation
+    | SymbolicTurn
+    | Proving
+    | Auditing
+    | Incident
+    | Announcement,
     Any,
     T,
 ]

@@ -60,6 +60,8 @@ class Kind(enum.Enum):
     VARIANT_HUNTS = "hunt in the original while an abstraction is searched"
     FEWER_PROPERTIES = "check the easy properties without the hard ones"
     STALLS = "look for a run that comes to rest and violates liveness"
+    FEW_ZONES = "search with only a few zones of each shape"
+    COARSE = "over-approximate sums and unions by zones"
     BOUNDARIES = "search with only the boundary values of wide ranges"
     REANALYSIS = "continue the static reductions, and sort the steps by round"
     STUBBORN_SETS = "prepare a partial-order reduction"
@@ -104,13 +106,15 @@ class Start(NamedTuple):
     states: int = 0
     #: The share of the time limit that has passed.
     time_used: float = 0
+    #: Whether a symbolic search must have many regions in a shape, or mostly wait for Python.
+    is_fragmented: bool = False
     #: The work that the search is expected to take in all.
     forecast: float = 0
     work_per_state: float = 0
 
     def is_reached(self, now: Snapshot) -> bool:
         """Return whether a search meets all the bounds."""
-        counted = (now.growth, now.own_work, now.work, now.states, now.time_used)
+        counted = (now.growth, now.own_work, now.work, now.states, now.time_used, now.is_fragmented)
         derived = (forecast(now), now.own_work / max(1, now.states))
         return all(value >= least for value, least in zip(counted + derived, self, strict=True))
 
@@ -171,6 +175,7 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     late = (Start(growth=1, work=20), Start(growth=1, work=2, time_used=0.5))
     # A symbolic search is not about to end, or the solver needs long for each state.
     slow = (Start(work=3, growth=1), Start(work=6), Start(work=0.5, work_per_state=0.01))
+    fragmented = (Start(work=1, is_fragmented=True),)
     # The search will take longer than an analysis. A user can set the thresholds in `allowed`.
     long = (Start(states=REANALYSIS_STATES, forecast=allowed.sorting),)
     repeating = (Start(states=allowed.saturating, forecast=allowed.sorting),)
@@ -190,6 +195,8 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
         Kind.VARIANT_HUNTS:    Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.5, hunting),
         Kind.FEWER_PROPERTIES: Share(Search.EXPLICIT, after_hunts, Funding.SAVED,  4, 3),
         Kind.STALLS:           Share(Search.SYMBOLIC, at_once,     Funding.SAVED,  0.5, 2.5, Advance(1, 0.5)),
+        Kind.FEW_ZONES:        Share(Search.SYMBOLIC, fragmented,  Funding.SAVED,  0.5, 1.2, Advance(1, 8)),
+        Kind.COARSE:           Share(Search.SYMBOLIC, fragmented,  Funding.SAVED,  1, 1.2, Advance(3, 40)),
         Kind.BOUNDARIES:       Share(Search.SYMBOLIC, slow,        Funding.SAVED,  0.5, 2.5, cutting),
         Kind.REANALYSIS:       Share(Search.ANY,      long,        Funding.CREDIT, ANALYSIS_WORK),
         Kind.STUBBORN_SETS:    Share(Search.EXPLICIT, large,       Funding.CREDIT, SOLVER_WORK),

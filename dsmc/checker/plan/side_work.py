@@ -11,9 +11,9 @@ from math import inf
 from typing import Any, NamedTuple, Protocol
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
-from dsmc.checker.plan import schedule
+from dsmc.checker.plan import schedule, totals
 from dsmc.checker.plan.requests import Advice, Attempt, Query, Snapshot, Steps
 from dsmc.checker.plan.schedule import Funding, Kind, Share
 from dsmc.checker.plan.supervisors import Deadline
@@ -30,6 +30,8 @@ class Pause(NamedTuple):
     attempt: Attempt
     hit: frozenset[int]
     decided: frozenset[int]
+    #: Tells the search apart from the others of its query.
+    search: int = 0
 
 
 class Turn(NamedTuple):
@@ -51,6 +53,8 @@ class Gain(NamedTuple):
     restarts: bool = False
     #: The work to charge, if it is known to differ from that of the turn.
     work: float | None = None
+    #: A search of the paused search's own system. Its proofs share that search's audit, doubts and end.
+    proof: Outcome | None = None
 
 
 class Task(Protocol):
@@ -111,11 +115,13 @@ class Scheduler:
         #: Those whose runs took more work than a search for shorter ones would get.
         self.slow: frozenset[int] = frozenset()
         self._doubts: list[Doubt] = []
+        self._searches, self._proof = 0, skip_search()
         self._shortening = Deadline(schedule.SHORTEN_WORK, query.witnesses)
 
     def attach(self, attempt: Attempt, *own: Task) -> Attempt:
         """Return the next search, with pauses for the scheduler's tasks and for its `own`."""
         self._active = (*self._tasks, *own)
+        self._searches, self._proof = self._searches + 1, skip_search()
         self._shortening = Deadline(schedule.SHORTEN_WORK, self._query.witnesses)
         supervisors = (*attempt.supervisors, self) if self._active else attempt.supervisors
         return replace(attempt, supervisors=supervisors)
@@ -138,7 +144,7 @@ class Scheduler:
         for kind, share in schedule.list_shares(query.reductions, is_urgent=is_urgent).items():
             task = next((task for task in self._active if task.kind is kind), None)
             if task and self._is_needed(waiting):
-                pause = Pause(attempt, now.decided, hit | self.ledger.decided)
+                pause = Pause(attempt, now.decided, hit | self._gained.decided, self._searches)
                 if (yield from self._offer_turn(task, share, pause, now)):
                     return True
         if self._is_needed(waiting):
@@ -149,10 +155,14 @@ class Scheduler:
             return True
         return (yield from self._shortening.advise(replace(attempt, properties=long), now))
 
+    @property
+    def _gained(self) -> Ledger:
+        return self.ledger + self._proof.ledger
+
     def _is_needed(self, waiting: frozenset[int]) -> bool:
         """The plan cannot go on from transferred evidence, so that must also decide liveness."""
-        query, both = self._query, Ledger({**self._transferred.entries, **self.ledger.entries})
-        is_open = find_stop(query, waiting, self.ledger) is None
+        query, both = self._query, Ledger({**self._transferred.entries, **self._gained.entries})
+        is_open = find_stop(query, waiting, self._gained) is None
         return is_open and find_stop(query, waiting | query.temporal, both) is None
 
     def _offer_turn(self, task: Task, share: Share, pause: Pause, now: Snapshot) -> Advice:
@@ -192,7 +202,8 @@ class Scheduler:
         self._turns[task, turn.option] += 1
         self.given[task] += turn.work
         self.ledger += gain.ledger
-        if task.kind is not Kind.REPLAY:
+        self._proof = gain.proof or self._proof
+        if task.kind not in (Kind.REPLAY, Kind.FEW_ZONES):
             self._hunted |= gain.ledger.with_run
         self._transferred = Ledger({**self._transferred.entries, **gain.transferred.entries})
         self._doubts += gain.doubts
@@ -201,8 +212,9 @@ class Scheduler:
     def conclude(self, needed: frozenset[int], found: Outcome) -> Outcome:
         """Add the tasks' runs and doubts to the outcome of a search, as if that had found them."""
         cause = found.statistics.cause
-        stop = find_stop(self._query, needed - found.ledger.decided, self.ledger)
+        stop = find_stop(self._query, needed - found.ledger.decided, self._gained)
         if stop is not None and (cause in _GIVEN_UP if stop else cause is not Cause.INTERRUPTED):
             found = found.with_stop(stop)
+        found, self._proof = totals.add_coarse_proof(found, self._proof), skip_search()
         doubts, self._doubts = self._doubts, []
         return found.add(self.ledger.select(self.ledger.runs)).doubt(*doubts)

@@ -15,10 +15,13 @@ from dsmc.checker.plan.requests import Attempt, Plan, Query, Reason
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import Scheduler, Task
+from dsmc.checker.plan.zones import CoarseProver, ZoneHunter
 from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of
 
 #: These reductions need an explicit engine, or samples of its states.
 _NOT_SYMBOLIC = ("partial_order", "saturation")
+#: Each further order of a loop that waits has zones of its own, which costs more than symmetry saves.
+_NOT_TIMED = (*_NOT_SYMBOLIC, "any_order")
 #: After the search, stalls are sought with up to this much work, or this multiple of the search's.
 #: A query with a deadline gets less.
 STALL_WORK, _STALL_FACTOR, _BRIEF_STALL_WORK = 10.0, 4, 2.0
@@ -29,7 +32,7 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
     if query.only_hunt:
         return skip_search(Stop(Cause.ABANDONED))
     reductions = replace(
-        query.reductions.without(_NOT_SYMBOLIC),
+        query.reductions.without(_NOT_TIMED if query.has_delays else _NOT_SYMBOLIC),
         after=0
         if query.has_delays and query.is_punctual
         else min(query.reductions.after, PYTHON_STATES),
@@ -41,7 +44,8 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
     boundaries = WideHunter(Kind.BOUNDARIES, query, needed - temporal if may_cut else frozenset())
     stalls = WideHunter(Kind.STALLS, query, temporal)
     query = replace(query, reductions=reductions, hunt=False)
-    scheduler = Scheduler(query, (*tasks, boundaries, stalls))
+    zones = (ZoneHunter(query), CoarseProver()) if may_cut and not query.supervisors else ()
+    scheduler = Scheduler(query, (*tasks, *zones, boundaries, stalls))
     wanted = query.wanted | ({query.error} if temporal else set())
     safety = replace(query, wanted=wanted, temporal=frozenset())
     if query.may_reduce:

@@ -14,6 +14,7 @@ from dsmc.engine.stop import RESUMABLE
 from dsmc.reduce.interface import Reduced, describe, list_switches
 
 _BREADTH_FIRST = "depth-first search does not end on an unbounded channel: searched breadth-first"
+_COARSE = "a coarse search gave the proofs, so the states include some that may be unreachable"
 
 
 def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str] = ()) -> Outcome:
@@ -104,3 +105,21 @@ def add_reductions(found: Outcome, part: Reduced) -> Outcome:
     used = describe([part], s.unreduced / max(s.states, 1))
     statistics = replace(s, reductions=used, applied=list_switches(part.applied))
     return replace(found, statistics=statistics)
+
+
+def add_coarse_proof(found: Outcome, coarse: Outcome) -> Outcome:
+    """Add the proofs that only a coarse search has. If they have ended the exact one, report its counts."""
+    proofs = coarse.ledger.select(coarse.ledger.proved - found.ledger.decided)
+    if not proofs.entries or found.statistics.stopped:
+        return found.add(proofs)
+    s = coarse.statistics
+    statistics = replace(
+        found.statistics,
+        states=s.states,
+        transitions=s.transitions,
+        depth=s.depth,
+        seconds=found.statistics.seconds + s.seconds,
+        engine=s.engine,
+        complete=True,
+    )
+    return replace(found.add(proofs), statistics=statistics, notes=(*found.notes, _COARSE))

@@ -87,8 +87,11 @@ class Pauses:
         if is_supervised(self._attempt):
             runner.searched += added
             self._searched = self._earlier + own
+        is_fragmented = isinstance(now, WideProgress) and now.effort.is_fragmented
         times = self._allowed, max(0.0, self.seconds), runner.measure_time_used()
-        return Snapshot(now.states, self._growth, self._earlier + own, own, now.decided, *times)
+        return Snapshot(
+            now.states, self._growth, self._earlier + own, own, now.decided, *times, is_fragmented
+        )
 
     def _list_supervisors(self, now: Progress) -> list[Supervisor]:
         """A search that has hit all its safety properties is not cut short, unless it is a wide one."""

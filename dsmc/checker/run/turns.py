@@ -16,6 +16,33 @@ from dsmc.engine.outcome import PausedSearches
 from dsmc.engine.stop import Cause
 
 
+class ResumedSearch:
+    """A symbolic search that keeps its states between turns. They are reported and logged as one."""
+
+    def __init__(self, accounts: RunState) -> None:
+        self._accounts, self._paused = accounts, PausedSearches()
+        self._entry: LogEntry | None = None
+
+    def resume(self, attempt: Attempt, run: Callable[[Attempt], Outcome]) -> Outcome:
+        """Begin or continue the search, until it ends or its supervisors abandon it."""
+        found = run(replace(attempt, config=replace(attempt.config, paused=self._paused)))
+        log, earlier = self._accounts.log, self._entry
+        if earlier and earlier.statistics and log[-1] is not earlier:
+            log[:] = [entry for entry in log if entry is not earlier]
+            log[-1] = replace(
+                log[-1], seconds=log[-1].seconds + earlier.seconds, work=log[-1].work + earlier.work
+            )
+            seconds = found.statistics.seconds + earlier.seconds
+            found = replace(found, statistics=replace(found.statistics, seconds=seconds))
+        self._entry = log[-1] if log else None
+        return found
+
+    def close(self) -> None:
+        """Free the states. The next turn begins another search."""
+        self._paused.clear()
+        self._entry = None
+
+
 class SymbolicTurns:
     """A plan that can pause, also within a search. `run` runs its requests.
 
@@ -28,9 +55,7 @@ class SymbolicTurns:
         #: The work of all turns so far, and the reading of the meter at which the present one ends.
         self._spent = self._end = 0.0
         self._is_paused = False
-        #: The states of the search that is paused, and its entry in the log.
-        self._paused = PausedSearches()
-        self._entry: LogEntry | None = None
+        self._search = ResumedSearch(accounts)
         self._found = skip_search()
 
     def proceed(self, work: float) -> TurnResult:
@@ -60,32 +85,14 @@ class SymbolicTurns:
         request = self._request
         if not isinstance(request, Attempt):
             return None if isinstance(request, Announcement) else self._run(request)
-        config = replace(request.config, paused=self._paused)
-        supervisors = (*request.supervisors, self)
-        found = self._add_earlier_time(
-            self._run(replace(request, config=config, supervisors=supervisors))
-        )
+        attempt = replace(request, supervisors=(*request.supervisors, self))
+        found = self._search.resume(attempt, self._run)
         self._is_paused &= found.statistics.cause is Cause.ABANDONED
-        if self._is_paused:
-            self._entry = self._accounts.log[-1]
-        else:
-            self._paused.clear()
-            self._entry = None
+        if not self._is_paused:
+            self._search.close()
         runs: Ledger = self._found.ledger + found.ledger.select(found.ledger.runs)
         self._found = self._keep_counts(Outcome(runs, found.statistics))
         return found
-
-    def _add_earlier_time(self, found: Outcome) -> Outcome:
-        """Report and log all turns of a search as one."""
-        log, earlier = self._accounts.log, self._entry
-        if earlier is None or earlier.statistics is None or log[-1] is earlier:
-            return found
-        log[:] = [entry for entry in log if entry is not earlier]
-        log[-1] = replace(
-            log[-1], seconds=log[-1].seconds + earlier.seconds, work=log[-1].work + earlier.work
-        )
-        seconds = found.statistics.seconds + earlier.seconds
-        return replace(found, statistics=replace(found.statistics, seconds=seconds))
 
     def _keep_counts(self, found: Outcome) -> Outcome:
         """Give a stopped outcome the counts of an earlier search or turn that got further."""

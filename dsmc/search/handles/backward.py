@@ -108,32 +108,29 @@ class Backtracker:
     ) -> tuple[Values, list[_Step]]:
         """Return values of a state, and one or two concrete steps from them to a target."""
         start = source.values if source else ()
-        for permutation in self._store.shapes.permutations:
-            # The reported values, which come last, have no names.
-            renamed = self._permute(dict(zip(self._names, target, strict=False)), permutation)
-            wanted = (*renamed.values(), target[-1])
-            for way in self._list_ways(source, wanted):
-                if known := self._solve_way(start, way, wanted):
-                    values, (*first, last) = known
-                    back = compose_inverse({}, permutation)
-                    return values, [*first, last._replace(result=target, permutation=back)]
+        for action, path in self._list_steps(source):
+            for permutation in self._store.shapes.match(target, path.result[0], self._used):
+                # The reported values, which come last, have no names.
+                renamed = self._permute(dict(zip(self._names, target, strict=False)), permutation)
+                for way in self._list_ways(action, path):
+                    if known := self._solve_way(start, way, (*renamed.values(), target[-1])):
+                        values, (*first, last) = known
+                        back = compose_inverse({}, permutation)
+                        return values, [*first, last._replace(result=target, permutation=back)]
         raise LostTraceError
 
-    def _list_ways(self, source: SymbolicState | None, wanted: Values) -> Iterator[_Way]:
-        """Yield each path from a state to the shape of another, alone and with each delay after it."""
-        machine, split = self._machine, self._store.shapes.split_state
-        if source is None:
-            yield from ([(INIT, path)] for path in _keep_results(machine.list_initial()))
-            return
-        shape, _ = split(wanted)
-        for action in range(len(machine.system.actions)):
-            for path in _keep_results(machine.list_steps(action, *source)):
-                if split(path.result[0])[0] == shape:
-                    yield [(action, path)]
-                    delays = machine.list_steps(self._delay, path.result[0], path.condition)
-                    yield from (
-                        [(action, path), (self._delay, one)] for one in _keep_results(delays)
-                    )
+    def _list_steps(self, source: SymbolicState | None) -> Iterator[tuple[int, Path]]:
+        machine = self._machine
+        for action in range(len(machine.system.actions)) if source else (INIT,):
+            paths = machine.list_steps(action, *source) if source else machine.list_initial()
+            yield from ((action, path) for path in _keep_results(paths))
+
+    def _list_ways(self, action: int, path: Path) -> Iterator[_Way]:
+        """Yield a step alone, and with each delay after it."""
+        yield [(action, path)]
+        if action != INIT:
+            delays = self._machine.list_steps(self._delay, path.result[0], path.condition)
+            yield from ([(action, path), (self._delay, one)] for one in _keep_results(delays))
 
     def _solve_way(
         self, start: Values, way: _Way, wanted: Values

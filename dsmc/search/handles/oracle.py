@@ -1,4 +1,4 @@
-"""Answers the questions of `runtime/terms.h` with the operations of the symbolic engine.
+"""Answers the questions of `runtime/paths.h` with the operations of the symbolic engine.
 
 No question mentions the control state, and C remembers each answer. So a few thousand answers can serve
 millions of steps.
@@ -21,7 +21,7 @@ from dsmc.backends.symbolic.paths import (
 )
 from dsmc.ir.ops import RangeError
 from dsmc.search.handles.memory import Memory, make_signed
-from dsmc.search.handles.zones import make_difference, read_zone, write_zone
+from dsmc.search.handles.zones import make_difference, read_moved_zone, read_zone, write_zone
 from dsmc.search.symbolic.regions import Region, Regions
 from dsmc.search.symbolic.rest import exclude_conditions, has_rest
 from dsmc.smt.linear.constraints import Linear
@@ -35,6 +35,8 @@ class Store(NamedTuple):
 
     condition: Condition
     terms: tuple[Linear, ...]
+    #: Whether it is a zone whose nodes are not simply the terms.
+    has_links: bool = False
 
     def get_term(self, handle: int) -> Linear:
         """Return the term of a handle."""
@@ -70,9 +72,9 @@ class Oracle:
         self._answers: dict[Question, Callable[..., int]] = {
             Question.ADDRESS: self._split_address,
             Question.REFUSE: self._refuse,
-            Question.TERM: lambda *words: self._terms.add(make_difference(*words[:3])),
+            Question.TERM: lambda *words: self._terms.add(make_difference(*words)),
             Question.VALUE: lambda term, *_: self._add_table([self._terms.items[term].offset]),
-            Question.CONDITION: lambda *words: self._conditions.add(self._read(words).condition),
+            Question.CONDITION: self._add_condition,
             Question.STORE: lambda *words: self._stores.add(self._read(words)),
             Question.APPLY: self._apply,
             Question.PROJECT: self._project,
@@ -95,8 +97,13 @@ class Oracle:
                 self._conditions.items[condition], tuple(self._terms.items[n] for n in terms)
             )
         if words not in self._zones:
-            self._zones[words] = Store(*read_zone(words))
+            self._zones[words] = Store(*read_zone(words), any(words[1 + words[0] ** 2 :]))
         return self._zones[words]
+
+    def _add_condition(self, *words: int) -> int:
+        moved = words[words[0] * (words[0] + 1) :]
+        condition = read_moved_zone(words, moved) if moved else self._read(words).condition
+        return self._conditions.add(condition)
 
     def _add_table(self, numbers: Iterable[int]) -> int:
         return self._addresses.add(self._memory.write_table(numbers))
@@ -159,6 +166,10 @@ class Oracle:
         """The `handles` are those of the inner store that stand where the outer one has its terms."""
         large, small = self._stores.items[outer], self._stores.items[inner]
         region = self._regions.get_region(tuple(map(small.get_term, handles)), small.condition)
+        if large.has_links:  # its nodes would count as hidden unknowns
+            return self._regions.is_covered(
+                region, self._regions.project(large.terms, large.condition)
+            )
         return self._regions.is_covered(
             region, [self._regions.get_region(large.terms, large.condition)]
         )

@@ -23,14 +23,14 @@ from dsmc.backends.symbolic.operations import list_part_types
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Number, Term, UnsupportedError
 from dsmc.base.resources import cores
 from dsmc.base.work import add_work, measure_work, meter_apart
-from dsmc.engine.outcome import Engine, Limits, Pump, Run, SearchConfig, Statistics
+from dsmc.engine.outcome import Engine, Limits, Precision, Pump, Run, SearchConfig, Statistics
 from dsmc.engine.progress import Effort
 from dsmc.engine.pumps import Pumps
 from dsmc.engine.stop import Cause, Stop, Stopped
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import NARROW
-from dsmc.reduce.symmetry.permute import Symmetric, permuted_state
+from dsmc.reduce.symmetry.permute import Permutation, Symmetric, permuted_state
 from dsmc.search.goal import Goal
 from dsmc.search.handles.backward import SymbolicState
 from dsmc.search.handles.guided import GuidedSpace
@@ -80,6 +80,7 @@ class HandleSpace(StateSpace):
         uses_zones: bool = True,
     ) -> None:
         self._goal, self._max_states, self.requested = goal, limits.states or math.inf, requested
+        self.precision = config.precision
         self.guide = guide = GuidedSpace(concrete, goal, symmetric, requested, narrow)
         self.error, self.is_bounded = guide.error, guide.is_bounded
         rewritten = rewrite_system(guide.machine)
@@ -106,6 +107,7 @@ class HandleSpace(StateSpace):
                 )
             )
             self.close = weakref.finalize(self, stack.pop_all().close)
+        self.search.approximate(config.precision, config.most_similar)
         self._pumps = Pumps(concrete, _FIRST_LOAD)
         self._paths: dict[int, list[int]] = {}
         self._runs: dict[int, Run] = {}
@@ -151,7 +153,7 @@ class HandleSpace(StateSpace):
         add_work(work - self._metered)
         self._metered, counts = work, self.counts()
         is_between_levels = event in (binding.Event.DECIDED, binding.Event.OVERLOADED)
-        if is_between_levels:
+        if is_between_levels and self.precision is not Precision.COARSE:
             self._trace_hits()
         if is_between_levels and not counts.frontier:
             return self._finish()
@@ -163,6 +165,8 @@ class HandleSpace(StateSpace):
         return Event.EVALUATED if is_between_levels else Event.PAUSED
 
     def _finish(self) -> Event:
+        if self.precision is Precision.FEW_ZONES:
+            return Event.EXHAUSTED
         claims = (self._goal.properties | {self.error}).difference(self.list_hits())
         system, steps = self.guide.machine.system, self.counts().states // _STATES_PER_STEP
         if failure := audit_by_runs(system, claims, steps, self._contains_all):
@@ -190,20 +194,23 @@ class HandleSpace(StateSpace):
         C lists the stored states that look like it, and Python compares their values. C may order symmetric
         names differently in two states, so each order is tried before a state counts as missing.
         """
-        machine, permutations = self.guide.machine, self.guide.states.shapes.permutations
+        machine, shapes = self.guide.machine, self.guide.states.shapes
         variables, decode = machine.system.variables, cache(self.decode)
         visible = [
             n for n, variable in enumerate(variables) if variable.name not in self.guide.hidden
         ]
 
-        def permute(values: dict[str, Value]) -> Iterator[dict[str, Value]]:
-            return (permuted_state(machine.system, values, one) for one in permutations)
+        def permute(
+            values: dict[str, Value], by: Iterable[Permutation] = shapes.permutations
+        ) -> Iterator[dict[str, Value]]:
+            return (permuted_state(machine.system, values, one) for one in by)
 
         def is_among(values: dict[str, Value], keys: Iterable[int]) -> bool:
+            state = tuple(values[variable.name] for variable in variables)
             return any(
                 is_in_region(machine, (*one.values(), None), *decode(key), visible)
                 for key in keys
-                for one in permute(values)
+                for one in permute(values, shapes.match(state, decode(key).values, visible))
             )
 
         missed = (

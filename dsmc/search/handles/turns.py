@@ -234,7 +234,12 @@ class TurnSpace(StateSpace):
     def measure_effort(self) -> Effort:
         """Return the effort of both engines since the search began or continued."""
         now, earlier = self._sum_effort(), self._earlier
-        return Effort(now.transitions - earlier.transitions, solving=now.solving - earlier.solving)
+        return Effort(
+            now.transitions - earlier.transitions,
+            solving=now.solving - earlier.solving,
+            is_fragmented=self._is_compiled_running
+            and (self._may_loop() or self._is_mostly_solving()),
+        )
 
     def list_hits(self) -> list[int]:
         """Return the properties that either engine has hit."""

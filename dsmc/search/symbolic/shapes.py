@@ -197,6 +197,26 @@ class Shapes:
             found = self._arranged[shape] = list(self._find_arrangements(shape))
         return found
 
+    def match(self, state: Values, other: Values, variables: Sequence[int]) -> list[Permutation]:
+        """Return the permutations that give some variables of a state the shape that they have in another.
+
+        Of those that put the same integers in the blanks, only the first is listed.
+        """
+        results: dict[int, Slots] = dict.fromkeys(range(len(self.permutations)), ())
+        for variable in variables:
+            number, slots = self.split(variable, state[variable])
+            wanted = self.split(variable, other[variable]).number
+            moves = ((by, *self._permute(variable, number, by)) for by in results)
+            results = {
+                by: (*results[by], *(slots[n] for n in positions))
+                for by, own, positions in moves
+                if own == wanted
+            }
+            if not results:
+                break
+        first = {slots: by for by, slots in reversed(results.items())}
+        return [self.permutations[by] for by in sorted(first.values())]
+
     def _find_arrangements(self, shape: Shape) -> Iterator[Arrangement]:
         best: Sequence[int] = range(len(self.permutations))
         least = []

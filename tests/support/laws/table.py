@@ -25,6 +25,7 @@ from tests.support.laws import (
     termination,
     waits,
     widths,
+    zones,
 )
 from tests.support.laws.respelling import comparison as respelling
 
@@ -40,6 +41,7 @@ _MODULES = (
     components,
     claims,
     delays,
+    zones,
     ghosts,
     guarantees,
     invariants,

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import time
-from contextlib import closing, nullcontext
+from contextlib import closing, nullcontext, suppress
 from unittest.mock import patch
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.operations import sort_bags
 from dsmc.backends.symbolic.paths import UnsupportedError, list_terms, map_terms
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import record_search
 from dsmc.engine.judge import expand, is_within
-from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.outcome import Limits, Precision, SearchConfig
 from dsmc.engine.sampling import list_nearest
 from dsmc.engine.stop import Cause
 from dsmc.ir.history import BROKEN
@@ -21,6 +23,7 @@ from dsmc.reduce.symmetry.detect import symmetry
 from dsmc.reduce.symmetry.permute import list_permutations, permuted
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
+from dsmc.search.handles.approximate import ApproximateSpace
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.loop import explore
 from dsmc.search.symbolic import loops
@@ -71,26 +74,57 @@ def compare_engines(
 
 
 def compare_handles(
-    system, narrow=1, *, uses_symmetry=True, uses_zones=True, max_states=MAX_STATES
+    system,
+    narrow=1,
+    *,
+    uses_symmetry=True,
+    uses_zones=True,
+    max_states=MAX_STATES,
+    precisions=tuple(Precision),
 ):
-    """Like `compare_engines`, for the symbolic search in C. Return its result."""
+    """Like `compare_engines`, for the symbolic searches in C. Return the result of the first.
+
+    A coarse search must have every state and hit, and one with few zones only real ones.
+    """
     reference = _Reference(system, max_states, uses_symmetry=uses_symmetry)
-    config = SearchConfig(threads=1, compiler="tcc")
-    arguments = reference.machine, reference.goal, config, reference.limits, reference.group
+    first, *others = precisions
+    found = _compare_in_c(reference, first, narrow, uses_zones)
+    for precision in others:
+        with suppress(NotCompared):
+            _compare_in_c(reference, precision, narrow, uses_zones)
+    return found
+
+
+def _compare_in_c(reference, precision, narrow, uses_zones):
+    machine, expected = reference.machine, reference.expected
+    config = SearchConfig(threads=1, compiler="tcc", precision=precision)
+    arguments = machine, reference.goal, config, reference.limits, reference.group
+    kind = HandleSpace if precision is Precision.EXACT else ApproximateSpace
     try:
-        with closing(
-            HandleSpace(*arguments, time.perf_counter(), narrow, uses_zones=uses_zones)
-        ) as space:
+        with closing(kind(*arguments, time.perf_counter(), narrow, uses_zones=uses_zones)) as space:
             found = reference.explore(space)
-            has_more = reference.has_error
-            _compare_states(space.guide, reference, _list_decoded(space), has_more=has_more)
-            is_shortest = not find_delay(system)  # a state in C may include a further delay
-            _compare_hits(
-                reference.machine, space, reference.expected, found, is_shortest=is_shortest
-            )
+            if precision is Precision.COARSE:
+                _compare_coarse(space, reference, found)
+                return found
+            has_more, has_fewer = reference.has_error, precision is Precision.FEW_ZONES
+            denoted = _list_decoded(space)
+            _compare_states(space.guide, reference, denoted, has_more=has_more, has_fewer=has_fewer)
+            if has_fewer:
+                expected = replace(expected, hit=expected.hit & found.hit)
+            # A state in C may include a further delay.
+            is_shortest = not (has_fewer or find_delay(machine.system))
+            _compare_hits(machine, space, expected, found, is_shortest=is_shortest)
     except UnsupportedError as error:
         raise NotCompared(f"declined: {error.operation.partition(' of the type')[0]}") from error
     return found
+
+
+def _compare_coarse(space, reference, found):
+    ledger = record_search(found)
+    if ledger.runs or ledger.proved & reference.expected.hit:
+        raise Mismatch("coarse verdict", ledger)
+    if found.statistics.complete:
+        _compare_states(space.guide, reference, _list_decoded(space), has_more=True)
 
 
 class _Reference:
@@ -123,7 +157,8 @@ class _Reference:
             raise NotCompared("too many symbolic states")
         if self.has_error and found.pump:
             raise NotCompared("unbounded behind a range error")
-        if not found.statistics.complete:
+        is_exact = space.precision is Precision.EXACT
+        if found.statistics.stopped or (is_exact and not found.statistics.complete):
             raise Mismatch("stop", found.statistics.stopped)
         return found
 
@@ -178,7 +213,7 @@ def _move_to_zero(slots, constraints):
     return tuple(slot.substitute(shifts) for slot in slots), moved
 
 
-def _compare_states(space, reference, denoted, *, has_more):
+def _compare_states(space, reference, denoted, *, has_more, has_fewer=False):
     """A range error hides later choices from the reference engine, and widening adds states.
 
     Observers receive tokens, so all that their states have in common is whether they are violated.
@@ -199,7 +234,7 @@ def _compare_states(space, reference, denoted, *, has_more):
 
     reachable = collect_orbits(map(reference.machine.decode, reference.states))
     denoted = collect_orbits(denoted)
-    differences = {"lost state": reachable - denoted}
+    differences = {} if has_fewer else {"lost state": reachable - denoted}
     if not has_more:
         differences["invented state"] = denoted - reachable
     for kind, states in differences.items():

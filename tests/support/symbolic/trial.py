@@ -13,6 +13,7 @@ from dsmc.checker.api import compile_job
 from dsmc.reduce.delays.step import add_delays
 from tests.support.generator import generate, load_text
 from tests.support.generator.shapes.amounts import write_differences, write_spec
+from tests.support.generator.shapes.stamps import write_stamps
 from tests.support.skips import NotCompared
 from tests.support.symbolic.compare import Mismatch, compare_engines, compare_handles
 
@@ -20,8 +21,8 @@ from tests.support.symbolic.compare import Mismatch, compare_engines, compare_ha
 MAX_SKIPPED = 0.1
 #: One spec in so many gets the constructs, faults and sharp properties of the whole generator.
 _ELABORATE = 12
-#: For the search in C, one in so many is about differences, and one in so many has a delay step.
-_ZONES, _TIMED = 3, 20
+#: For the search in C, three in so many are about zones, and one in so many is a timed protocol.
+_ZONES, _TIMED = 5, 20
 _TIMED_SHAPES = ["leases", "heartbeats", "sleepers", "timed calls"]
 _SHAPES = ["amounts", "amounts", "transfers", "valued history", "choosers"]
 _MAX_STATES = 600
@@ -48,7 +49,8 @@ def write_text_for_c(seed):
     """Return the spec of a seed for the search in C, which has its own code for zones and delays."""
     if seed % _TIMED == _TIMED - 1:
         return generate(seed, _TIMED_SHAPES).text
-    return write_differences(Random(seed)) if seed % _ZONES == 0 else write_text(seed)
+    write = {0: write_differences, 1: write_stamps, 2: write_stamps}.get(seed % _ZONES)
+    return write(Random(seed)) if write else write_text(seed)
 
 
 def draw_settings(seed):
@@ -75,7 +77,7 @@ def run_trial(seed, text=None, *, in_c=False):
     try:
         system = compile_job(load_text(trial.text))
         if in_c:
-            system = (seed % _TIMED == _TIMED - 1 and add_delays(system)) or system
+            system = add_delays(system) or system
             compare_handles(system, max_states=_MAX_STATES, **draw_settings_in_c(seed))
         else:
             compare_engines(system, max_states=_MAX_STATES, **draw_settings(seed))

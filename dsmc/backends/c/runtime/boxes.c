@@ -62,6 +62,8 @@ u32 fold_box(worker *w, const box *b, const shape *s)
 {
 	if (is_narrow(s))
 		return fold_narrow(w, b, s->bits + !s->bits);
+	if (s->is_whole)
+		return fold_whole(w, b);
 	return is_sparse(s) ? fold_sparse(w, b, s) : fold_list(w, b, s);
 }
 
@@ -133,6 +135,8 @@ const box *unfold_box(worker *w, u32 reference, const shape *s)
 		u32 only = reference - INLINE;
 		return unfold_narrow(w, &only, 1, s->bits + !s->bits);
 	}
+	if (s->is_whole)
+		return BOX(w->s->pairs[reference]);
 	u32 count = box_leaves(w->s, reference, NULL);
 	u32 *leaf = (u32 *)box_new(&w->c, count / 2 + 1, 1)->item;
 	box_leaves(w->s, reference, leaf);

@@ -1,6 +1,8 @@
 /* Subsumption: at the end of a level, a new state is dropped if another one with its shape covers it.
  *
  * The regions of a shape are united where that is exact, so that they stay few. The states remain as they are.
+ * A coarse search unites more, and expands each union in place of its new states. A search with few zones also
+ * drops a state if it has enough that are similar.
  *
  * A shape is found by its exact key. A dropped state stays in the visited set, so it is never new again. The
  * new states of a shape are taken in the order of their ranks, so the result does not depend on the threads.
@@ -14,6 +16,7 @@ typedef struct entry {
 	u64 next;   /* an earlier state of the shape; 0: none; DROPPED: another state covers this one */
 	box *region; /* its own, or a union with others; NULL: it has not been needed yet, or is no longer */
 	u64 count;  /* the states of the shape so far */
+	u64 is_united;
 } entry;
 
 #define ENTRY_WORDS (sizeof(entry) / sizeof(u64))
@@ -36,13 +39,12 @@ static u64 *probe_key(const key_map *map, u64 key)
 	return &map->slot[2 * at];
 }
 
-/* Return the value of a key, which the caller must set if it is 0. */
-static u64 *add_key(worker *w, key_map *map, u64 key)
+u64 *insert_key(key_map *map, u64 key)
 {
 	if (2 * map->count >= map->size) {
 		key_map larger = {NULL, map->size ? 2 * map->size : 256, map->count};
 		if (!(larger.slot = allocate_zeroed(2 * larger.size, sizeof(u64))))
-			no_more(w);
+			return NULL;
 		for (u64 i = 0; i < map->size; i++)
 			if (map->slot[2 * i + 1])
 				copy(probe_key(&larger, map->slot[2 * i]), &map->slot[2 * i], 2);
@@ -53,6 +55,14 @@ static u64 *add_key(worker *w, key_map *map, u64 key)
 	map->count += !found[1];
 	found[0] = key;
 	return found + 1;
+}
+
+static u64 *add_key(worker *w, key_map *map, u64 key)
+{
+	u64 *value = insert_key(map, key);
+	if (!value)
+		no_more(w);
+	return value;
 }
 
 static void append_words(worker *w, list *to, const u64 *words, u32 count)
@@ -115,8 +125,8 @@ static entry *unlink_entry(worker *w, u64 *link)
 	return one;
 }
 
-/* Let the region of a new entry absorb those of a chain with which it has an exact union. */
-static void unite_with_chain(worker *w, u64 *chain, entry *added)
+/* Let the region of a new entry absorb those of a chain with which it has a union. */
+static void unite_with_chain(worker *w, u64 *chain, entry *added, u64 first)
 {
 	search *s = w->s;
 	u32 tries = 0;
@@ -125,25 +135,41 @@ static void unite_with_chain(worker *w, u64 *chain, entry *added)
 		const box *united = s->m->subsumption->unite(&w->c, get_region(w, *link), added->region);
 		if (united) {
 			set_region(w, added, united);
-			unlink_entry(w, link);
+			added->is_united = 1;
+			if (w->c.precision == COARSE && *link >= first)
+				unlink_entry(w, link)->next = DROPPED;
+			else
+				unlink_entry(w, link);
 			link = chain, tries = 0;
 		} else
 			link = &get_entry(s, *link)->next, tries++;
 	}
 }
 
-/* Add a new entry to a chain, unless one in it covers it. It replaces those that it covers, if they are new
+static int is_needless(worker *w, u64 chain, u64 number)
+{
+	search *s = w->s;
+	u32 wanted = w->c.precision == FEW_ZONES ? s->covering.most_similar : 0;
+	for (u64 other = chain; other; other = get_entry(s, other)->next) {
+		if (wanted && s->m->subsumption->are_similar(get_region(w, other), get_region(w, number)) && !--wanted)
+			return 1;
+		if (covers_entry(w, other, number))
+			return 1;
+	}
+	return 0;
+}
+
+/* Add a new entry to a chain, unless it is needless. It replaces those that it covers, if they are new
  * too: their numbers are `first` or higher. */
 static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 {
 	search *s = w->s;
 	entry *added = get_entry(s, number);
-	for (u64 other = *chain; other; other = get_entry(s, other)->next)
-		if (covers_entry(w, other, number)) {
-			set_region(w, added, NULL);
-			added->next = DROPPED;
-			return;
-		}
+	if (is_needless(w, *chain, number)) {
+		set_region(w, added, NULL);
+		added->next = DROPPED;
+		return;
+	}
 	added->count = *chain ? get_entry(s, *chain)->count + 1 : 1;
 	if (added->count > s->covering.most)
 		s->covering.most = added->count;
@@ -152,8 +178,8 @@ static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 			unlink_entry(w, link)->next = DROPPED;
 		else
 			link = &get_entry(s, *link)->next;
-	if (s->m->subsumption->unite)
-		unite_with_chain(w, chain, added);
+	if (w->c.precision != FEW_ZONES)
+		unite_with_chain(w, chain, added, first);
 	added->next = *chain;
 	*chain = number;
 }
@@ -176,6 +202,17 @@ static void filter_chain(worker *w, u64 *chain, u64 first)
 	}
 }
 
+/* Return the key of the state to expand for a new entry. */
+static u64 find_expanded(worker *w, const entry *one)
+{
+	if (w->c.precision != COARSE || !one->is_united)
+		return one->key;
+	load_state(w, one->key);
+	w->s->m->subsumption->find_shape(&w->c, w->state, w->form);
+	w->s->m->subsumption->set_region(&w->c, w->form, one->region);
+	return key_of(w, w->form);
+}
+
 OWN_FRAME static void filter_level(worker *w)
 {
 	search *s = w->s;
@@ -188,7 +225,7 @@ OWN_FRAME static void filter_level(worker *w)
 		load_state(w, keys[i]);
 		s->m->subsumption->find_shape(&w->c, w->state, w->form);
 		u64 shape = key_of(w, w->form), *chain = add_key(w, &known->shapes, shape);
-		u64 words[ENTRY_WORDS] = {keys[i], *chain, 0, 1};
+		u64 words[ENTRY_WORDS] = {keys[i], *chain, 0, 1, 0};
 		append_words(w, &known->entries, words, ENTRY_WORDS);
 		if (*chain && (*chain < first || !get_entry(s, *chain)->next))
 			append_words(w, &known->shared, &shape, 1);
@@ -196,11 +233,12 @@ OWN_FRAME static void filter_level(worker *w)
 	}
 	for (u64 i = 0; i < known->shared.count; i++)
 		filter_chain(w, probe_key(&known->shapes, known->shared.at[i]) + 1, first);
-	s->states.count = begin;
+	u64 kept = 0;
 	for (u64 i = 0; i < count; i++)
 		if (get_entry(s, first + i)->next != DROPPED)
-			s->states.at[s->states.count++] = keys[i];
-	u64 dropped = begin + count - s->states.count;
+			keys[kept++] = find_expanded(w, get_entry(s, first + i));
+	s->states.count = begin + kept;
+	u64 dropped = count - kept;
 	s->kept -= dropped;
 	s->found -= dropped;
 }
@@ -229,6 +267,14 @@ void close_covering(search *s)
 	list_free(&known->shared);
 	list_free(&known->sorted);
 	list_free(&known->alike);
+}
+
+/* Let a search that has not begun approximate the states. */
+void dsmc_approximate(search *s, u32 precision, u32 most_similar)
+{
+	for (u32 i = 0; i < s->threads; i++)
+		s->workers[i].c.precision = precision;
+	s->covering.most_similar = most_similar;
 }
 
 /* How often two regions have been compared, and tried for a union; the most states of one shape. */

@@ -1,4 +1,4 @@
-/* Steps, properties and subsumption for states with handles (`terms.h`).
+/* Steps and properties for states with handles (`paths.h`).
  *
  * A stored state numbers its distinct terms in the order in which it has them, and its store describes their
  * values. So it does not depend on the way to it, nor on the order in which threads have asked questions.
@@ -26,36 +26,10 @@ static inline int recover(ctx *c, int result)
 
 /* ---- the end of a step */
 
-/* Exchange symmetric names by their signatures in the shape. Ties that remain only cost states. */
-static void arrange_names(ctx *c, u64 *state)
-{
-#ifdef IS_SYMMETRIC
-	u64 shape[WORDS], seen[NAMES + 1], colour[NAMES + 1];
-	u32 tied[KINDS], moved = 0;
-	u16 order[NAMES], to[NAMES];
-	copy(shape, state, WORDS);
-	erase_handles(c, shape, shape);
-	clear(seen, NAMES + 1);
-	add_unary_facts(shape, seen);
-	u32 ties = sort_names(seen, order, to, tied);
-	for (u32 before = ~0u; ties && ties < before && !COMPLETE; ties = sort_names(seen, order, to, tied)) {
-		before = ties;
-		copy(colour, seen, NAMES + 1);
-		refine(shape, colour, seen);
-	}
-	for (u32 i = 0; i < NAMES; i++)
-		moved |= to[i] ^ ordinal_of[i];
-	if (moved) {
-		rename_all(c, state, shape, to);
-		copy(state, shape, WORDS);
-	}
-#endif
-}
-
 /* Return the store for some live handles and set their new names, or return NULL if it is not a zone. */
-static const box *project_in_zone(ctx *c, const path *p, const i64 *live, u32 count)
+static const box *project_in_zone(ctx *c, path *p, const i64 *live, u32 count)
 {
-	difference terms[MOST_NODES], gap;
+	difference terms[MOST_NODES];
 	u32 nodes = 1;
 	terms[0] = make_difference(0, 0, 0);
 	for (u32 i = 0; i < count; i++) {
@@ -67,8 +41,7 @@ static const box *project_in_zone(ctx *c, const path *p, const i64 *live, u32 co
 		}
 		u32 node = 1;
 		for (; node < nodes; node++)
-			if (add_differences(d, negate(terms[node]), &gap) && !find_highest(&p->zone, gap)
-			    && !find_lowest(&p->zone, gap))
+			if (!bound_gap(&p->zone, d, terms[node]) && !bound_gap(&p->zone, terms[node], d))
 				break;
 		if (node == MOST_NODES)
 			return 0;
@@ -76,7 +49,18 @@ static const box *project_in_zone(ctx *c, const path *p, const i64 *live, u32 co
 			terms[nodes++] = d;
 		*name = SMALL + node - 1;
 	}
-	return can_project(&p->zone, terms, nodes) ? project_zone(c, &p->zone, terms, nodes) : 0;
+	term_tree tree;
+	if (!build_tree(&p->zone, &tree, terms, nodes))
+		return 0;
+	if (c->precision == FEW_ZONES && !tree.is_exact && !are_tied(&p->zone, tree.lost.plus, tree.lost.minus)) {
+		pin_difference(c, p, tree.lost);
+		return project_in_zone(c, p, live, count);
+	}
+	if (c->precision == COARSE && !HAS_DEADLINES)
+		build_flat_tree(&tree, terms, nodes);
+	int may_link = HAS_DEADLINES || c->precision == FEW_ZONES;
+	int is_usable = c->precision == COARSE || (tree.is_exact && (may_link || is_flat(tree.links, nodes)));
+	return is_usable && fits_tree(&p->zone, &tree) ? project_tree(c, &p->zone, &tree) : 0;
 }
 
 /* The same in Python, whose table has the number of stores, and then each with the new names. */
@@ -114,7 +98,7 @@ static void close_state(ctx *c, u64 *state)
 	}
 	if (is_in_order && !w->path.forks && count == count_terms(w->path.store))
 		return;
-	const path *p = get_path(c);
+	path *p = get_path(c);
 	const box *store = p->condition ? 0 : project_in_zone(c, p, live, count);
 	state[STORE_AT] = WORD(store ? store : project_in_python(c, live, count));
 	for (u32 i = 0; i < count; i++)
@@ -150,14 +134,27 @@ static void add_successor(ctx *c, const u64 *s)
 /* Return the constraints of the current path as a store. A zone is projected onto the state's unknowns. */
 static const box *pack_path(ctx *c)
 {
-	const path *p = get_path(c);
-	if (!p->condition)
+	path *p = get_path(c);
+	if (!p->condition && !p->is_moved)
 		return pack_zone(c, &p->zone, count_terms(p->store) + 1);
+	if (!p->condition) {
+		term_tree stored;
+		find_stored_nodes(c, p, &stored);
+		if (can_project(&p->zone, stored.nodes, stored.count))
+			return project_tree(c, &p->zone, &stored);
+	}
 	box *made = box_new(c, STORE_TERMS, 1);
 	made->count = STORE_TERMS;
 	clear(made->item, STORE_TERMS);
-	made->item[STORE_CONDITION] = p->condition;
+	made->item[STORE_CONDITION] = p->condition ? p->condition : number_zone(c, p);
 	return made;
+}
+
+static void add_move(ctx *c, u64 store, u32 prevented)
+{
+	u64 move[2];
+	move[0] = store, move[1] = prevented;
+	WORKSPACE(c)->moves = box_push(c, WORKSPACE(c)->moves, move, 2);
 }
 
 /* Record that the values of the current path are not in some kinds of rest. */
@@ -166,11 +163,34 @@ static void record_move(ctx *c, u32 prevented)
 	workspace *w = WORKSPACE(c);
 	if (!w->path.forks)
 		w->resting &= ~prevented;
-	if (w->resting & prevented) {
-		u64 move[2];
-		move[0] = WORD(pack_path(c)), move[1] = prevented;
-		w->moves = box_push(c, w->moves, move, 2);
-	}
+	if (!(w->resting & prevented))
+		return;
+	u64 store = WORD(pack_path(c));
+	if (!w->path.is_relaxed)
+		add_move(c, store, prevented);
+	else if (w->relaxed_moves)
+		w->relaxed_moves = box_push(c, w->relaxed_moves, &store, 1);
+}
+
+/* Record that the current path is blocked, or changes nothing. */
+static inline void record_no_move(ctx *c)
+{
+	if (WORKSPACE(c)->path.is_relaxed)
+		WORKSPACE(c)->relaxed_moves = 0;
+}
+
+static inline void begin_action(ctx *c)
+{
+	restart(c);
+	WORKSPACE(c)->relaxed_moves = c->precision == COARSE ? box_new(c, 0, 1) : 0;
+}
+
+/* A value of a relaxed path may really take another relaxed path. So it surely moves only if they all do. */
+static inline void end_action(ctx *c, u32 prevents)
+{
+	const box *stores = WORKSPACE(c)->relaxed_moves;
+	for (u32 i = 0; stores && i < stores->count; i++)
+		add_move(c, stores->item[i], prevents);
 }
 
 static void record_error(ctx *c)
@@ -194,6 +214,8 @@ static void end_step(ctx *c, const u64 *s, int result, u32 prevents)
 {
 	if (result == UNDEFINED)
 		record_error(c);
+	if (!result)
+		record_no_move(c);
 	if (result != 1)
 		return;
 	const u64 *next = c->out;
@@ -205,7 +227,9 @@ static void end_step(ctx *c, const u64 *s, int result, u32 prevents)
 			record_move(c, prevents);
 		add_successor(c, s);
 	} else if (test == 1) {
-		if (may_stay && !has_same_values(c, s, next))
+		if (may_stay && has_same_values(c, s, next))
+			record_no_move(c);
+		else if (may_stay)
 			record_move(c, prevents);
 	} else {
 		const property *one = &properties[test - 2];
@@ -222,11 +246,6 @@ static inline u64 *begin_step(ctx *c, const u64 *s)
 }
 
 /* ---- properties of states */
-
-static u32 number_store(ctx *c, const u64 *store, u32 words)
-{
-	return ask_about(c, ASK_STORE, store, words);
-}
 
 /* Return whether some values of the current path take none of the recorded steps that prevent a kind of rest. */
 static int may_rest(ctx *c, u32 kind)
@@ -269,155 +288,11 @@ static void judge_state(ctx *c, const u64 *s, u32 kinds)
 	}
 }
 
+/* A search with few zones may still drop a new state, so it judges only those that it expands. */
 static void look(ctx *c, const u64 *s)
 {
-	judge_state(c, s, INVARIANT | WITNESS);
-}
-
-/* ---- subsumption */
-
-static void find_shape(ctx *c, const u64 *s, u64 *shape)
-{
-	copy(shape, s, WORDS);
-	erase_handles(c, s, shape);
-}
-
-static void find_outline(ctx *c, const u64 *s, u64 *outline)
-{
-	find_shape(c, s, outline);
-	erase_hidden(c, s, outline);
-	arrange_names(c, outline);
-}
-
-/* The words of a region. The slots are followed by the store. */
-enum { REGION_RANK, REGION_COUNT, REGION_SLOTS };
-
-static box *make_region(ctx *c, const i64 *slot, u32 slots, const box *store)
-{
-	box *made = box_new(c, REGION_SLOTS + slots + store->count, 1);
-	made->count = made->room;
-	made->item[REGION_COUNT] = slots;
-	copy(made->item + REGION_SLOTS, (const u64 *)slot, slots);
-	copy(made->item + REGION_SLOTS + slots, store->item, store->count);
-	return made;
-}
-
-static inline const u64 *get_store(const box *region)
-{
-	return region->item + REGION_SLOTS + region->item[REGION_COUNT];
-}
-
-static const box *find_region(ctx *c, const u64 *s)
-{
-	workspace *w = WORKSPACE(c);
-	const box *store = BOX(s[STORE_AT]);
-	w->slots = 0;
-	list_slots(c, s, (u64 *)s);
-	box *made = make_region(c, w->slot, w->slots, store);
-	/* The numbers that Python has given depend on the threads. */
-	u32 repeatable = is_zone(store->item) ? made->count : REGION_SLOTS + w->slots + STORE_RANK + 1;
-	u64 rank = 0;
-	for (u32 i = REGION_SLOTS; i < repeatable; i++) {
-		rank = (rank ^ made->item[i]) * 0x9E3779B97F4A7C15ull;
-		rank ^= rank >> 29;
-	}
-	made->item[REGION_RANK] = rank;
-	return made;
-}
-
-/* Return the difference that a handle names in a stored zone. */
-static inline difference read_handle(i64 handle)
-{
-	return handle < SMALL ? make_difference(0, 0, handle) : make_difference((u32)(handle - SMALL) + 1, 0, 0);
-}
-
-/* Return whether a zone contains the values of some handles of another. */
-static int zone_covers(const zone *outer, const zone *inner, const i64 *handles)
-{
-	difference terms[MOST_NODES];
-	terms[0] = read_handle(0);
-	for (u32 i = 1; i < outer->nodes; i++) {
-		terms[i] = read_handle(handles[i - 1]);
-		for (u32 j = 0; j < i; j++)
-			if (bound_gap(inner, terms[i], terms[j]) > BOUND(outer, i, j)
-			    || bound_gap(inner, terms[j], terms[i]) > BOUND(outer, j, i))
-				return 0;
-	}
-	return 1;
-}
-
-/* Return true only if each value of the `inner` region is in the `outer` one. Both have the same shape. */
-static int covers(ctx *c, const box *outer, const box *inner)
-{
-	u32 head = REGION_SLOTS + (u32)outer->item[REGION_COUNT];
-	const u64 *outer_store = get_store(outer), *inner_store = get_store(inner);
-	u32 terms = is_zone(outer_store) ? (u32)outer_store[0] - 1 : outer->count - head - STORE_TERMS;
-	u64 words[2 + MOST_TERMS];
-	i64 *matched = (i64 *)words + 2; /* for each outer term, the inner handle in its slots */
-	for (u32 i = 0; i < terms; i++)
-		matched[i] = LOW - 1;
-	for (u32 i = REGION_SLOTS; i < head; i++) {
-		i64 wanted = (i64)outer->item[i], given = (i64)inner->item[i];
-		if (wanted >= SMALL && matched[wanted - SMALL] < LOW)
-			matched[wanted - SMALL] = given;
-		if (given != (wanted < SMALL ? wanted : matched[wanted - SMALL]))
-			return 0;
-	}
-	if (is_zone(outer_store) && is_zone(inner_store)) {
-		zone outer_zone = view_zone(outer_store), inner_zone = view_zone(inner_store);
-		return zone_covers(&outer_zone, &inner_zone, matched);
-	}
-	words[0] = number_store(c, outer_store, outer->count - head);
-	words[1] = number_store(c, inner_store, inner->count - head);
-	return (int)ask_about(c, ASK_COVERS, words, 2 + terms);
-}
-
-/* Return the region that has exactly the values of two others, or NULL unless they are zones with such a union. */
-static const box *unite(ctx *c, const box *first, const box *second)
-{
-	if (!is_zone(get_store(first)) || !is_zone(get_store(second)))
-		return 0;
-	u32 slots = (u32)first->item[REGION_COUNT], nodes = 1;
-	i64 left[MOST_NODES], right[MOST_NODES], *united = WORKSPACE(c)->slot;
-	for (u32 i = 0; i < slots; i++) { /* each distinct pair of handles gets a node */
-		i64 a = (i64)first->item[REGION_SLOTS + i], b = (i64)second->item[REGION_SLOTS + i];
-		united[i] = a;
-		if (a == b && a < SMALL)
-			continue;
-		u32 node = 1;
-		while (node < nodes && (left[node] != a || right[node] != b))
-			node++;
-		if (node == MOST_NODES)
-			return 0;
-		nodes += node == nodes;
-		left[node] = a, right[node] = b, united[i] = SMALL + node - 1;
-	}
-	box *stores[2];
-	zone zones[2];
-	for (u32 side = 0; side < 2; side++) {
-		difference terms[MOST_NODES];
-		zone own = view_zone(get_store(side ? second : first));
-		for (u32 node = 0; node < nodes; node++)
-			terms[node] = read_handle(!node ? 0 : side ? right[node] : left[node]);
-		zones[side] = view_zone((stores[side] = project_zone(c, &own, terms, nodes))->item);
-	}
-	if (has_gap(&zones[0], &zones[1]))
-		return 0;
-	for (u32 i = 0; i < nodes; i++)
-		for (u32 j = 0; j < nodes; j++)
-			BOUND(&zones[0], i, j) = bound_hull(&zones[0], &zones[1], i, j);
-	return make_region(c, united, slots, stores[0]);
-}
-
-/* Give a shape the values of a region that is a zone. */
-static void set_region(ctx *c, u64 *shape, const box *region)
-{
-	workspace *w = WORKSPACE(c);
-	zone values = view_zone(get_store(region));
-	copy((u64 *)w->slot, region->item + REGION_SLOTS, (u32)region->item[REGION_COUNT]);
-	w->slots = 0;
-	fill_slots(c, shape, shape);
-	shape[STORE_AT] = WORD(pack_zone(c, &values, values.nodes));
+	if (c->precision != FEW_ZONES)
+		judge_state(c, s, INVARIANT | WITNESS);
 }
 
 /* ---- what the search calls */
@@ -444,7 +319,7 @@ static void include_delays(ctx *c, const u64 *s)
 		find_shape(c, s, shape);
 		find_shape(c, later, other);
 		if (has_same_shape(c, shape, other)) {
-			const box *own = united ? united : find_region(c, s), *larger = unite(c, own, find_region(c, later));
+			const box *own = united ? united : find_region(c, s), *larger = unite(c, own, find_region(c, later), 0);
 			united = larger ? larger : united;
 		}
 	}
@@ -464,7 +339,7 @@ static void expand(ctx *c, const u64 *s)
 	w->collected = HAS_DELAYS ? box_new(c, 0, WORDS) : 0;
 	w->is_delaying = 0;
 	take_actions(c, s);
-	judge_state(c, s, w->resting);
+	judge_state(c, s, w->resting | (c->precision == FEW_ZONES ? INVARIANT | WITNESS : 0));
 	const box *collected = w->collected;
 	for (u32 i = 0; collected && i < collected->count; i++) {
 		include_delays(c, collected->item + i * WORDS);
@@ -491,4 +366,4 @@ static void initial(ctx *c)
 	} while (again(c));
 }
 
-static const subsumption regions = {sizeof(workspace), find_shape, find_region, covers, unite, find_outline};
+static const subsumption regions = {sizeof(workspace), find_shape, find_region, covers, join, find_outline, set_region, are_similar};

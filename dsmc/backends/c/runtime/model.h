@@ -40,6 +40,7 @@ struct shape {
 	const u32 *counts;       /* fields of each case */
 	const part *const *parts; /* of each case */
 	u32 keys;                /* of a map; otherwise 0 */
+	u32 is_whole;            /* is it an array of words that is stored in one piece? */
 };
 
 /* A cached answer of `ranking.h`. */
@@ -80,12 +81,16 @@ struct ctx {
 	u32 is_tracing;          /* does `expand` ignore stubborn sets? They differ between symmetric states. */
 	ranking *rankings;       /* 1 << RANKING_BITS of them */
 	void *workspace;         /* of a model with a `subsumption` */
+	u32 precision;           /* of the search of such a model */
 };
+
+/* A coarse search has more states than the model, and one with few zones has fewer (`Precision` in Python). */
+enum { EXACT, COARSE, FEW_ZONES };
 
 /* Stands in every loop and recursion that can make a single state expensive. */
 #define CANCEL_POINT(c) ((c)->cancelled ? (c)->abandon(c) : (void)0)
 
-/* What a model offers if each of its states stands for many (`handles.h`). */
+/* What a model offers if each of its states stands for many (`regions.h`). */
 typedef struct subsumption {
 	u64 workspace;           /* the bytes that each thread needs */
 	/* A state without its wide integers. */
@@ -93,10 +98,14 @@ typedef struct subsumption {
 	/* The values that those may have. The first word orders regions in the same way in every run. */
 	const box *(*find_region)(ctx *, const u64 *state);
 	int (*covers)(ctx *, const box *outer, const box *inner);
-	/* The region with exactly the values of two others; NULL if none is found. It is optional. */
+	/* The region with the values of two others, and in a coarse search more; NULL if none is found. */
 	const box *(*unite)(ctx *, const box *first, const box *second);
 	/* A shape without the variables that differ from those of a concrete run. */
 	void (*find_outline)(ctx *, const u64 *state, u64 *outline);
+	/* Gives a shape the values of a united region. */
+	void (*set_region)(ctx *, u64 *shape, const box *region);
+	/* Whether a search with few zones may drop one region because it has the other. */
+	int (*are_similar)(const box *first, const box *second);
 } subsumption;
 
 /* What a generated model offers. */

@@ -94,6 +94,7 @@ int dsmc_adopt(search *s, u32 threads)
 		adopt_worker(&s->workers[i]);
 	init_mutex(&s->lock);
 	init_mutex(&s->asking);
+	init_mutex(&s->copying);
 	init_condition(&s->turn);
 	s->active = 1;
 	table_spare(&s->set, BATCH * threads);
@@ -230,6 +231,7 @@ void dsmc_close(search *s)
 	deallocate(s->nothing);
 	forget_answers(&s->answers);
 	close_covering(s);
+	close_copies(s);
 	deallocate(s->shapes);
 	deallocate(s->slot_of);
 	deallocate(s->height_of);

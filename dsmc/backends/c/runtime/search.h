@@ -124,6 +124,7 @@ typedef struct covering {
 	list entries;
 	list shared, sorted;     /* of the last level: the shapes with several entries; the new entries of one */
 	u64 comparisons, unions, most;
+	u32 most_similar;          /* the regions that a search with few zones keeps of those that are similar */
 	key_map outlines;        /* for `dsmc_match` */
 	list alike;
 } covering;
@@ -187,6 +188,8 @@ struct search {
 	u64 stack_bytes;         /* of each thread that is started */
 	mutex lock, asking;      /* for the growth of the tables; for `answers` */
 	condition turn;
+	key_map copies;          /* of the boxes that are stored whole, by their hashes */
+	mutex copying;
 };
 
 /* Rows of trees and cells are copied and compared four words at a time. */
@@ -318,6 +321,12 @@ int find_loaded(search *s);
 /* Remove the states of the last level that others cover. False: the search cannot go on. */
 int drop_covered(search *s);
 void close_covering(search *s);
+/* Return the value of a key, which the caller must set if it is 0. NULL: no memory. */
+u64 *insert_key(key_map *map, u64 key);
+
+/* whole.c */
+u32 fold_whole(worker *w, const box *b);
+void close_copies(search *s);
 
 /* search.c */
 /* Why the search has stopped. */

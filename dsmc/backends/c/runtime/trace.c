@@ -309,8 +309,11 @@ int dsmc_state(search *s, u64 key, u64 *words)
 	reset_room(w);
 	unfold(w, key);
 	copy(words, w->state, m->packed);
-	for (u32 i = 0; i < m->boxes; i++)
-		words[m->packed + i] = fold_box(w, BOX(w->state[m->packed + i]), m->shapes[i]);
+	for (u32 i = 0; i < m->boxes; i++) {
+		shape listed = *m->shapes[i];
+		listed.is_whole = 0; /* `dsmc_box` reads lists */
+		words[m->packed + i] = fold_box(w, BOX(w->state[m->packed + i]), &listed);
+	}
 	return 1;
 }
 

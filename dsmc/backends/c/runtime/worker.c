@@ -247,6 +247,7 @@ int open_worker(worker *w, search *s)
 			return 0;
 	w->c.flags = w->flags[STEP];
 	w->c.wanted = s->wanted;
+	w->c.precision = s->workers[0].c.precision;
 	w->c.room = 64;
 	w->c.choice = allocate(2 * 64 * sizeof(u32));
 	w->c.depth = padded(m->functions + 1, sizeof(u32));

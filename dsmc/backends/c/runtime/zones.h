@@ -57,15 +57,47 @@ static inline difference simplify(const zone *z, difference d)
 	return highest == find_lowest(z, d) ? make_difference(0, 0, highest) : d;
 }
 
-/* Add two differences. Return false if the sum is not a difference. */
-static int add_differences(difference a, difference b, difference *sum)
+static inline int is_number(difference d)
 {
-	if (a.plus == b.minus)
-		a.plus = b.minus = 0;
-	if (b.plus == a.minus)
-		b.plus = a.minus = 0;
-	*sum = make_difference(a.plus | b.plus, a.minus | b.minus, a.offset + b.offset);
-	return !(a.plus && b.plus) && !(a.minus && b.minus) && fits(sum->offset);
+	return !d.plus && !d.minus;
+}
+
+/* Return by how much the distance between two nodes can vary. */
+static inline i64 measure_spread(const zone *z, u32 i, u32 j)
+{
+	return BOUND(z, i, j) + BOUND(z, j, i);
+}
+
+static inline int are_tied(const zone *z, u32 i, u32 j)
+{
+	return !measure_spread(z, i, j);
+}
+
+/* Pair the nodes of a sum anew, so that the second difference varies least. It has no offset. */
+static void split_sum(const zone *z, difference *a, difference *b)
+{
+	u32 plus[2], minus[2], best = 0;
+	plus[0] = b->plus, plus[1] = a->plus, minus[0] = b->minus, minus[1] = a->minus;
+	i64 least = measure_spread(z, b->plus, b->minus);
+	for (u32 pair = 3; pair && least; pair--) {
+		i64 spread = measure_spread(z, plus[pair & 1], minus[pair >> 1]);
+		if (spread < least)
+			least = spread, best = pair;
+	}
+	*a = make_difference(plus[!(best & 1)], minus[!(best >> 1)], a->offset + b->offset);
+	*b = make_difference(plus[best & 1], minus[best >> 1], 0);
+}
+
+/* Add two differences. Return false, and leave the `sum` alone, if it is not a difference. */
+static inline int add_differences(const zone *z, difference a, difference b, difference *sum)
+{
+	if (!is_number(b))
+		split_sum(z, &a, &b);
+	a.offset += find_highest(z, b);
+	if (!are_tied(z, b.plus, b.minus) || !fits(a.offset))
+		return 0;
+	*sum = simplify(z, a);
+	return 1;
 }
 
 /* Keep the points at which a difference is at most zero. There must be one. */
@@ -89,6 +121,11 @@ static void restrict_to_positive(zone *z, difference d)
 	restrict_zone(z, make_difference(d.minus, d.plus, 1 - d.offset));
 }
 
+static inline int can_place(const zone *z, u32 origin, i64 low, i64 high)
+{
+	return fits(high + BOUND(z, origin, 0)) && fits(low - BOUND(z, 0, origin));
+}
+
 /* Let a node exceed the node `origin` by any number of a range, and forget its other bounds. */
 static void place_node(zone *z, u32 node, u32 origin, i64 low, i64 high)
 {
@@ -100,13 +137,13 @@ static void place_node(zone *z, u32 node, u32 origin, i64 low, i64 high)
 	BOUND(z, node, node) = 0;
 }
 
-/* Return whether the bounds between two nodes follow from the range of each. */
-static int are_independent(const zone *z, u32 i, u32 j)
+/* Return whether the bounds between two nodes follow from the distance of each to a third. */
+static inline int are_independent(const zone *z, u32 third, u32 i, u32 j)
 {
-	return BOUND(z, i, j) == BOUND(z, i, 0) + BOUND(z, 0, j) && BOUND(z, j, i) == BOUND(z, j, 0) + BOUND(z, 0, i);
+	return measure_spread(z, i, j) == measure_spread(z, i, third) + measure_spread(z, third, j);
 }
 
-/* ---- zones in boxes: the number of nodes, and then the matrix */
+/* ---- zones in boxes: the number of nodes, the matrix, and a link for each node but 0 (`deadlines.h`) */
 
 static inline zone view_zone(const u64 *words)
 {
@@ -115,11 +152,18 @@ static inline zone view_zone(const u64 *words)
 	return z;
 }
 
+/* Return the links of a zone in a box, by node. There is none at index 0. */
+static inline u64 *get_links(const zone *z)
+{
+	return (u64 *)z->bounds + z->nodes * z->nodes - 1;
+}
+
 static box *allocate_zone(ctx *c, u32 nodes)
 {
-	box *made = box_new(c, 1 + nodes * nodes, 1);
+	box *made = box_new(c, nodes * nodes + nodes, 1);
 	made->count = made->room;
 	made->item[0] = nodes;
+	clear(made->item + 1 + nodes * nodes, nodes - 1);
 	return made;
 }
 
@@ -132,48 +176,27 @@ static box *pack_zone(ctx *c, const zone *z, u32 nodes)
 	return made;
 }
 
-/* Return the largest value of `a` minus `b`. If they subtract different nodes, they must be independent. */
+/* Return the largest value of `a` minus `b`. One way to pair the added nodes with the subtracted ones gives it. */
 static inline i64 bound_gap(const zone *z, difference a, difference b)
 {
-	if (a.minus == b.minus)
-		return BOUND(z, a.plus, b.plus) + a.offset - b.offset;
-	return find_highest(z, a) - find_lowest(z, b);
-}
-
-/* Return whether the values of some differences form a zone.
- *
- * Those that subtract a node must all subtract the same, as running timers subtract the time that has
- * passed. The others must be independent of them.
- */
-static int can_project(const zone *z, const difference *terms, u32 count)
-{
-	for (const difference *a = terms; a < terms + count; a++) {
-		if (!fits(find_highest(z, *a)) || !fits(find_lowest(z, *a)))
-			return 0;
-		for (const difference *b = terms; a->minus && b < terms + count; b++) {
-			if (b->minus && b->minus != a->minus)
-				return 0;
-			if (!b->minus && !(are_independent(z, b->plus, a->plus) && are_independent(z, b->plus, a->minus)))
-				return 0;
-		}
-	}
-	return 1;
-}
-
-/* Return the zone whose nodes are some differences, of which the first is zero. See `can_project`. */
-static box *project_zone(ctx *c, const zone *z, const difference *terms, u32 count)
-{
-	box *made = allocate_zone(c, count);
-	zone projected = view_zone(made->item);
-	for (u32 i = 0; i < count; i++)
-		for (u32 j = 0; j < count; j++)
-			BOUND(&projected, i, j) = bound_gap(z, terms[i], terms[j]);
-	return made;
+	i64 across = BOUND(z, a.plus, b.plus) + BOUND(z, b.minus, a.minus);
+	i64 along = BOUND(z, a.plus, a.minus) + BOUND(z, b.minus, b.plus);
+	return (across < along ? across : along) + a.offset - b.offset;
 }
 
 static inline i64 bound_hull(const zone *a, const zone *b, u32 i, u32 j)
 {
 	return BOUND(a, i, j) > BOUND(b, i, j) ? BOUND(a, i, j) : BOUND(b, i, j);
+}
+
+/* Return whether no integer lies between the values that two zones give any one difference. */
+static int are_adjacent(const zone *a, const zone *b)
+{
+	for (u32 i = 0; i < a->nodes; i++)
+		for (u32 j = 0; j < a->nodes; j++)
+			if (BOUND(a, i, j) + BOUND(b, j, i) < -1)
+				return 0;
+	return 1;
 }
 
 /* Return whether the smallest zone around two others has a point that exceeds a bound of each (Bagnara, Hill

@@ -36,7 +36,7 @@ PARTS = (
     "table.c", "store.c", "records.c", "put.c", "grow.c", "worker.c", "level.c", "search.c",
     "depth.c", "trace.c", "checkpoint.c", "cold.c", "live_graph.c", "live_cycles.c",
     "live_inside.c", "live_near.c", "live_ways.c", "live_fair.c", "live_reduced.c", "observe.c",
-    "partition.c", "boxes.c", "tree.c", "cover.c",
+    "partition.c", "boxes.c", "tree.c", "cover.c", "whole.c",
 )  # fmt: skip
 _PLATFORM = ("model.h", "compiler.h", "platform.h", "platform_posix.h", "platform_windows.h")
 _HEADERS = (*_PLATFORM, "values.h", "observe.h", "table.h", "search.h", "shapes.h", "live.h")

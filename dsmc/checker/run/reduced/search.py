@@ -15,7 +15,13 @@ from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome, skip_search, summarise
-from dsmc.checker.ledger import Ledger, RunFound, record_reduced_search, record_temporal
+from dsmc.checker.ledger import (
+    Ledger,
+    RunFound,
+    record_hits,
+    record_reduced_search,
+    record_temporal,
+)
 from dsmc.checker.plan.requests import Attempt, Query, Reason
 from dsmc.checker.run.hunts import run_randomly
 from dsmc.checker.run.lassos import LIMITS, find_lasso_among
@@ -194,7 +200,7 @@ class _Search:
                 # A range error hides steps, so nothing is proved.
                 doubted = asked.union(self._numbers) if is_error else frozenset({number})
                 doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=doubted))
-        ledger = record_reduced_search(found, self._claims) + Ledger(runs)
+        ledger = record_reduced_search(found, self._claims) + record_hits(found, runs)
         pump = found.pump and self._lift_pump(found.pump)
         return replace(summarise(found, ledger), pump=pump).doubt(*doubts)
 

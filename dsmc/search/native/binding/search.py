@@ -287,6 +287,10 @@ class Search(Resource):
         self._c.dsmc_loaded(self._handle, keys)
         return list(keys)
 
+    def approximate(self, precision: int, most_similar: int) -> None:
+        """Set the precision of a model with subsumption, before the search begins."""
+        self._c.dsmc_approximate(self._handle, precision, most_similar)
+
     def measure_covering(self) -> Covering:
         """Return the effort of subsumption so far, if the model has it."""
         numbers = (U64 * len(Covering._fields))()

@@ -38,6 +38,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_state": (INT, POINTER, U64, POINTER),
     "dsmc_key_at": (U64, POINTER, U64),
     "dsmc_trace": (INT, POINTER, U32, U32, U32, U32, POINTER, DOUBLE),
+    "dsmc_approximate": (None, POINTER, U32, U32),
     "dsmc_covering": (None, POINTER, POINTER),
     "dsmc_match": (I64, POINTER, POINTER, U64, POINTER, POINTER),
     # Liveness

@@ -1,0 +1,71 @@
+"""The tasks that approximate a symbolic search whose shapes have many regions (docs/design/zones.md).
+
+Each searches the same system as the paused search, and resumes where its last turn has ended.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.checker.findings import Outcome
+from dsmc.checker.plan.requests import Approximation, Query, Steps
+from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.side_work import Gain, Pause, Turn
+from dsmc.engine.outcome import Precision
+from dsmc.engine.stop import Cause
+
+#: How many similar zones each of the hunts keeps. One with more would cost as much as the exact search.
+_WIDTHS = (1, 4, 16)
+
+
+class CoarseProver:
+    """Proves the properties that a coarse search does not hit."""
+
+    kind = Kind.COARSE
+
+    def __init__(self) -> None:
+        self._ended: set[int] = set()
+
+    def list_options(self, pause: Pause) -> Iterator[int]:
+        """See `Task`."""
+        if pause.search not in self._ended:
+            yield pause.search
+
+    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+        """See `Task`."""
+        found: Outcome = yield Approximation(
+            pause.attempt, pause.decided, turn.work, Precision.COARSE
+        )
+        if found.statistics.cause is not Cause.ABANDONED:
+            self._ended.add(pause.search)
+        proof = found if found.ledger.proved and not found.doubts else None
+        return Gain(doubts=found.doubts, restarts=bool(found.doubts), work=0, proof=proof)
+
+
+class ZoneHunter:
+    """Looks for runs among a few zones of each shape, and among more whenever those are exhausted."""
+
+    kind = Kind.FEW_ZONES
+
+    def __init__(self, query: Query) -> None:
+        self._query = query
+        self._widths: dict[int, list[int]] = {}
+
+    def list_options(self, pause: Pause) -> Iterator[int]:
+        """See `Task`."""
+        sought = pause.attempt.properties - pause.decided - self._query.shortest
+        if sought - self._query.probes and self._widths.setdefault(pause.search, [*_WIDTHS]):
+            yield pause.search
+
+    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+        """See `Task`. After a doubt about a reduction, the retry loop begins another search."""
+        widths, ignored = self._widths[pause.search], pause.decided | self._query.shortest
+        found: Outcome = yield Approximation(
+            pause.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]
+        )
+        if found.statistics.cause not in (None, Cause.ABANDONED):
+            widths.clear()
+        elif not found.statistics.stopped:
+            del widths[0]
+        runs = found.ledger.select(found.ledger.runs.keys() - ignored)
+        return Gain(runs, doubts=found.doubts, restarts=bool(found.doubts), work=0)

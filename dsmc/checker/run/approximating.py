@@ -1,0 +1,46 @@
+"""Runs the approximate searches that accompany a symbolic one, a turn at a time."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.plan.requests import Approximation, Attempt
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.run.context import Context
+from dsmc.checker.run.searching import Searcher
+from dsmc.checker.run.turns import ResumedSearch
+from dsmc.engine.outcome import Precision
+from dsmc.engine.stop import Cause
+
+
+class Approximator:
+    """Keeps one unfinished search of each precision."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        #: What the exact search explores, and for which properties.
+        self._exact: object = None
+        self._searches: dict[Precision, tuple[Attempt, ResumedSearch]] = {}
+
+    def run(self, request: Approximation) -> Outcome:
+        """Take a turn. Its outcome is abandoned if the search can be resumed."""
+        exact, precision, runner = request.attempt, request.precision, self._context.runner
+        system = (exact.part or self._context.machine).system
+        if precision is Precision.COARSE and system.observers:
+            return skip_search()  # only a real run can show that an observer gives up
+        if self._exact != (exact.part, exact.properties):
+            self._exact = exact.part, exact.properties
+            while self._searches:
+                self._searches.popitem()[1][1].close()
+        if precision not in self._searches:
+            config = replace(exact.config, precision=precision, most_similar=request.most_similar)
+            wanted = exact.properties - request.ignored
+            first = Attempt(request.reason, wanted, config, part=exact.part)
+            self._searches[precision] = first, ResumedSearch(runner)
+        attempt, search = self._searches[precision]
+        attempt = replace(attempt, supervisors=(Deadline(request.work),))
+        found = search.resume(attempt, Searcher(self._context).explore)
+        if found.statistics.cause is not Cause.ABANDONED:
+            runner.log[-1] = replace(runner.log[-1], too_large=None)  # its size explains nothing
+            self._searches.pop(precision)[1].close()
+        return found

@@ -1,0 +1,228 @@
+"""Deadlines are exact, a coarse search only proves, and a search with few zones only finds."""
+
+from random import Random
+
+import pytest
+
+from dsmc import Options, Verdict, check, load
+from dsmc.backends.handles.interface import Question
+from dsmc.base.frozen import replace
+from dsmc.checker.api import compile_job
+from dsmc.checker.ledger import record_search
+from dsmc.checker.plan.schedule import Funding, Kind, Start
+from dsmc.engine.outcome import Precision
+from dsmc.reduce.delays.step import add_delays
+from dsmc.search.handles.oracle import Oracle
+from tests.reduce.test_delay_step import TIMED_MODELS
+from tests.support.common import ROOT
+from tests.support.generator import load_text
+from tests.support.generator.shapes.stamps import write_stamps
+from tests.support.hunts import edit_share
+from tests.support.laws.law import AGREES
+from tests.support.laws.zones import compare_zones
+from tests.support.symbolic.compare import Mismatch, compare_handles
+from tests.symbolic.test_handles import plant
+
+LEASE = """role Host {
+  clock now: 0..5
+  timer lease: 0..3 = 0
+  stable offset: 0..2 in 0..2
+  var stamp: 0..7 = 0
+  var phase: 0..3 = 0
+  timeout renew when phase < 2 and now < 3 { phase += 1; stamp := WALL; lease := 3 }
+  timeout expire when phase == 2 and WALL > stamp + 1 { phase := 3 }
+}
+invariant late { Host.phase == 3 implies Host.lease <= 1 }
+"""
+PAIR = """var x: 0..3 in 0..3
+var y: 0..3 in 0..3
+var z: 0..6 = 0
+var n: 0..3 = 0
+"""
+AT_REST = "\n".join(
+    f"quiescent left_{x}_{y} {{ n == 1 or x != {x} or y != {y} }}"
+    for x in range(4)
+    for y in range(4)
+)
+CASES = {
+    "a lease": LEASE.replace("WALL", "now + offset"),
+    "a time of day": LEASE.replace("WALL", "(now + offset) mod 3"),
+    "a stopped clock": """role Host {
+      clock now: 0..4
+      timer later: 0..5 = 5
+      timer lease: 0..8 = 0
+      var stamp: 0..4 = 0
+      var done: bool = false
+      timeout renew(v in 7..8) when not done and now < 4 { done := true; stamp := 4 - now; lease := v }
+    }""",
+    "a guard on a sum": f"""{PAIR}role Host {{
+      timer t: 0..2 = 2
+      timeout go when n == 0 and x + y > 3 {{ n := 1 }}
+    }}
+    {AT_REST}""",
+    "related sums": f"""{PAIR}action order when n == 0 and x <= y {{ n := 1 }}
+    action add when n == 1 and x + y > 3 {{ n := 2; z := x + y }}
+    quiescent stuck {{ n != 1 or x != 1 or y != 2 }}
+    quiescent moves {{ n != 1 or x != 2 }}""",
+    "two sums": """var x: 0..4 in 0..4
+    var y: 0..1 in 0..1
+    var z: 0..2 in 0..2
+    invariant ordered { x + y >= x + z }""",
+    "a corner": f"""{PAIR}action wide when n == 0 and x <= 1 {{ n := 1 }}
+    action tall when n == 0 and y <= 1 {{ n := 1 }}
+    action go when n == 1 {{ n := 2 }}
+    invariant cornered {{ n == 0 or x <= 1 or y <= 1 }}
+    invariant apart {{ n != 2 or x < 2 or y < 2 }}""",
+}
+EXACT, COARSE, FEW = Precision
+#: For each fault, its case and precision, a file of the runtime, and the text that is replaced there.
+FAULTS = {
+    "deadlines: the links are lost": (
+        *("a stopped clock", EXACT, "deadlines.h"),
+        *("tree->links[node] = MAKE_LINK(parent, is_reversed)", "tree->links[node] = 0"),
+    ),
+    "deadlines: a moved term keeps node 0": (
+        *("a lease", EXACT, "deadlines.h"),
+        *("d->minus == from ? to : d->minus ? d->minus : from", "d->minus"),
+    ),
+    "deadlines: a distance is lost": (
+        *("a stopped clock", EXACT, "deadlines.h"),
+        *("if (done & blocks[i])", "if (0)"),
+    ),
+    "deadlines: rest ignores a move": (
+        *("a guard on a sum", EXACT, "sums.h"),
+        *("p->is_moved |= is_stored", "p->is_moved = 0"),
+    ),
+    "deadlines: a quotient is skipped": (
+        *("a time of day", EXACT, "terms.h"),
+        *("while (least < most &&", "while (least + 1 < most &&"),
+    ),
+    "relaxation: a range is too short": (
+        *("related sums", COARSE, "sums.h"),
+        *("added->origin, low, high)", "added->origin, low, high - 1)"),
+    ),
+    "relaxation: different sums share a node": (
+        *("two sums", COARSE, "sums.h"),
+        *("wide->plus && known->plus == narrow.plus", "wide->plus"),
+    ),
+    "relaxation: a relaxed guard prevents rest": (
+        *("related sums", COARSE, "handles.h"),
+        *("if (WORKSPACE(c)->path.is_relaxed)", "if (0)"),
+    ),
+    "hull: one side is left out": (
+        *("a corner", COARSE, "regions.h"),
+        *("= bound_hull(&hull, &added, i, j)", "= BOUND(&added, i, j)"),
+    ),
+    "hull: it is not expanded": (
+        *("a corner", COARSE, "cover.c"),
+        *("w->c.precision != COARSE || !one->is_united", "1"),
+    ),
+    "few zones: unpinned values are at rest": (
+        *("related sums", FEW, "sums.h"),
+        *("WORKSPACE(c)->resting = 0;", ""),
+    ),
+}
+
+
+def compile_text(text):
+    system = compile_job(load_text(text + "\n"))
+    return add_delays(system) or system
+
+
+def name_case(name):
+    return name.replace(" ", "_")
+
+
+@pytest.mark.parametrize("name", CASES, ids=name_case)
+def test_case(name):
+    assert compare_handles(compile_text(CASES[name])).statistics.complete
+
+
+@pytest.mark.parametrize("wall", ["now + offset", "offset + now", "(offset + now) mod 3"])
+def test_a_clock_with_an_offset_stays_in_zones(wall, monkeypatch):
+    asked, answer = set(), Oracle.answer
+    monkeypatch.setattr(Oracle, "answer", lambda o, n, words: asked.add(n) or answer(o, n, words))
+    compare_handles(compile_text(LEASE.replace("WALL", wall)), precisions=[EXACT])
+    assert not asked & {Question.APPLY, Question.PROJECT}
+
+
+@pytest.mark.parametrize("name", FAULTS, ids=name_case)
+def test_a_planted_fault_is_caught(name, monkeypatch):
+    case, precision, *edit = FAULTS[name]
+    plant(monkeypatch, *edit)
+    monkeypatch.setattr("dsmc.search.handles.space.audit_by_runs", lambda *_: "")
+    with pytest.raises(Mismatch):
+        compare_handles(compile_text(CASES[case]), precisions=[precision])
+
+
+def test_a_coarse_proof_is_audited(monkeypatch):
+    case, precision, *edit = FAULTS["hull: one side is left out"]
+    plant(monkeypatch, *edit)
+    with pytest.raises(Mismatch, match="a random run reaches a state that the search has missed"):
+        compare_handles(compile_text(CASES[case]), precisions=[precision])
+
+
+def test_the_ledger_takes_only_what_a_precision_can_give():
+    found = compare_handles(compile_text(CASES["related sums"]), precisions=[EXACT])
+    exact, coarse, few = (record_search(replace(found, precision=one)) for one in Precision)
+    assert exact.runs
+    assert exact.proved
+    assert (coarse.runs, coarse.proved) == ({}, exact.proved)
+    assert (few.runs, few.proved, few.not_shortest) == (exact.runs, set(), exact.runs.keys())
+
+
+@pytest.mark.slow
+def test_generated_specs():
+    for seed in range(6):
+        assert compare_handles(compile_text(write_stamps(Random(seed)))).statistics.complete
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", TIMED_MODELS)
+def test_shipped_models(name):
+    systems = map(compile_job, load(ROOT / "models" / f"{name}.dsm"))
+    assert next(outcome for system in systems for outcome in compare_zones(system)) == AGREES
+
+
+# ---------------------------------------------------------------- in a check
+
+WIDE = """var x: 0..1000 in 0..1000
+var y: 0..1000 in 0..1000
+var n: 0..9 = 0
+action wide when n == 0 and x <= 500 { n := 1 }
+action tall when n == 0 and y <= 500 { n := 1 }
+action count_up when n > 0 and n < 9 { n += 1 }
+invariant near { n == 0 or x - y <= 1000 }
+"""
+
+
+def check_with(kind, text, monkeypatch):
+    edit_share(monkeypatch, kind, starts=(Start(),), funding=Funding.EXTRA)
+    report = check(load_text(text), Options(engine="symbolic", threads=1))
+    assert any(entry.reason == kind.name.lower() for entry in report.attempts)
+    return report, {result.name: result for result in report.results}
+
+
+def test_a_coarse_proof_ends_the_search(monkeypatch):
+    report, results = check_with(Kind.COARSE, WIDE, monkeypatch)
+    assert results["near"].verdict is Verdict.HOLDS
+    assert any("a coarse search gave the proofs" in note for note in report.notes)
+
+
+@pytest.mark.parametrize("kind", [Kind.COARSE, Kind.FEW_ZONES])
+def test_the_exact_search_decides_the_rest(kind, monkeypatch):
+    text = f"""{WIDE}invariant spurious {{ n < 9 or x <= 500 or y <= 500 }}
+    invariant narrow {{ n < 9 or x <= 500 }}
+    invariant low {{ n < 9 or y <= 500 }}
+    reachable corner {{ n == 9 and x > 500 and y > 500 }}\n"""
+    _, results = check_with(kind, text, monkeypatch)
+    holding = {name for name, result in results.items() if result.verdict is Verdict.HOLDS}
+    assert holding == {"near", "spurious"}
+    assert all(results[name].verdict is Verdict.VIOLATED for name in ("narrow", "low", "corner"))
+
+
+def test_a_coarse_search_with_a_range_error_proves_nothing(monkeypatch):
+    _, results = check_with(
+        Kind.COARSE, f"{WIDE}action over when n == 9 {{ x += 1 }}\n", monkeypatch
+    )
+    assert results["near"].verdict is Verdict.UNKNOWN
