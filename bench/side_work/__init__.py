@@ -79,6 +79,25 @@ MECHANISMS = (
         _unschedule(Kind.BOUNDARIES),
         Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
     ),
+    Mechanism(
+        "coarse zones",
+        _unschedule(Kind.COARSE),
+        Case("cluster_lease", _BENCH / "field/cluster_lease_fixed.dsm", body="expect all hold"),
+    ),
+    Mechanism(
+        "few zones",
+        _unschedule(Kind.FEW_ZONES),
+        Case(
+            "cluster_lease with a bug",
+            _BENCH / "field/cluster_lease_bug.dsm",
+            body="expect taken_over violated; explore until first violation",
+        ),
+    ),
+    Mechanism(
+        "less work for single ticks",
+        {"dsmc.checker.plan.race._DELAY_FACTOR": 1},
+        Case("quorum_lock", _BENCH / "field/quorum_lock_fixed.dsm", body="expect all hold"),
+    ),
     Mechanism("three nodes", _unschedule(Kind.THREE_NODES), _RAFT, states=3_000_000),
     Mechanism(
         "scaling a run up",

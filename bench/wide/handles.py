@@ -39,6 +39,8 @@ class Mechanism(NamedTuple):
     spec: Path
     disable: Callable[[], AbstractContextManager[object]]
     model: str = "fixed"
+    #: Whether hunts and the coarse search run too.
+    has_side_work: bool = False
 
 
 def _edit_header(name: str, old: str, new: str) -> AbstractContextManager[object]:
@@ -51,6 +53,7 @@ def _edit_header(name: str, old: str, new: str) -> AbstractContextManager[object
 
 
 _LEASES, _LOCK = _FOLDER / "services" / "leases.dsm", _FOLDER / "refresh_lock.dsm"
+_FIELD = _FOLDER.parent / "field"
 MECHANISMS = (
     Mechanism(
         "the search in C",
@@ -79,12 +82,40 @@ MECHANISMS = (
     Mechanism(
         "unions in subsumption",
         _LOCK,
-        lambda: _edit_header("handles.h", "covers, unite, find", "covers, 0, find"),
+        lambda: _edit_header("regions.h", "return unite(c, first, second, may_add);", "return 0;"),
     ),
     Mechanism(
         "states that include their delays",
         _LOCK,
         lambda: _edit_header("handles.h", "HAS_DELAYS ?", "0 ?"),
+    ),
+    Mechanism(
+        "deadlines",
+        _FIELD / "cluster_lease_fixed.dsm",
+        lambda: _edit_header("deadlines.h", "#define BIT", "#define HAS_DEADLINES 0\n#define BIT"),
+        "",
+        has_side_work=True,
+    ),
+    Mechanism(
+        "zones stored in one piece",
+        _FIELD / "hybrid_clock_fixed.dsm",
+        lambda: _edit_header("paths.h", ".is_whole = 1", ".is_whole = 0"),
+        "",
+        has_side_work=True,
+    ),
+    Mechanism(
+        "large zones first",
+        _FIELD / "hybrid_clock_fixed.dsm",
+        lambda: _edit_header("regions.h", "~measure_zone(view_zone(store->item))", "0ull"),
+        "",
+        has_side_work=True,
+    ),
+    Mechanism(
+        "timed loops in their own order",
+        _FIELD / "quorum_lock_fixed.dsm",
+        lambda: patch("dsmc.checker.plan.symbolic._NOT_TIMED", ("partial_order", "saturation")),
+        "",
+        has_side_work=True,
     ),
 )
 
@@ -111,10 +142,15 @@ def compare_with_toy(spec: Path, prepared: Path, limit: float) -> list[str]:
 
 def ablate(mechanism: Mechanism, limit: float) -> list[str]:
     """Return the row of a mechanism."""
-    cells = [mechanism.name, f"{mechanism.spec.stem} {mechanism.model}"]
-    options = dsmc.Options(limits=dsmc.Limits(seconds=limit), engine="symbolic", threads=1)
+    cells = [mechanism.name, f"{mechanism.spec.stem} {mechanism.model}".strip()]
+    options = dsmc.Options(
+        limits=dsmc.Limits(seconds=limit),
+        engine="symbolic",
+        threads=1,
+        hunt=mechanism.has_side_work,
+    )
     for setting in (nullcontext(), mechanism.disable()):
-        (job,) = (job for job in dsmc.load(mechanism.spec) if job.name == mechanism.model)
+        (job,) = (job for job in dsmc.load(mechanism.spec) if mechanism.model in ("", job.name))
         began = time.process_time()
         with setting:
             statistics = dsmc.check(job, options).statistics
