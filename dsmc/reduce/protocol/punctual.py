@@ -6,7 +6,7 @@ the argument.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
@@ -49,9 +49,7 @@ def find_punctual_processes(
 def _decline_timing_faults(system: y.System, roles: Collection[str]) -> None:
     for origin in (action.origin for action in system.actions if not action.origin.variants):
         if origin.role in roles and origin.fault in (DRIFT, PAUSE, SLOW):
-            reason = (
-                f"with `{origin.fault}`, the steps of {origin.role} between two waits stay apart"
-            )
+            reason = f"with `{origin.fault}`, few steps of {origin.role} can be merged"
             decline("local_steps", reason, origin.span, Remedy.OWN_MODEL)
 
 
@@ -78,10 +76,7 @@ class _PunctualProcess(Process):
         calls = list(filter(self._is_only_caller, every))
         #: The channels that another thread may renumber or fill while this one is at a control point.
         self._contested = {name for one in every if one not in calls for name in one}
-        for step in filter(self._is_contested, own_steps):
-            if step.action.name in self._instant.renumbered:
-                reason = "other steps may use the messages of this call"
-                decline("local_steps", reason, step.action.origin.span, Remedy.ONE_CALLER)
+        self._decline_calls(filter(self._is_contested, own_steps))
 
         urgent = {
             point: steps for point in self.points if (steps := self._list_urgent(point, taken))
@@ -165,6 +160,14 @@ class _PunctualProcess(Process):
         return False
 
     # ------------------------------------------------------------ remote calls
+
+    def _decline_calls(self, contested: Iterable[Step]) -> None:
+        """Without routes, the cause is a fault, a property or a cap, and not another thread."""
+        for step in contested:
+            for channels in self._instant.renumbered.get(step.action.name, ()):
+                remedy = Remedy.ONE_CALLER if all(map(self._list_routes, channels)) else Remedy.NONE
+                reason = "other steps may use the messages of this call"
+                decline("local_steps", reason, step.action.origin.span, remedy)
 
     def _renumbers(self, point: int) -> bool:
         return any(step.action.name in self._instant.renumbered for step in self.points[point])
