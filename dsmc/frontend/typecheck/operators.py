@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from decimal import Decimal
 
 from dsmc.base.frozen import replace
-from dsmc.base.source import Span
+from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     binding,
@@ -28,9 +28,10 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import exists
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, WRITTEN, Form, Op
-from dsmc.ir.signatures import MAX_RESULT_BITS
+from dsmc.ir.signatures import MAX_RESULT_BITS, join
 from dsmc.ir.types import Type
 from dsmc.ir.width import count_elements
 
@@ -227,10 +228,12 @@ def _compare_with_ends(scope: Scope, value: x.Expr, ends: Sequence[x.Expr], span
 
 
 def _narrowed(scope: Scope, left: x.Expr, right: x.Expr, span: Span) -> x.Expr:
-    """Is a number of a wide range in a set of a narrow one?"""
+    """Is a value of a wide type in a set of a narrow one?"""
     assert isinstance(right.type, t.Set)
     of = right.type.of
     if not isinstance(left.type, t.Int) or not isinstance(of, t.Int):
+        if (both := join(left.type, of)) and (t.size(both) or 0) > t.MAX_WIDTH and both != of:
+            return _compare_with_members(scope, left, right, span)
         return apply(scope, (Form.INFIX, "in"), [left, right], span)
     name = scope.fresh("it")
     it = x.Local(name, left.type).at(left.span)
@@ -238,6 +241,16 @@ def _narrowed(scope: Scope, left: x.Expr, right: x.Expr, span: Span) -> x.Expr:
     inside = [x.Apply(op, (it, x.number(end)), t.BOOL) for op, end in ends]
     found = x.Apply(Op.IN, (x.Convert(it, of), right), t.BOOL)
     return x.Let(name, left, x.conjunction([*inside, found]), t.BOOL).at(span)
+
+
+def _compare_with_members(scope: Scope, value: x.Expr, members: x.Expr, span: Span) -> x.Expr:
+    """Return that a set has a value, without a set of the value's type, which no engine could build."""
+    member = x.Local(scope.fresh("member"), t.parts(members.type)[0])
+
+    def compare(one: x.Expr) -> x.Expr:
+        return exists(member, members, apply(scope, (Form.INFIX, "=="), [one, member], NOWHERE))
+
+    return share(scope, compare, value).at(span)
 
 
 def _one_of(
