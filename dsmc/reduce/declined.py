@@ -18,6 +18,14 @@ from dsmc.base.source import NOWHERE, Span
 class Remedy(enum.Enum):
     """What to write so that a reduction applies. Reports list them in this order."""
 
+    FIXED_SKEW = (
+        "choose the error once, as in `pick ttl in TTL - SKEW..TTL + SKEW`, or add an offset"
+    )
+    OWN_TIMER = "compute the duration in advance, set a timer to it, and test that timer for 0"
+    OTHER_STEPS = "restrict it to other steps, as in `n != old(n) implies …`, or use an `assert`"
+    SHORT_DURATIONS = "check that property in a model with short durations"
+    ONLY_VERDICT = "expect only the verdict"
+    NO_OPTION = "leave that option out"
     NARROW_TYPE = "declare only the values that occur"
     FRESH_NUMBER = "number the requests with a counter that only grows, and ignore other replies"
     ONE_CALLER = "give each thread its own `RemoteCall`, with a `serve` that does not wait"

@@ -9,8 +9,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job, load, program_of
 from dsmc.frontend.lower import lower
+from dsmc.reduce.declined import Remedy
 from dsmc.reduce.delays import step
-from dsmc.reduce.delays.obstacles import Reason
 from tests.support import generator
 from tests.support.common import ROOT, system_of
 from tests.support.generator.shapes.schedules import write_alarms
@@ -129,26 +129,26 @@ def test_a_step_reaches_the_next_expiry_or_threshold(guard, ticks):
 
 
 @pytest.mark.parametrize(
-    ("line", "reason"),
+    ("line", "remedy"),
     [
-        ("faults { drift at most 1 }", Reason.DRIFT),
-        ("transition slowly { A.1.a >= old(A.1.a) - 1 }", Reason.TRANSITION),
-        ("ltl soon { next A.1.a > 0 }", Reason.NEXT),
-        ("eventually low { A.1.o? > A.1.a }", Reason.PARTIAL),
-        ("eventually square { A.1.a * A.1.a == 4 }", Reason.UNSTEADY),
+        ("faults { drift at most 1 }", Remedy.FIXED_SKEW),
+        ("transition slowly { A.1.a >= old(A.1.a) - 1 }", Remedy.OTHER_STEPS),
+        ("ltl soon { next A.1.a > 0 }", Remedy.SIMPLE_FORMULA),
+        ("eventually low { A.1.o? > A.1.a }", Remedy.DEFINED),
+        ("eventually square { A.1.a * A.1.a == 4 }", Remedy.OWN_TIMER),
     ],
     ids=["drift", "transition", "next", "partial", "product"],
 )
-def test_each_obstacle_has_its_line(line, reason):
+def test_each_refusal_has_its_line(line, remedy):
     system = system_of(f"role A {{ timer a: 0..99 = 99; var o: option<0..9> }}\n{line}")
-    assert [(one.reason, one.span.line) for one in step.list_obstacles(system)] == [(reason, 2)]
-    assert (step.add_delays(system) is None) == (reason is not Reason.UNSTEADY)
+    assert [(one.remedy, one.span.line) for one in step.list_refusals(system)] == [(remedy, 2)]
+    assert (step.add_delays(system) is None) == (remedy is not Remedy.OWN_TIMER)
 
 
 @pytest.mark.parametrize("name", sorted(GUARDS.keys() - UNSTEADY))
-def test_a_steady_guard_is_no_obstacle(name):
+def test_a_steady_guard_is_not_refused(name):
     text = TEMPLATE.format(guard=GUARDS[name], rest="", network="fifo", clock="clock now: 0..9")
-    assert step.list_obstacles(system_of(re.sub(r"0\.\.[4-9]", "0..99", text))) == ()
+    assert step.list_refusals(system_of(re.sub(r"0\.\.[4-9]", "0..99", text))) == ()
 
 
 @pytest.mark.parametrize("counts_merges", [False, True])
@@ -172,7 +172,7 @@ def test_a_decision_of_a_punctual_thread_does_not_limit_the_step(test):
       var done: bool = false
       punctual process {{ await done; if {test} {{ done := false }} }}
     }}""")
-    assert (count_first_delays(system), step.list_obstacles(system)) == (100, ())
+    assert (count_first_delays(system), step.list_refusals(system)) == (100, ())
 
 
 @pytest.mark.parametrize(("high", "is_long"), [(64, False), (65, True)])

@@ -226,3 +226,11 @@ def test_unknown_liveness_names_the_step_that_repeats(load_text):
     report = run(load_text(BEATS + "always eventually p { Follower.patience > 0 }"), hunt=False)
     assert words(report)["p"] == "unknown"
     assert all(part in report.notes[-1] for part in ("`send Beat", "spec.dsm:3", "bound it by"))
+
+
+@pytest.mark.slow
+def test_an_invariant_with_a_short_period_does_not_divide_a_wait(load_text):
+    text = """role A { clock now: 0..86400000; var done: bool; action go { done := true } }
+    invariant p { A.now mod 10 != 7 or A.now < 80000000 }"""
+    (result,) = run(load_text(text)).results
+    assert (count_ticks(result.trace), result.steps) == (80_000_007, 2)

@@ -29,6 +29,8 @@ from dsmc.reduce.delays.conditions import inline, list_exclusions, unroll_search
 _ORDERS = (Op.LT, Op.LE, Op.GT, Op.GE)
 _PARTS = (Op.GET, Op.AT, Op.FIRST, Op.LAST)
 _TOTALS = (x.Quantifier.SUM, x.Quantifier.MIN, x.Quantifier.MAX)
+#: A `div` or `mod` that can end more steps than this counts as unsteady.
+_MANY_PERIODS = 256
 
 
 class Counter(Frozen):
@@ -64,7 +66,7 @@ class Steadiness:
         self._elements: Mapping[str, _Part] = {}
         #: The innermost written expression that is being analysed.
         self._span = NOWHERE
-        #: The expressions that limit a wait to one tick wherever they are evaluated.
+        #: The expressions that limit a wait to one tick, or to a short period, wherever they are evaluated.
         self.unsteady: list[Span] = []
 
     def reads_time(self, e: x.Expr) -> bool:
@@ -98,8 +100,7 @@ class Steadiness:
             case x.Apply(op, (left, right)) if op in (Op.EQ, Op.NE, *_ORDERS):
                 return self._keep_comparison(op, left, right)
             case x.Apply(Op.DIV, (_, divisor)) if not self.reads_time(divisor):
-                quotient = self._follow(e, is_alone=True)
-                return conj(quotient.condition, _is_same(e, quotient.last))
+                return self._keep_quotient(e)
             case x.Apply(Op.IN | Op.CONTAINS | Op.BAG_HAS, (one, among)) if isinstance(
                 one.type, t.Int
             ) and self.reads_time(one):
@@ -127,6 +128,14 @@ class Steadiness:
         if e.type.high > NARROW:
             self.unsteady.append(self._span)
         return conj(self._keep_shape(e), x.equal(e, self._advance(e, part)))
+
+    def _keep_quotient(self, e: x.Expr) -> x.Expr:
+        condition, last = self._follow(e, is_alone=True)
+        if last == e:
+            return condition
+        if (t.size(e.type) or 0) > _MANY_PERIODS:
+            self.unsteady.append(self._span)
+        return conj(condition, x.equal(e, last))
 
     def _keep_connective(self, op: Op, left: x.Expr, right: x.Expr) -> x.Expr:
         """If one operand decides the result, the other may change."""
@@ -356,10 +365,6 @@ def _drop_widening(e: x.Expr) -> x.Expr:
 def _list_fields(e: x.Expr, case: int) -> list[x.Expr]:
     assert isinstance(e.type, t.VARIANTS)
     return [x.Field(e, case, n, of) for n, of in enumerate(t.field_types(e.type, case))]
-
-
-def _is_same(first: x.Expr, last: x.Expr) -> x.Expr:
-    return x.TRUE if first == last else x.equal(first, last)
 
 
 def _holds_time(field: x.Field) -> bool:

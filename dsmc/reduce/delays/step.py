@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from dsmc.base.frozen import cache_on_node, replace
+from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -23,7 +24,7 @@ from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
 from dsmc.ir.width import NARROW
-from dsmc.reduce.delays.obstacles import Obstacle, ObstacleError, Reason
+from dsmc.reduce.declined import Refusal, Remedy
 from dsmc.reduce.delays.steady import (
     Counter,
     Steadiness,
@@ -37,13 +38,22 @@ from dsmc.reduce.delays.steady import (
 TICKS = own("ticks")
 #: A search can go through a wait of this length tick by tick, if little else happens meanwhile.
 TICKS_IN_REACH = 100_000
+_UNSTEADY = "dsmc cannot skip to the time at which this condition changes"
 
 
-class Delayed(NamedTuple):
-    """A system with a delay step. Where it evaluates one of the `obstacles`, the step has only one tick."""
+class _Delayed(NamedTuple):
+    """A system with a delay step. At the conditions that the `refusals` name, its steps are short."""
 
     system: y.System
-    obstacles: tuple[Obstacle, ...]
+    refusals: tuple[Refusal, ...]
+
+
+class _RefusedError(Exception):
+    """A system can have no delay step."""
+
+    def __init__(self, reason: str, span: Span, remedy: Remedy) -> None:
+        super().__init__(reason)
+        self.refusal = Refusal(reason, span, remedy)
 
 
 def find_tick(system: y.System) -> y.Action | None:
@@ -53,8 +63,8 @@ def find_tick(system: y.System) -> y.Action | None:
 
 
 def _list_ticks(system: y.System) -> list[y.Action]:
-    is_tick = (a for a in system.actions if a.origin.construct is y.Construct.TICK)
-    return [action for action in is_tick if action is not find_delay(system)]
+    delay = find_delay(system)
+    return [a for a in system.actions if a.origin.construct is y.Construct.TICK and a is not delay]
 
 
 def _find_drift(system: y.System) -> y.Action | None:
@@ -87,33 +97,33 @@ def add_long_delays(system: y.System) -> y.System | None:
 
 
 def add_delays(system: y.System, watched: Iterable[x.Expr] = ()) -> y.System | None:
-    """Return the system with a delay step in place of its tick, if it can have one (see `list_obstacles`).
+    """Return the system with a delay step in place of its tick, if it can have one (see `list_refusals`).
 
     No step skips a state in which a `watched` condition changes.
     """
     found = _derive_delay(system, watched) if measure_longest_wait(system) else None
-    return found.system if isinstance(found, Delayed) else None
+    return found.system if isinstance(found, _Delayed) else None
 
 
-def list_obstacles(system: y.System) -> tuple[Obstacle, ...]:
+def list_refusals(system: y.System) -> tuple[Refusal, ...]:
     """Return what makes a search take long waits tick by tick."""
     if all(_measure_wait(tick) <= NARROW for tick in _list_ticks(system)):
         return ()
     found = _derive_delay(system, ())
-    return found.obstacles if isinstance(found, Delayed) else (found,)
+    return found.refusals if isinstance(found, _Delayed) else (found,)
 
 
-def _derive_delay(system: y.System, watched: Iterable[x.Expr]) -> Delayed | Obstacle:
+def _derive_delay(system: y.System, watched: Iterable[x.Expr]) -> _Delayed | Refusal:
     if drift := _find_drift(system):
-        return Obstacle(Reason.DRIFT, drift.origin.span)
+        return Refusal("with drift there is no common tick", drift.origin.span, Remedy.FIXED_SKEW)
     try:
         return _Delay(system, *_list_ticks(system)).build(watched)
-    except ObstacleError as error:
-        return error.obstacle
+    except _RefusedError as error:
+        return error.refusal
 
 
 class _Delay:
-    """Builds the delay step of a system. Raises `ObstacleError` if that might change a verdict."""
+    """Builds the delay step of a system. Raises `_RefusedError` if that might change a verdict."""
 
     def __init__(self, system: y.System, tick: y.Action) -> None:
         self._system, self._tick, self._body = system, tick, _skip_merges(tick.body)
@@ -135,8 +145,8 @@ class _Delay:
                 assert flag is None or isinstance(flag, x.Global)
                 yield variable.name, Counter(_is_clock(one), flag)
 
-    def build(self, watched: Iterable[x.Expr]) -> Delayed:
-        """The step has the name, the origin and the fairness constraint of the tick."""
+    def build(self, watched: Iterable[x.Expr]) -> _Delayed:
+        """Replace the tick. The new step has its name, its origin and its fairness constraint."""
         tick, ticks = self._tick, self._ticks
         guard = conj(
             tick.guard,
@@ -152,8 +162,8 @@ class _Delay:
         step = replace(tick, params=(param,), guard=guard, body=self._stretch_block(tick.body))
         actions = tuple(rename_hiding(step) if one is tick else one for one in self._system.actions)
         spans = {(span.source.name, span.line): span for span in self._steady.unsteady}.values()
-        obstacles = tuple(Obstacle(Reason.UNSTEADY, span) for span in spans)
-        return Delayed(replace(self._system, actions=actions), obstacles)
+        refusals = tuple(Refusal(_UNSTEADY, span, Remedy.OWN_TIMER) for span in spans)
+        return _Delayed(replace(self._system, actions=actions), refusals)
 
     def _check_order(self) -> None:
         """Other code of the tick, such as a ghost update, may read the counters only after they advance."""
@@ -162,18 +172,24 @@ class _Delay:
             writes = [one for one in s.walk((statement,)) if isinstance(one, s.Assign)]
             advances = {one.place.base.name in self._counters for one in writes}
             if True in advances and (has_read or False in advances):
-                raise ObstacleError(Reason.OTHER_CODE, self._tick.origin.span)
+                raise self._refuse_other_code()
             reads = map(self._steady.reads_time, s.all_exprs((statement,)))
             has_read |= False in advances and any(reads)
+
+    def _refuse_other_code(self) -> _RefusedError:
+        spans = (prop.span for prop in self._system.properties if y.find_refinement(prop))
+        reason = "each tick also updates a property that reads the time"
+        return _RefusedError(reason, next(spans, self._tick.origin.span), Remedy.SHORT_DURATIONS)
 
     def _limit_property(self, prop: y.Property) -> x.Expr:
         """A delay step may skip only states that no temporal formula tells apart from the first one."""
         if isinstance(prop, y.Transition) and self._steady.reads_time(self._at_tick(prop.expr)):
-            raise ObstacleError(Reason.TRANSITION, prop.span)
+            remedy = Remedy.SHORT_DURATIONS if prop.refines else Remedy.OTHER_STEPS
+            raise _RefusedError(f"`{prop.name}` observes each tick", prop.span, remedy)
         if not isinstance(prop, y.Temporal):
             return x.TRUE
         if f.has_next(prop.formula):
-            raise ObstacleError(Reason.NEXT, prop.span)
+            raise _RefusedError("`next` counts single ticks", prop.span, Remedy.SIMPLE_FORMULA)
         return conj(*map(self._watch, f.conditions(prop.formula)))
 
     def _at_tick(self, e: x.Expr) -> x.Expr:
@@ -186,15 +202,16 @@ class _Delay:
         """The tick does not evaluate this condition, so it must add no range error."""
         limit = self._steady.keep(condition)
         if limit != x.TRUE and not total(condition, self._system.functions_by_name):
-            raise ObstacleError(Reason.PARTIAL, condition.span)
+            reason = "a condition on time in a formula may cause a range error"
+            raise _RefusedError(reason, condition.span, Remedy.DEFINED)
         return limit
 
     def _watch_in_long_steps(self, condition: x.Expr) -> x.Expr:
-        """Like `_watch`, but refuse a condition that would divide a wait into its ticks."""
+        """Like `_watch`, but refuse a condition that would divide a wait into many steps."""
         known = len(self._steady.unsteady)
         limit = self._watch(condition)
         if added := self._steady.unsteady[known:]:
-            raise ObstacleError(Reason.UNSTEADY, added[0])
+            raise _RefusedError(_UNSTEADY, added[0], Remedy.OWN_TIMER)
         return limit
 
     # ------------------------------------------------------------ how long a step may be
@@ -220,7 +237,7 @@ class _Delay:
             case s.Assign(place, value):
                 is_idle = conj(x.equal(place.value, value), self._steady.keep(value))
                 return disj(is_idle, x.equal(self._ticks, x.number(1)))
-        raise ObstacleError(Reason.OTHER_CODE, self._tick.origin.span)
+        raise self._refuse_other_code()
 
     def _limit_value(self, value: x.Expr) -> x.Expr:
         """Return the condition that no timer in the new value of a counter expires before the last tick."""
@@ -238,7 +255,7 @@ class _Delay:
                 return x.TRUE
             case x.Lit(_, of) if t.size(of) == 1:
                 return x.TRUE
-        raise ObstacleError(Reason.OTHER_CODE, self._tick.origin.span)
+        raise self._refuse_other_code()
 
     # ------------------------------------------------------------ its effect
 

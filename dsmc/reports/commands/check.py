@@ -371,8 +371,7 @@ def _row(row: Row, never: str, *, is_counted: bool) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
-    from dsmc.checker.review.advice.refusals import list_declined
-    from dsmc.checker.review.advice.ticks import list_tick_obstacles
+    from dsmc.checker.review.advice.refusals import list_declined, list_declined_delays
     from dsmc.reduce.symmetry.detect import explain_asymmetry
 
     declined = list_declined(report)
@@ -386,7 +385,7 @@ def reductions_text(report: Report) -> str:
         for one in declined
         if one.switch != "symmetry"
     ]
-    lines += [f"declined the delay step: {one.describe()}" for one in list_tick_obstacles(report)]
+    lines += [f"declined the delay step: {one.describe()}" for one in list_declined_delays(report)]
     if report.attempts:
         head = ("attempt", "engine", "states", "seconds", "outcome")
         lines += ["", *table(list(map(_attempt, report.attempts)), head).splitlines()]

@@ -1,13 +1,18 @@
-"""Says which reductions a check lacked when it reached a limit, and how to get them."""
+"""Says which reductions a check lacked when it left a property unknown, and how to get them."""
 
 from __future__ import annotations
 
 from dsmc.checker.nested.purposes import LABELS
-from dsmc.checker.options import Report
+from dsmc.checker.options import Options, Report
 from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.ir import system as y
-from dsmc.reduce.declined import Declined, Remedy
+from dsmc.reduce.declined import Declined, Refusal, Remedy
+from dsmc.reduce.delays.step import add_long_delays, list_refusals
 from dsmc.reduce.plan import SWITCHES
+
+_DELAY_STEP = "delay step"
 
 
 def list_declined(report: Report) -> list[Declined]:
@@ -18,7 +23,10 @@ def list_declined(report: Report) -> list[Declined]:
 
 def explain_refusals(report: Report) -> list[str]:
     """Return a note for each remedy that could help, with the first line that needs it."""
-    declined = list_declined(report) if report.is_limited else []
+    declined = list_declined(report)
+    if not report.is_limited:  # the symbolic engine has no other way to decide liveness
+        is_refused = any(cause_of(one.note) is Cause.UNSUPPORTED for one in report.results)
+        declined = [one for one in declined if is_refused and one.switch == "quiescence"]
     first = {one.remedy: one for one in reversed(declined) if _could_matter(one, report)}
     ranked = (first[remedy] for remedy in Remedy if remedy in first)
     return [f"not reduced by {SWITCHES[one.switch].title}: {one.describe()}" for one in ranked]
@@ -27,8 +35,37 @@ def explain_refusals(report: Report) -> list[str]:
 def _could_matter(declined: Declined, report: Report) -> bool:
     unknown = {type(one.prop) for one in report.results if one.verdict is Verdict.UNKNOWN}
     if declined.switch == "quiescence":
-        is_noted = any(declined.reason in note for note in report.notes)
-        return y.Temporal in unknown and not is_noted
+        return y.Temporal in unknown
     if declined.remedy is Remedy.APART:
         return y.Invariant in unknown
     return declined.remedy is not Remedy.NONE
+
+
+def list_declined_delays(report: Report) -> list[Declined]:
+    """Return what needs single ticks in a spec with long durations, and in its model."""
+    refusals = list(list_refusals(report.system))
+    for one in report.job.expectations if add_long_delays(report.system) else ():
+        has_length = isinstance(one, ExpectProperty) and one.steps is not None
+        if has_length or isinstance(one, ExpectCount):
+            refusals.append(Refusal("the model counts single ticks", one.span, Remedy.ONLY_VERDICT))
+    return [
+        Declined(_DELAY_STEP, reason, span.source.name, span.line, remedy)
+        for reason, span, remedy in refusals
+    ]
+
+
+def explain_ticks(report: Report, options: Options) -> list[str]:
+    """Return a note for each reason why a check that reached a limit lacked the delay step."""
+    if not report.is_limited:
+        return []
+    flags = {
+        "--all": options.to_the_end,
+        "--checkpoint": options.checkpoint,
+        f"--engine {options.engine}": options.engine in ("c", "python"),
+    }
+    declined = list_declined_delays(report) + [
+        Declined(_DELAY_STEP, f"{flag} needs an explicit search", "", 0, Remedy.NO_OPTION)
+        for flag, is_set in flags.items()
+        if is_set and add_long_delays(report.system)
+    ]
+    return [f"long waits pass tick by tick: {one.describe()}" for one in declined]
