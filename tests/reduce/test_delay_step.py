@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job, load, program_of
 from dsmc.frontend.lower import lower
@@ -179,6 +180,12 @@ def test_a_decision_of_a_punctual_thread_does_not_limit_the_step(test):
 def test_only_wide_durations_get_a_delay_step(high, is_long):
     system = system_of(f"role A {{ timer t: 0..{high} = 1 }}")
     assert (step.add_long_delays(system) is not None) is is_long
+
+
+def test_a_replay_does_not_try_every_length_of_a_step():
+    system = system_of("role A { timer t: 0..4000 = 4000 }")
+    machine = build_machine(step.add_long_delays(system))
+    assert 0 < len(machine.steps_from(machine.initial()[0][0])) < 10
 
 
 @pytest.mark.slow

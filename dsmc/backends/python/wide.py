@@ -7,14 +7,19 @@ from random import Random
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices, most_choices
+from dsmc.reduce.delays.step import find_delay
 
 #: A replay enumerates the choices of a step if there are at most so many.
 MOST_REPLAYED = 4096
 
 
 def needs_sampling(system: System) -> bool:
-    """Return whether the wide choices of some step are too many to enumerate in each state of a run."""
-    return most_choices(system) > MOST_REPLAYED and bool(list_wide_choices(system))
+    """Return whether the wide choices of some step are too many to enumerate in each state of a run.
+
+    Those of a delay step always are, because nearly every state has that step.
+    """
+    is_costly = most_choices(system) > MOST_REPLAYED or find_delay(system) is not None
+    return is_costly and bool(list_wide_choices(system))
 
 
 def build_machine(system: System, random: Random | None = None) -> PythonMachine:
