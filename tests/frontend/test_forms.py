@@ -10,6 +10,7 @@ from dsmc.traces.render.text import render
 from tests.support import random_forms
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import is_evening, size, system_of, words
+from tests.support.laws.termination import explore_graph
 from tests.support.reduced import EAGER, assert_same_answers
 
 pytestmark = pytest.mark.verdicts
@@ -261,3 +262,10 @@ def test_misuse(lowered, code, text):
     with pytest.raises(Mistakes) as error:
         lowered(f"{common}\nproc p(): 0..1 {{ x := 0; return 1 }}\n{text}")
     assert {problem.code for problem in error.value.diagnostics} == {code}
+
+
+def test_a_wide_tuple_is_sought_in_a_narrow_set():
+    text = """var n: 0..2**20 = 1
+    var seen: set<(bool, 1..3)> = {(true, 1), (true, 2), (true, 3)}
+    action count_up when (true, n) in seen { n += 1 }"""
+    assert len(explore_graph(system_of(text))) == 4
