@@ -234,3 +234,17 @@ def test_an_invariant_with_a_short_period_does_not_divide_a_wait(load_text):
     invariant p { A.now mod 10 != 7 or A.now < 80000000 }"""
     (result,) = run(load_text(text)).results
     assert (count_ticks(result.trace), result.steps) == (80_000_007, 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("faults", "verdict"), [("", "holds"), ("lose at most 1", "violated")])
+def test_the_race_goes_on_in_the_check_of_the_last_states(load_text, faults, verdict):
+    text = f"""message Pay delay at most 60000
+    role Shop {{ timer patience: 0..3600000 = 3600000; var sent: bool
+      timeout pay when not sent {{ sent := true; send Pay to Bank }} }}
+    role Bank {{ var paid: bool; on Pay {{ paid := true }} }}
+    faults {{ {faults} }}
+    eventually arrives {{ Bank.paid }}"""
+    report = check(load_text(text), Options(threads=1, limits=Limits(states=20_000_000)))
+    assert words(report) == {"arrives": verdict}
+    assert not any(entry.too_large for entry in report.attempts)

@@ -62,11 +62,13 @@ def check_quiescence(
     probes = query.probes | query.temporal_probes
     aside = frozenset(n for n, number in enumerate(numbers) if number in probes)
     wanted = restated.union(n for n, number in enumerate(numbers) if number in attempt.properties)
+    # The attempt asks for C, which would keep the symbolic engine out of the race.
+    engine = query.config.engine if query.width else attempt.config.engine
     safety = replace(
         query,
         wanted=frozenset(wanted - {machine.error}),
         error=machine.error,
-        config=attempt.config,
+        config=replace(attempt.config, engine=engine),
         supervisors=(*query.supervisors, *attempt.supervisors),
         reductions=replace(query.reductions, after=0),
         stop_at_any=frozenset({machine.error}),
