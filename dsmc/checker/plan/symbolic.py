@@ -47,7 +47,8 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
     zones = (ZoneHunter(query), CoarseProver()) if may_cut and not query.supervisors else ()
     scheduler = Scheduler(query, (*tasks, *zones, boundaries, stalls))
     wanted = query.wanted | ({query.error} if temporal else set())
-    safety = replace(query, wanted=wanted, temporal=frozenset())
+    shorten = query.shorten and not query.has_delays  # fewer delay steps need not be fewer ticks
+    safety = replace(query, wanted=wanted, temporal=frozenset(), shorten=shorten)
     if query.may_reduce:
         found = yield from check_safety(safety, scheduler)
     else:
