@@ -372,6 +372,8 @@ def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
     Its runs count once they are lifted, so a property with a spurious run has no entry.
     """
     ledger = Ledger({claims.numbers[n]: e for n, e in _record_end(found, claims.switches).items()})
+    if found.precision is Precision.COARSE and not claims.stop_at <= ledger.proved:
+        return ledger.retract()  # after an alarm, a monitor no longer follows its observer
     return ledger.retract(ledger.proved - claims.proves)
 
 

@@ -114,7 +114,8 @@ class LogEntry(Frozen):
         s = self.statistics
         if s is None:
             return self.prepared
-        return f"stopped: {s.stopped}" if s.stopped else "complete" if s.complete else "all decided"
+        ended = self.prepared or "all decided"
+        return f"stopped: {s.stopped}" if s.stopped else "complete" if s.complete else ended
 
 
 _NO_START = Diagnostic(

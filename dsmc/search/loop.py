@@ -177,7 +177,8 @@ class _Loop(Control):
     def _report_batch(self, counts: Counts, note: str = "") -> None:
         """Show the watcher the counts after a batch of states."""
         if self._watch is not None:
-            hit = frozenset(self._space.list_hits())
+            is_real = self._space.precision is not Precision.COARSE
+            hit = frozenset(self._space.list_hits() if is_real else ())
             find_run = self._find_run_early if self._space.is_local else None
             fields = (*counts, self._seconds, note, hit, find_run)
             effort = self._space.measure_effort()

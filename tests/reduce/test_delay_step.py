@@ -64,6 +64,7 @@ GUARDS = {
     "recursion": "half(a) == 2",
     "narrowing": "shift(now) == 9",
     "members": "a in {2, 4}",
+    "no members": "shift(now) in {k for k in 0..5 if done}",
     "tuple": "(a, used) == (5, true) or (a, b) < (3, 1) and a > 2",
     "new option": "o == some(b + 1)",
     "least of all": "min(if k then a else 9 - a for k in bool) == 4",

@@ -12,12 +12,13 @@ from dsmc.checker.ledger import record_search
 from dsmc.checker.plan.schedule import Funding, Kind, Start
 from dsmc.engine.outcome import Precision
 from dsmc.reduce.delays.step import add_delays
+from dsmc.reduce.plan import Reductions
 from dsmc.search.handles.oracle import Oracle
 from tests.reduce.test_delay_step import TIMED_MODELS
 from tests.support.common import ROOT
 from tests.support.generator import load_text
 from tests.support.generator.shapes.stamps import write_stamps
-from tests.support.hunts import edit_share
+from tests.support.hunts import edit_share, run_at_once
 from tests.support.laws.law import AGREES
 from tests.support.laws.zones import compare_zones
 from tests.support.symbolic.compare import Mismatch, compare_handles
@@ -206,7 +207,7 @@ def check_with(kind, text, monkeypatch):
 def test_a_coarse_proof_ends_the_search(monkeypatch):
     report, results = check_with(Kind.COARSE, WIDE, monkeypatch)
     assert results["near"].verdict is Verdict.HOLDS
-    assert any("a coarse search gave the proofs" in note for note in report.notes)
+    assert any("those of a coarse search" in note for note in report.notes)
 
 
 @pytest.mark.parametrize("kind", [Kind.COARSE, Kind.FEW_ZONES])
@@ -226,3 +227,42 @@ def test_a_coarse_search_with_a_range_error_proves_nothing(monkeypatch):
         Kind.COARSE, f"{WIDE}action over when n == 9 {{ x += 1 }}\n", monkeypatch
     )
     assert results["near"].verdict is Verdict.UNKNOWN
+
+
+def test_a_coarse_proof_leaves_vacuity_to_the_exact_search(monkeypatch):
+    text = f"{WIDE}invariant idle {{ (n == 9 and x > 500 and y > 500) implies x > 400 }}\n"
+    assert check_with(Kind.COARSE, text, monkeypatch)[1]["idle"].vacuity
+    monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
+    report, _ = check_with(Kind.COARSE, text, monkeypatch)
+    assert any("may hold vacuously" in note for note in report.notes)
+
+
+def test_a_failed_audit_gives_a_warning_and_no_proof(monkeypatch):
+    plant(monkeypatch, *FAULTS["hull: one side is left out"][2:])
+    report, _ = check_with(Kind.COARSE, WIDE, monkeypatch)
+    assert "D825" in [warning.code for warning in report.warnings]
+    assert not any(entry.decided for entry in report.attempts if entry.reason == "coarse")
+
+
+ALARM = """history c: replicas<0..1, 0..1>
+role R {
+  var x: 0..100000 in 0..100000
+  var y: 0..100000 in 0..100000
+  var n: 0..60 = 0
+  timeout count_up when n < 59 and x <= y { n += 1 }
+  timeout diverge when n == 59 { c.show(0); c.show(1); n := 60 }
+  timeout add when n == 60 { c.apply(0) }
+  timeout drop when n == 60 { c.forget() }
+}
+guarantee strong_convergence(c)
+quiescent q { R.n < 60 or R.x + R.x + R.x != 77001 }
+"""
+
+
+@pytest.mark.slow
+def test_an_alarm_that_a_hunt_has_found_still_voids_coarse_proofs(monkeypatch):
+    monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
+    run_at_once(monkeypatch, Kind.BOUNDARIES)
+    edit_share(monkeypatch, Kind.COARSE, starts=(Start(states=20),), funding=Funding.EXTRA)
+    report = check(load_text(ALARM), Options(engine="symbolic", reductions=Reductions(after=0)))
+    assert {result.verdict for result in report.results} == {Verdict.VIOLATED}

@@ -139,6 +139,7 @@ class _Writer:
             "MOST_ROUNDS": t.MAX_DENSE,
             "USES_ZONES": uses_zones,
             "HAS_DELAYS": self._rewritten.delay is not None,
+            # The same, but a benchmark turns it off alone.
             "HAS_DEADLINES": self._rewritten.delay is not None,
             "FEW_QUOTIENTS": FEW_QUOTIENTS,
             "FLAG_WORDS": len(system.properties) // 64 + 1,

@@ -149,7 +149,7 @@ class Scheduler:
                     return True
         if self._is_needed(waiting):
             return False
-        long = self._hunted & (attempt.properties - hit)
+        long = (self._hunted | self._list_unsure_probes()) & (attempt.properties - hit)
         is_enough = query.stop_at_any & (self.ledger.with_run | self._transferred.with_run)
         if is_enough or not (long and attempt.traces and query.shorten):
             return True
@@ -158,6 +158,12 @@ class Scheduler:
     @property
     def _gained(self) -> Ledger:
         return self.ledger + self._proof.ledger
+
+    def _list_unsure_probes(self) -> frozenset[int]:
+        """Return the tests of vacuity that a coarse proof has left to the exact search."""
+        return (
+            self._query.probes - self._gained.decided if self._proof.ledger.proved else frozenset()
+        )
 
     def _is_needed(self, waiting: frozenset[int]) -> bool:
         """The plan cannot go on from transferred evidence, so that must also decide liveness."""
@@ -215,6 +221,8 @@ class Scheduler:
         stop = find_stop(self._query, needed - found.ledger.decided, self._gained)
         if stop is not None and (cause in _GIVEN_UP if stop else cause is not Cause.INTERRUPTED):
             found = found.with_stop(stop)
-        found, self._proof = totals.add_coarse_proof(found, self._proof), skip_search()
+        unsure = self._list_unsure_probes() & needed - found.ledger.decided
+        found = totals.add_coarse_proof(found, self._proof, may_be_vacuous=bool(unsure))
+        self._proof = skip_search()
         doubts, self._doubts = self._doubts, []
         return found.add(self.ledger.select(self.ledger.runs)).doubt(*doubts)

@@ -14,7 +14,8 @@ from dsmc.engine.stop import RESUMABLE
 from dsmc.reduce.interface import Reduced, describe, list_switches
 
 _BREADTH_FIRST = "depth-first search does not end on an unbounded channel: searched breadth-first"
-_COARSE = "a coarse search gave the proofs, so the states include some that may be unreachable"
+_VACUITY = "a property may hold vacuously: no run was found that exercises it; `--vacuity error` decides that"
+_COARSE = "the counts are those of a coarse search, and include states that may be unreachable"
 
 
 def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str] = ()) -> Outcome:
@@ -107,11 +108,14 @@ def add_reductions(found: Outcome, part: Reduced) -> Outcome:
     return replace(found, statistics=statistics)
 
 
-def add_coarse_proof(found: Outcome, coarse: Outcome) -> Outcome:
+def add_coarse_proof(found: Outcome, coarse: Outcome, *, may_be_vacuous: bool) -> Outcome:
     """Add the proofs that only a coarse search has. If they have ended the exact one, report its counts."""
     proofs = coarse.ledger.select(coarse.ledger.proved - found.ledger.decided)
-    if not proofs.entries or found.statistics.stopped:
-        return found.add(proofs)
+    if not proofs.entries:
+        return found
+    found = replace(found.add(proofs), notes=(*found.notes, *[_VACUITY] * may_be_vacuous))
+    if found.statistics.stopped:
+        return found
     s = coarse.statistics
     statistics = replace(
         found.statistics,
@@ -122,4 +126,4 @@ def add_coarse_proof(found: Outcome, coarse: Outcome) -> Outcome:
         engine=s.engine,
         complete=True,
     )
-    return replace(found.add(proofs), statistics=statistics, notes=(*found.notes, _COARSE))
+    return replace(found, statistics=statistics, notes=(*found.notes, _COARSE))

@@ -7,10 +7,11 @@ from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.plan.requests import Approximation, Attempt
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import Context
+from dsmc.checker.run.incidents import warn_of_proof
 from dsmc.checker.run.searching import Searcher
 from dsmc.checker.run.turns import ResumedSearch
 from dsmc.engine.outcome import Precision
-from dsmc.engine.stop import Cause
+from dsmc.engine.stop import Cause, Stop
 
 
 class Approximator:
@@ -25,22 +26,37 @@ class Approximator:
     def run(self, request: Approximation) -> Outcome:
         """Take a turn. Its outcome is abandoned if the search can be resumed."""
         exact, precision, runner = request.attempt, request.precision, self._context.runner
+        query = self._context.query
+        if precision is Precision.COARSE:  # a hit is no violation
+            query = replace(query, stop_at_any=frozenset())
         system = (exact.part or self._context.machine).system
-        if precision is Precision.COARSE and system.observers:
-            return skip_search()  # only a real run can show that an observer gives up
+        if (
+            system.observers
+        ):  # only a real run shows that one gives up, and their tokens fit no zone
+            return skip_search(Stop(Cause.UNSUPPORTED, detail="an observer"))
         if self._exact != (exact.part, exact.properties):
             self._exact = exact.part, exact.properties
-            while self._searches:
-                self._searches.popitem()[1][1].close()
+            self.close()
         if precision not in self._searches:
             config = replace(exact.config, precision=precision, most_similar=request.most_similar)
-            wanted = exact.properties - request.ignored
+            alarms = exact.part.number_claims(query.names).stop_at if exact.part else frozenset()
+            wanted = exact.properties - request.ignored | alarms
             first = Attempt(request.reason, wanted, config, part=exact.part)
             self._searches[precision] = first, ResumedSearch(runner)
         attempt, search = self._searches[precision]
         attempt = replace(attempt, supervisors=(Deadline(request.work),))
-        found = search.resume(attempt, Searcher(self._context).explore)
+        found = search.resume(attempt, Searcher(self._context._replace(query=query)).explore)
         if found.statistics.cause is not Cause.ABANDONED:
-            runner.log[-1] = replace(runner.log[-1], too_large=None)  # its size explains nothing
+            if runner.log[-1].statistics:  # its size explains no unknown result
+                runner.log[-1] = replace(
+                    runner.log[-1], too_large=None, prepared="ended without a proof"
+                )
             self._searches.pop(precision)[1].close()
+        if found.statistics.cause is Cause.FAILED_AUDIT:
+            runner.warnings[warn_of_proof(found.statistics.stopped)] = None
         return found
+
+    def close(self) -> None:
+        """Free the states of the unfinished searches."""
+        while self._searches:
+            self._searches.popitem()[1][1].close()

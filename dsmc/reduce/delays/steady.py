@@ -106,7 +106,8 @@ class Steadiness:
             ) and self.reads_time(one):
                 each = x.Local(own(f"member{len(x.free_names(e))}"), t.parts(among.type)[0])
                 binder = x.Binder(each.name, each.type, among, x.TRUE)
-                return self._keep_search((binder,), x.equal(one, each))
+                stays_defined = self._follow(one).condition  # also if there is no member
+                return conj(stays_defined, self._keep_search((binder,), x.equal(one, each)))
             case x.Fold():
                 return self._keep_fold(e)
             case x.Call(name) if self.reads_time(self._functions[name].body):

@@ -15,6 +15,9 @@ from dsmc.search.handles.space import HandleSpace
 from dsmc.search.native.binding.library import MAX_WORD
 from dsmc.search.space import BatchControl, Event
 
+#: With more work on answers from Python, if that is most of its work, it gains nothing on the exact search.
+_MOST_ANSWERS = 1.0
+
 
 @contextmanager
 def stop_if_declined() -> Iterator[None]:
@@ -39,4 +42,6 @@ class ApproximateSpace(HandleSpace):
     def advance(self, control: BatchControl) -> Event:
         """See `HandleSpace`."""
         with stop_if_declined():
+            if self._resolver.work > max(_MOST_ANSWERS, self.measure_effort().solving / 2):
+                raise UnsupportedError("arithmetic that no zone approximates")
             return super().advance(control)

@@ -89,7 +89,7 @@ static void poll_limits(worker *w, u64 done)
 }
 
 /* Give an entry a copy of a region, or with NULL none. */
-static void set_region(worker *w, entry *one, const box *region)
+static void keep_region(worker *w, entry *one, const box *region)
 {
 	box *copied = region ? allocate((1 + region->count) * sizeof(u64)) : NULL;
 	if (region && !copied)
@@ -105,7 +105,7 @@ static const box *get_region(worker *w, u64 number)
 	entry *one = get_entry(w->s, number);
 	if (!one->region) {
 		load_state(w, one->key);
-		set_region(w, one, w->s->m->subsumption->find_region(&w->c, w->state));
+		keep_region(w, one, w->s->m->subsumption->find_region(&w->c, w->state));
 	}
 	return one->region;
 }
@@ -121,7 +121,7 @@ static entry *unlink_entry(worker *w, u64 *link)
 {
 	entry *one = get_entry(w->s, *link);
 	*link = one->next;
-	set_region(w, one, NULL);
+	keep_region(w, one, NULL);
 	return one;
 }
 
@@ -134,7 +134,7 @@ static void unite_with_chain(worker *w, u64 *chain, entry *added, u64 first)
 		reset_room(w);
 		const box *united = s->m->subsumption->unite(&w->c, get_region(w, *link), added->region);
 		if (united) {
-			set_region(w, added, united);
+			keep_region(w, added, united);
 			added->is_united = 1;
 			if (w->c.precision == COARSE && *link >= first)
 				unlink_entry(w, link)->next = DROPPED;
@@ -166,7 +166,7 @@ static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 	search *s = w->s;
 	entry *added = get_entry(s, number);
 	if (is_needless(w, *chain, number)) {
-		set_region(w, added, NULL);
+		keep_region(w, added, NULL);
 		added->next = DROPPED;
 		return;
 	}

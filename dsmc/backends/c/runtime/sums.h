@@ -59,7 +59,7 @@ static int comes_first(ctx *c, const path *p, difference a, difference b)
 
 /* Give a sum more values: its `narrow` part may be any number of its range. Return false if there is no room.
  *
- * Equal sums share a node, so that `if a + b > x { x := a + b }` still raises `x`.
+ * Until a part is moved, equal sums share a node, so that `if a + b > x { x := a + b }` still raises `x`.
  */
 static int relax_sum(path *p, difference *wide, difference narrow)
 {
