@@ -24,6 +24,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
 from dsmc.ir.width import NARROW, has_wide_integer, list_wide_choices
+from dsmc.reduce.delays.step import measure_longest_wait
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 
 #: A search that stopped with fewer states did not suffer from state explosion.
@@ -116,7 +117,8 @@ def _advise(report: Report) -> Iterator[str]:
     if report.statistics.cause in (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY):
         yield "save memory with --store fingerprint"
     declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
-    if not all(isinstance(p, y.APART) for p in declared):
+    # Proofs and random runs take single ticks.
+    if not all(isinstance(p, y.APART) for p in declared) and measure_longest_wait(system) <= NARROW:
         if not (list_wide_choices(system) or any(a.reason == "invariant" for a in report.attempts)):
             yield f"try a proof without a search: dsmc prove {_format_job(report.job)}"
         yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"

@@ -49,24 +49,29 @@ static i64 multiply_terms(ctx *c, i64 operation, i64 a, i64 b)
 	return apply_operation(c, (u64)operation, a, b);
 }
 
-static u64 is_at_most(ctx *c, i64 a, i64 b);
-
-/* Divide by a positive number by forking on the quotient. Return false unless the zone leaves only a few. */
+/* Divide by a positive number by forking on the quotient. Return false if the zone leaves too many. A search
+ * with few zones tries only the first few. */
 static int divide_in_zone(ctx *c, i64 a, i64 b, i64 *whole, i64 *remainder)
 {
 	path *p = get_path(c);
 	if (p->condition)
 		return 0;
-	difference dividend = get_difference(p, a), divisor = get_difference(p, b);
+	difference rest = get_difference(p, a), divisor = get_difference(p, b);
 	if (!is_number(divisor) || divisor.offset <= 0)
 		return 0;
-	i64 least = quotient(find_lowest(&p->zone, dividend), divisor.offset);
-	i64 most = quotient(find_highest(&p->zone, dividend), divisor.offset);
-	if (most - least >= FEW_QUOTIENTS)
+	i64 least = quotient(find_lowest(&p->zone, rest), divisor.offset);
+	i64 count = quotient(find_highest(&p->zone, rest), divisor.offset) - least + 1;
+	if (!fits(rest.offset - least * divisor.offset) || !fits(rest.offset - (least + count) * divisor.offset))
 		return 0;
-	while (least < most && is_at_most(c, hold_integer(c, (least + 1) * divisor.offset), a))
-		least++;
-	*whole = hold_integer(c, least), *remainder = subtract_terms(c, a, hold_integer(c, least * divisor.offset));
+	if (c->precision == FEW_ZONES && count > FEW_QUOTIENTS)
+		count = FEW_QUOTIENTS, WORKSPACE(c)->resting = 0;
+	if (count > MOST_VALUES)
+		return 0;
+	i64 taken = least + fork_path(c, (u64)count);
+	rest.offset -= taken * divisor.offset;
+	restrict_zone(&p->zone, negate(rest));
+	restrict_zone(&p->zone, make_difference(rest.plus, rest.minus, rest.offset - divisor.offset + 1));
+	*whole = hold_integer(c, taken), *remainder = name_difference(c, p, simplify(&p->zone, rest));
 	return 1;
 }
 
