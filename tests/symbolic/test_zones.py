@@ -96,7 +96,7 @@ FAULTS = {
     ),
     "deadlines: a quotient is skipped": (
         *("a time of day", EXACT, "terms.h"),
-        *("divisor.offset) - least + 1;", "divisor.offset) > least ? 2 : 1;"),
+        *("fork_path(c, (u64)count)", "0"),
     ),
     "relaxation: a range is too short": (
         *("related sums", COARSE, "sums.h"),
