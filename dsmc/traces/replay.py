@@ -145,7 +145,7 @@ class _Teller:
         self, run: Run, steps: list[TracedStep] | None = None, claims: Sequence[Claim] = ()
     ) -> Trace:
         from dsmc.traces.explanation.relevance import find_decisive, find_relevant, mark_relevance
-        from dsmc.traces.wording.evaluations import add_arithmetic, add_outcomes
+        from dsmc.traces.wording.evaluations import add_evaluations
 
         steps = steps_of(self._machine, self._prop, run) if steps is None else steps
         states = [self._machine.decode(s) for s in run.states]
@@ -183,8 +183,7 @@ class _Teller:
             from dsmc.traces.wording.witness import find_witness
 
             trace = replace(trace, witness=find_witness(trace, self._system, self._prop, claims))
-        trace = add_outcomes(mark_relevance(trace, self._prop), self._prop)
-        return add_arithmetic(trace, self._prop)
+        return add_evaluations(mark_relevance(trace, self._prop), self._prop)
 
     def _record_execution(
         self, first: State, begun: tuple[Event, ...], steps: Sequence[TracedStep]

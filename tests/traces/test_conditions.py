@@ -160,13 +160,12 @@ def test_a_test_that_decides_only_an_unread_write_is_not_drawn():
     assert "not drawn: step" in drawn
 
 
-def test_a_recurring_decision_is_stated_where_it_is_last_taken():
+def test_a_guard_that_only_bounds_a_counter_is_drawn_at_a_marked_step():
     trace, drawn = read("""const LIMIT = 3
 role A { var n: 0..3 = 0; action add when n < LIMIT { n += 1 } }
 invariant p { A.n < 3 }""")
-    for text in (drawn, trace.render()):
-        assert text.count("`n < LIMIT`") == 1
-        assert "when `n < LIMIT`: 2 < 3" in text
+    assert [text.count("`n < LIMIT`") for text in (drawn, trace.render())] == [1, 3]
+    assert "when `n < LIMIT`: 2 < 3" in drawn
 
 
 def test_a_timer_that_a_guard_reads_has_a_bar():

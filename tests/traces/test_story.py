@@ -142,7 +142,7 @@ role B[2] {
   action other { skip }
 }
 invariant p { B.1.seen == {} }""")
-    code = "on Go(n) when seen == {} and (n == 0 or not CHECK) { seen += n; skip }"
+    code = "on Go(n) when seen == {} and (n == 0 or not CHECK)"
     assert f"code: {code}" in list_lines(trace)
     assert build_story(trace).notes[-1] == "constants: CHECK = false"
 

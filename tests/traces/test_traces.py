@@ -361,7 +361,8 @@ def test_what_was_chosen_in_the_beginning(traced: Traced) -> None:
     trace = traced(text + "invariant p { m[0] < 2 }\n", "p")
     assert [(c.name, c.was, c.now) for c in trace.steps[0].changes] == [("m[0]", "", "2")]
     assert "   0     start\n         m[0] = 2\n" in render(trace)
-    assert "m[0] = 2" in svg.render(trace)
+    assert "m = [0: 2, 1: 2]" in svg.render(trace)
+    assert "m[0] = 2" not in svg.render(trace)
 
 
 def test_both_sides_of_an_iff(traced: Traced) -> None:

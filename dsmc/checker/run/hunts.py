@@ -100,7 +100,8 @@ def minimise_runs(machine: PythonMachine, found: Outcome, notice: Callable[[str]
     for number, run in runs.items():
         if not is_witness(machine.system.properties[number]):
             with catch_stop(notice):
+                from dsmc.checker.run.magnitudes import lower_magnitudes
                 from dsmc.traces.minimal import minimal
 
-                runs[number] = minimal(machine, number, run).run
+                runs[number] = minimal(machine, number, lower_magnitudes(machine, number, run)).run
     return replace(found, ledger=found.ledger.with_runs(runs))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from math import inf
 from typing import NamedTuple, TypeGuard
 
 from dsmc.base.frozen import cache_on_node
@@ -26,14 +27,11 @@ from dsmc.traces.explanation.computations import (
     has_wide_operand,
 )
 from dsmc.traces.explanation.dataflow import Dataflow
-from dsmc.traces.explanation.slicing import list_accesses
-from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer
+from dsmc.traces.record.accesses import Access, Evaluation, Location
 from dsmc.traces.record.code import is_quotable, is_written
 from dsmc.traces.record.data import Change, Execution, Step, TraceData
-from dsmc.traces.record.failures import FailureTracer
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Name, Phrase, equate, join
-from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.terms import Shown
 
 _LOSSY = (Op.DIV, Op.MOD, Op.LEAST, Op.GREATEST)
@@ -59,24 +57,17 @@ class Arithmetic(NamedTuple):
     calculations: list[Calculation]
 
 
-def find_arithmetic(trace: TraceData, prop: y.Property) -> Iterator[tuple[Step, Arithmetic]]:
+def find_arithmetic(trace: TraceData, flow: Dataflow) -> Iterator[tuple[Step, Arithmetic]]:
     """Yield each step with its arithmetic, from the last one to the start."""
     run = trace.execution
-    if run is None:
-        return
+    assert run is not None
     has_failed = bool(run.steps and run.steps[-1].error)
     if not (has_failed or list_wide_choices(run.system) or _has_lossy_code(run.system)):
         return
-    accesses = [*(run.accesses or list_accesses(trace))]
-    accesses[0] = [*Tracer(run.system).list_initial(run.first_events, trace.states[0])]
-    if has_failed:
-        tracer, last = FailureTracer(run.system, run.steps[-1]), trace.length
-        failing = tracer.list_until_error(trace.states[last - 1], run.get_picked(last))
-        origin = run.steps[-1].action.origin
-        accesses[last] = [*name_receivers(run.system, origin, failing or ())] or accesses[last]
-    flow, recorder = Dataflow(trace, prop), Recorder(run.system)
+    recorder = Recorder(run.system)
     for step in reversed(trace.explained):
-        needed = flow.select(number := step.number, accesses[number])
+        number = step.number
+        needed = [a for a in flow.accesses[number] if a.distance < inf]
         picks = _list_picks(step, run, needed) if number else _list_initial_choices(step, needed)
         recorded = [*recorder.record(number, trace.states[number - 1] if number else {}, needed)]
         found = [one for _, whole in recorded for one in _search(whole, _find_name(whole))]

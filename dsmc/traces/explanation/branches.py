@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from itertools import groupby
+from math import inf
 from typing import NamedTuple, TypeAlias
 
 from dsmc.base.source import Source, Span
@@ -17,10 +18,11 @@ from dsmc.ir.ops import Op
 from dsmc.ir.system import Construct, Kind, Origin, Storage
 from dsmc.ir.types import Set
 from dsmc.traces.explanation.computations import Computation, Recorder
-from dsmc.traces.explanation.slicing import Test, find_test, list_accesses
+from dsmc.traces.explanation.dataflow import Dataflow
+from dsmc.traces.explanation.slicing import Test, find_test
 from dsmc.traces.record.accesses import Access
-from dsmc.traces.record.code import is_inside, is_quotable, is_written
-from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.code import is_inside, is_quotable, is_written, jumps
+from dsmc.traces.record.data import NEAR, Step, TraceData
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.timers import counts_down, list_ticking
 
@@ -82,10 +84,10 @@ def is_idle(step: Step) -> bool:
 
 class Outcomes:
     """Goes through a run once. `by_step` has the outcomes that decide something, each with the
-    synchronous receiver that evaluates it, if any. `last` has all that the last step computes.
+    synchronous receiver that evaluates it, if any. `computed` has all that each step computes.
     """
 
-    def __init__(self, trace: TraceData) -> None:
+    def __init__(self, trace: TraceData, flow: Dataflow) -> None:
         assert trace.execution is not None
         self._trace, self._run = trace, trace.execution
         system = self._run.system
@@ -95,18 +97,48 @@ class Outcomes:
         self._entered: set[object] = set()
         self.recorder = Recorder(system)
         self.by_step: dict[int, list[tuple[str, Outcome]]] = {}
-        self.last: list[tuple[Access, Computation]] = []
-        accesses = self._run.accesses or list_accesses(trace)
+        self.computed: dict[int, list[tuple[Access, Computation]]] = {}
         for step in trace.recorded[1:]:
             if step.is_routine:
                 self.recorder.forget()
             elif not counts_down(self._run.steps[(n := step.number) - 1]):
-                self.last = list(self.recorder.record(n, trace.states[n - 1], accesses[n]))
+                accesses = [] if step.error else flow.accesses[n]
+                self.computed[n] = list(self.recorder.record(n, trace.states[n - 1], accesses))
                 self.by_step[n] = [
                     (receiver, outcome)
-                    for receiver, own in groupby(self.last, lambda pair: pair[1].receiver)
+                    for receiver, own in groupby(self.computed[n], lambda pair: pair[1].receiver)
                     for outcome in self._select(step, own)
                 ]
+
+    def measure(self, outcome: Outcome) -> float:
+        """Return the distance of an outcome. A guard that merely lets its step run has none, and an
+        `if` that only matches values is farther than it would be otherwise.
+        """
+        match outcome:
+            case Guard(conditions, False):
+                parts = [one for one in conditions if not self._only_enables(one.expr)]
+            case Branch(_, True, tests, False) if all(map(_is_equality, tests)):
+                return tests[0].distance + NEAR
+            case Guard() | Branch() | ThreadTest():
+                parts = list(outcome.conditions)
+            case EmptyLoop(_, Computation() as one) | Subject(one):
+                parts = [one]
+            case _:
+                return 1
+        return min((one.distance for one in parts), default=inf)
+
+    def _only_enables(self, guard: x.Expr) -> bool:
+        """Does a guard only test a flag, a mode or the bound of a counter, and no timer?"""
+        match guard:
+            case (
+                x.Apply(Op.NOT, (e,))
+                | x.Apply(Op.EQ | Op.NE | Op.LT, (e, x.Lit()))
+                | x.Apply(Op.GT, (e, x.Lit(0)))
+            ):
+                return self._only_enables(e)
+            case x.Local() | x.Global() | x.Apply(Op.GET):
+                return self._timers.isdisjoint(variables_in([guard]))
+        return False
 
     def _get_origin(self, step: Step) -> Origin:
         return self._run.steps[step.number - 1].action.origin
@@ -133,8 +165,8 @@ class Outcomes:
                         found.append(merged)
                     else:
                         guards.append(part)
-        first = self._find_test(step, test, guards) if test else self._find_guard(step, guards)
-        return [one for one in (first if is_deciding else None, *found) if one]
+        first = [self._find_test(step, test, guards)] if test else self._list_guards(step, guards)
+        return [one for one in (*(first if is_deciding else ()), *found) if one]
 
     def _split(self, guard: Computation) -> list[Computation]:
         """Return the conditions that a guard joins, without the tests of a thread's position.
@@ -162,15 +194,17 @@ class Outcomes:
         self._entered = self._entered | {loop} if holds else self._entered - {loop}
         return outcome
 
-    def _find_guard(self, step: Step, guards: Sequence[Computation]) -> Guard | None:
-        """Return the parts of a step's guard that are not evident."""
+    def _list_guards(self, step: Step, guards: Sequence[Computation]) -> list[Guard]:
+        """Return the parts of a step's guard that are not evident. Those that only enable it come apart."""
         origin = self._get_origin(step)
         if origin.kind is Kind.FAULT:
-            return None
+            return []
         if step.thread and isinstance(find_statement(origin.span), Test):
-            return Guard(guards, is_test=True)
+            return [Guard(guards, is_test=True)]
         news = [one for one in guards if not self._is_evident(step, one, is_guard=True)]
-        return Guard(news, is_test=False)
+        plain = [one for one in news if self._only_enables(one.expr)]
+        others = [one for one in news if one not in plain]
+        return [Guard(plain, is_test=False), Guard(others, is_test=False)]
 
     def _find_timed_wait(self, step: Step, ticks: Computation) -> TimedWait | None:
         for arm in list_syntax(self._get_origin(step).span) if is_quotable(ticks.span) else ():
@@ -258,6 +292,10 @@ def _find_merged_if(guard: Computation) -> Branch | None:
     return Branch(syntax, condition.is_code_true, [condition], has_effect=True) if syntax else None
 
 
+def _is_equality(one: Computation) -> bool:
+    return isinstance(one.expr, x.Apply) and one.expr.op is Op.EQ
+
+
 def _is_other_case(condition: Computation) -> bool:
     """Does a condition in a chain of `else if` fail at its first comparison with a constant?"""
     first = next(iter(x.conjuncts(condition.expr)), condition.expr)
@@ -297,12 +335,6 @@ def find_skipped(syntax: ast.IfStatement, holds: bool) -> ast.Block | None:
     """Return the block that an `if` skips, unless it is empty or another `if`."""
     skipped = syntax.orelse if holds else syntax.then
     return skipped if isinstance(skipped, ast.Block) and skipped.items else None
-
-
-def jumps(block: ast.Block) -> bool:
-    """Does a block leave the code around it?"""
-    leaving = ast.ReturnStatement | ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
-    return any(isinstance(one, leaving) for one in block.items)
 
 
 def _find_if(condition: Span) -> ast.IfStatement | None:

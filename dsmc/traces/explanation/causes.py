@@ -14,6 +14,7 @@ from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.reversals import find_decision
 from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.explanation.turning_point import find_turning_point
+from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import AnyTrace
 from dsmc.traces.record.findings import Finding
 
@@ -31,7 +32,7 @@ def add_causes(
         return trace
     if not can_replay(trace, machine):
         return trace
-    replays = Replays(trace, machine, number)
+    replays, is_spent = Replays(trace, machine, number), False
     trace = replace(trace, is_about_end=replays.is_about_end)
     if replays.is_about_end:
         trace = _add(trace, find_turning_point(trace, machine, number, replays))
@@ -39,15 +40,23 @@ def add_causes(
         trace = replace(trace, chain=narrow_chain(suspected, replays))
         deliveries = find_missed(suspected, replays)
         unrelated = tuple(n for n in trace.unrelated if n not in deliveries.helpful)
-        trace = replace(trace, missed=deliveries.missed, unrelated=unrelated)
+        flying = (n for n in sorted(deliveries.helpful) if trace.message(n).ended is None)
+        awaited = tuple(n for n in flying if n not in deliveries.missed)
+        trace = replace(trace, missed=deliveries.missed, awaited=awaited, unrelated=unrelated)
         trace = _add(trace, *deliveries.findings)
+        if is_spent := replays.continuation.budget.is_spent:  # that must not hide a race
+            replays = Replays(trace, machine, number)
         trace = _add(trace, *find_culprits(trace, replays))
         trace = _add(trace, find_stall(trace, machine, replays))
+    is_spent |= replays.continuation.budget.is_spent
     trace = mark_interrupted(trace, replays)
     trace = mark_certain_causes(trace, machine, number, replays)
     if job and trace.length:
-        trace = _add(trace, find_decision(trace, job, prop))
-    return trace
+        try:
+            trace = _add(trace, find_decision(trace, job, prop))
+        except Spent:
+            is_spent = True
+    return replace(trace, has_untested_causes=is_spent)
 
 
 def _add(trace: AnyTrace, *findings: Finding | None) -> AnyTrace:

@@ -51,6 +51,8 @@ class _Point(NamedTuple):
     start: Values
     #: The node that evaluates it, unless that is the step's own.
     receiver: str
+    #: The distance of the evaluation from the violation.
+    distance: float
     #: The elements for which the enclosing quantifiers evaluate the expression.
     elements: tuple[Argument, ...] = ()
     #: The number of enclosing calls.
@@ -90,7 +92,7 @@ class Computation:
     def __init__(self, expr: x.Expr, point: _Point, used_in: Values) -> None:
         self.expr, self._point, self._used_in = expr, point, used_in
         self.span, self.step, self.elements = expr.span, point.step, point.elements
-        self.receiver = point.receiver
+        self.receiver, self.distance = point.receiver, point.distance
 
     @cached_property
     def value(self) -> Shown | None:
@@ -225,6 +227,18 @@ class Computation:
             return self.select(x.number(syntax.value))
         parts = (part for part in x.walk(self.expr) if part.span == syntax.span)
         return next((self.select(part).strip_conversion() for part in parts), None)
+
+    def list_compared_tuples(self) -> list[Shown]:
+        """Return the sides of a comparison of two written tuples, which lowering has taken apart."""
+        sides, syntax = [], self.syntax
+        for side in (syntax.left, syntax.right) if isinstance(syntax, ast.Binary) else ():
+            items = side.items if isinstance(side, ast.TupleValue) else ()
+            parts = [part.value for part in map(self._find_operand, items) if part and part.value]
+            if not items or len(parts) < len(items):
+                return []
+            of = t.Tuple(tuple(part.type for part in parts))
+            sides.append(Shown(of, (0, *(part.value for part in parts))))
+        return sides
 
     def list_reasons(self) -> tuple[AnyReason, ...]:
         """Return the parts of a condition that its value rests on."""
@@ -433,7 +447,7 @@ class Recorder:
             if at is None:
                 continue
             world = make_step_world(self._functions, at.state)
-            point = _Point(step, world, at.names, definitions, start, at.receiver)
+            point = _Point(step, world, at.names, definitions, start, at.receiver, access.distance)
             one = Computation(at.expr, point, at.state)
             if target and not target.variable:
                 bound[target] = one

@@ -82,7 +82,7 @@ class Footprints:
         """An update such as `x += 1` is only a write."""
         found: set[Location] = set()
         replaced: list[Location] = []
-        for sources, target, replaces, _ in self._accesses[number]:
+        for sources, target, replaces, *_ in self._accesses[number]:
             for one in filter(self._is_visible, sources):
                 if one != target and not any(other.contains(one) for other in replaced):
                     found.add(one)
@@ -94,7 +94,7 @@ class Footprints:
         """The changes that bear on the property come first, and writes of an equal value last."""
         changes = sorted(step.changes, key=step.incidental.__contains__)
         found = [locate(one.place) for one in changes if one.place]
-        for _, target, replaces, _ in self._accesses[step.number]:
+        for _, target, replaces, *_ in self._accesses[step.number]:
             if target and replaces and not any(map(target.overlaps, found)):
                 found.append(target)
         return list(filter(self._is_visible, found))

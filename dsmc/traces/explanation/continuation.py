@@ -56,6 +56,7 @@ class Continuation:
         """Count some transitions against the budget."""
         self._transitions += transitions
         if self._transitions > _TRANSITIONS:
+            self.budget.is_spent = True
             raise Spent
 
     def reaches_goal(self, state: State) -> bool:

@@ -15,8 +15,9 @@ from dsmc.traces.record.findings import Missed
 class Deliveries(NamedTuple):
     """What the undelivered messages of a run would change, by their numbers.
 
-    Each `helpful` one would avert the violation. Those in `findings` are singled out, and `missed` adds
-    those that would avert it without the partition or crash that is in their way.
+    Each `helpful` one would avert the violation, perhaps by disabling later steps. Those in `findings`
+    are singled out, and `missed` adds those that would avert it without the partition or crash that is
+    in their way.
     """
 
     findings: list[Missed]
@@ -43,7 +44,7 @@ def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
     undelivered = [m for m in trace.messages if m.fate != "received" and m.ended != m.sent]
     suspects = list(map(trace.message, dict.fromkeys(trace.missed)))
     cures: dict[Message, Missed] = {}
-    broadcasts, blocked = set(), []
+    broadcasts, blocked, derailing = set(), [], dict[Message, Outcome]()
     with suppress(Spent):
         for m in suspects or undelivered:
             for outcome in _list_deliveries(trace, replays, m):
@@ -51,6 +52,8 @@ def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
                 alternative = replays.finish(outcome) if is_cure or replays.is_about_end else None
                 if alternative or not replays.is_about_end:
                     broadcasts.add((m.source, m.sent, m.text))
+                if outcome.is_harmless and not is_cure and m.ended is None:
+                    derailing.setdefault(m, outcome)
                 if is_cure and alternative:
                     cures[m] = Missed(m.number, outcome.start, alternative)
                     break
@@ -60,7 +63,13 @@ def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
         one for m, one in cures.items() if suspects or len(broadcasts) == 1 or m.fate == "lost"
     ]
     missed = (*(one.message for one in found), *blocked)
-    return Deliveries(found, missed, {m.number for m in cures})
+    helpful = {m.number for m in cures}
+    with suppress(Spent):  # in a run that most messages would derail, none stands out
+        if len(broadcasts) == 1 and not cures:
+            rivals = {(m.receiver, m.kind) for m in trace.messages if m.fate == "received"}
+            own = (m for m in derailing if (m.receiver, m.kind) not in rivals)
+            helpful.update(m.number for m in own if replays.finish(derailing[m]))
+    return Deliveries(found, missed, helpful)
 
 
 def _list_deliveries(trace: TraceData, replays: Replays, m: Message) -> Iterator[Outcome]:

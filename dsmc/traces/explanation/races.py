@@ -76,15 +76,30 @@ class _Search:
     def find_first(self) -> Race | None:
         """Most exchanges merely derail a run. One counts if all other steps still follow, or else if
         the late step was enabled all along since before the early one. The longest wait is preferred.
+        Last comes a check that is stale by the time of its write.
         """
-        overdue = []
+        overdue, checks = [], []
         for pair in sorted(self._pairs, key=_rank):
             if swap := self._swap(pair):
                 if not swap.outcome.skipped and (race := self._confirm(swap)):
                     return race
                 if swap.outcome.skipped and pair.is_overdue and not has_faults(self._trace):
                     overdue.append(swap)
-        return next(filter(None, map(self._confirm, overdue)), None)
+                elif swap.outcome.skipped and self._is_check_then_write(swap):
+                    checks.append(swap)
+        checks.sort(key=lambda swap: swap.pair.late.number)
+        return next(filter(None, map(self._confirm, [*overdue, *checks])), None)
+
+    def _is_check_then_write(self, swap: _Swap) -> bool:
+        """Does the early read lead to a write, by its thread or to that variable, which is then skipped?"""
+        early, variable = swap.pair.early, swap.conflict.location.variable
+        if not swap.conflict.early_reads or (has_faults(self._trace) and not early.thread):
+            return False
+        for n in (n for n in swap.outcome.skipped if n > swap.pair.late.number):
+            writes = any(early.thread or one.variable == variable for one in self._prints.writes[n])
+            if writes and early.number in self._list_leading(n, early.number):
+                return True
+        return False
 
     def find_stale_read(self, effect: Race) -> Race:
         """Return the earliest stale read that leads to a race, or that the race writes back; or else
@@ -166,6 +181,9 @@ class _Search:
         assert trace.execution is not None
         if trace.execution.steps[moved[0] - 1].key == trace.execution.steps[start - 1].key:
             return None
+        reads = all(c.early_reads for c in self._prints.list_conflicts(start, pair.late.number))
+        if reads and moved[1:] and not (pair.early.thread or pair.early.sent):
+            return None  # it acts at once on what it reads, before the late step is even on its way
         rest = (n for n in range(start, trace.length + 1) if n not in moved)
         outcome = replays.run(start, moved, rest)
         if outcome is None or not outcome.is_harmless:

@@ -35,7 +35,6 @@ from dsmc.traces.explanation.replays import (
     list_routes,
 )
 from dsmc.traces.explanation.slicing import list_conditions
-from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.accesses import Location, Tracer
 from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.data import TraceData
@@ -91,7 +90,8 @@ class _Reversals(Replays):
         self._actions = defaultdict[Hashable, list[y.Action]](list)
         for action in machine.system.actions:
             self._actions[identify_code(action)].append(action)
-        same = set(machine.system.variables) & set(trace.execution.system.variables)
+        own = {(v.name, v.type) for v in trace.execution.system.variables}
+        same = [v for v in machine.system.variables if (v.name, v.type) in own]
         self._shared = [v.name for v in same if v.purpose is not y.Purpose.COUNTER]
         #: The decisions that each step may make. One more step stands for the end of the run.
         self._met: list[set[int]] = [set()]
@@ -224,7 +224,10 @@ def _get_instrumented(_: y.System) -> dict[tuple[str, ...], _Instrumented]:
 
 
 def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | StaleWrite | None:
-    """Return the step in which constants decide wrongly or, if no cause is known, a stale write."""
+    """Return the step in which constants decide wrongly or, if no cause is known, a stale write.
+
+    Raises `Spent`.
+    """
     assert trace.execution is not None
     checked = trace.execution.system.properties
     names = tuple(one.name for one in checked if one == prop or not isinstance(one, y.NoError))
@@ -240,7 +243,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | St
     seeks_write = not has_cause and trace.length > _STALE
     if not switches and not seeks_write:
         return None
-    with suppress(Spent, Mistakes, RangeError):
+    with suppress(Mistakes, RangeError):
         machine = _Machine(
             rebuild_machine(trace.execution).for_system(known[names].system), decisions
         )

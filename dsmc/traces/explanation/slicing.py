@@ -176,7 +176,7 @@ class Slice:
         because a value that is overwritten before it is read may be a lost write.
         """
         read: set[Location] = set()
-        for sources, target, replaces, _ in reversed(accesses):
+        for sources, target, replaces, *_ in reversed(accesses):
             if target is None or self._is_needed(target):
                 used.update(filter(None, [target]))
                 if target is not None and replaces:

@@ -39,6 +39,8 @@ class Budget:
     def __init__(self, system: System, effort: int = 1, *, is_sampled: bool = False) -> None:
         self._steps, self._followed, self._looked = (effort * n for n in (STEPS, FOLLOWED, LOOKED))
         self._ticks = effort * TICKS
+        #: Whether it has raised `Spent`.
+        self.is_spent = False
         self._last_work = measure_work() + effort * SOLVING if is_sampled else math.inf
         self._widths = {a.name: choices(staged(a, system).action) for a in system.actions}
         if is_sampled:
@@ -68,7 +70,7 @@ class Budget:
 
     def _check(self) -> None:
         poll()
-        if min(self._steps, self._followed, self._looked, self._ticks) < 0:
-            raise Spent
-        if measure_work() > self._last_work:
+        left = min(self._steps, self._followed, self._looked, self._ticks)
+        if left < 0 or measure_work() > self._last_work:
+            self.is_spent = True
             raise Spent

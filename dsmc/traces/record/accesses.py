@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
+from math import inf
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import Event, TracedStep
@@ -71,6 +72,8 @@ class Access(NamedTuple):
     target: Location | None = None
     replaces: bool = False
     evaluation: Evaluation | None = None
+    #: How indirectly the violation depends on it, once `Dataflow` has measured that.
+    distance: float = inf
 
 
 class Path(NamedTuple):

@@ -147,6 +147,12 @@ def replace_spans(text: str, replacements: Mapping[Span, Part]) -> Phrase:
     return Phrase(*parts)
 
 
+def jumps(block: ast.Block) -> bool:
+    """Does a block leave the code around it?"""
+    leaving = ast.ReturnStatement | ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
+    return any(isinstance(one, leaving) for one in block.items)
+
+
 def is_inside(part: Span, whole: Span) -> bool:
     """Does one span lie within another?"""
     return part.source is whole.source and whole.start <= part.start and part.end <= whole.end

@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 CITED, CULPRIT = "cited", "culprit"
 #: The emphasis of a change that the property reads, and of one that the headline cites.
 STATE, WITNESS = "state", "witness"
+#: Distances from a violation (see `dataflow`). A diagram shows all that is `NEAR`. Code that is in the
+#: slice, although no dependence leads to it, is `UNRELATED`.
+NEAR, UNRELATED = 2, 1000
 
 
 class Lane(Frozen):
@@ -274,6 +277,11 @@ class Step(Frozen):
     leap: int = 0
     #: Whether it only repeats other steps of a long run, and so is not explained (see `routine`).
     is_routine: bool = False
+    #: Its statements that compute or pass on a value which the violation depends on, with their values.
+    sources: tuple[str, ...] = ()
+    #: Its distance from the violation, and that of each of its `branches` and `sources`.
+    distance: float = 0
+    distances: tuple[tuple[str, float], ...] = ()
 
     @property
     def plain_title(self) -> str:
@@ -416,6 +424,10 @@ class TraceData(Frozen):
     findings: tuple[Finding, ...] = ()
     #: Whether the property is about how runs end, so that a replay had to finish their work.
     is_about_end: bool = False
+    #: The messages in flight whose delivery could have avoided the violation, but that are not `missed`.
+    awaited: tuple[int, ...] = ()
+    #: Whether the tests of causes used up their budget.
+    has_untested_causes: bool = False
 
     @property
     def stays(self) -> bool:

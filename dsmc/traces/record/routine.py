@@ -29,7 +29,7 @@ def find_routine(
         return set()
     numbers, first, last = list(steps), dict[Hashable, int](), dict[Hashable, int]()
     for place, n in enumerate(polled(numbers[:-1])):
-        kind = loop is not None and n > loop, _classify(steps[n], states[n - 1], states[n])
+        kind = loop is not None and n > loop, classify_step(steps[n], states[n - 1], states[n])
         first.setdefault(kind, place)
         last[kind] = place
     events = sorted({*first.values(), *last.values(), len(numbers) - 1})
@@ -37,7 +37,7 @@ def find_routine(
     return {numbers[place] for gap in gaps if len(gap) > _CONTEXT for place in gap}
 
 
-def _classify(step: TracedStep, before: Values, after: Values) -> Hashable:
+def classify_step(step: TracedStep, before: Values, after: Values) -> Hashable:
     """Return the kind of a step: its code, node and events, and which variables it raises or lowers."""
     names = () if is_tick(step) else before
     moves = [(name, before[name] < after[name]) for name in names if before[name] != after[name]]

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.story.captions import find_marked
 from dsmc.traces.story.decisions import add_arithmetic_lines, choose_decisions
 from dsmc.traces.story.repetitions import (
     Repetition,
@@ -75,10 +74,10 @@ def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     """Return the lines of some of a trace's steps."""
     lines: list[str] = []
     lanes = ThreadLanes(trace, trace.steps)
-    decisions = choose_decisions(trace, find_marked(trace))
+    decisions = choose_decisions(trace, range(len(trace.steps)))
     width = max((len(track.name) for track in lanes.tracks), default=0)
     for step in steps:
-        stated = decisions.get(step.number, []) if step.branches else []
+        stated = decisions.get(step.number, []) if step.distances else []
         lines += _step(trace, step, lanes.name_actor(step), width, stated)
         if step.number == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")

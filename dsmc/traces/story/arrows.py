@@ -32,7 +32,7 @@ def list_arrows(
             messages[joined[0].number] = _join_calls(joined)
             hidden.update(m.number for m in joined[1:])
     drawn = [m for m in messages if m.number not in hidden]
-    waiting = {*trace.missed, *texts.held}
+    waiting = {*trace.missed, *trace.awaited, *texts.held}
     forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
     return tuple(
         Arrow(

@@ -10,10 +10,11 @@ from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
 from dsmc.traces.record.data import Step, Tag, TraceData
-from dsmc.traces.record.phrases import Phrase, StepRef, join, select
+from dsmc.traces.record.phrases import StepRef, fill, join, select
 from dsmc.traces.record.timers import Ending
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
+from dsmc.traces.story.decisions import find_bystanders, find_last_tests
 from dsmc.traces.story.excerpts import describe_constants, list_mentions
 from dsmc.traces.story.folding import describe_folded_rounds, describe_row, fold_steps
 from dsmc.traces.story.model import (
@@ -28,7 +29,7 @@ from dsmc.traces.story.model import (
     Story,
     Timer,
 )
-from dsmc.traces.story.repetitions import Repetition, find_repetitions
+from dsmc.traces.story.repetitions import Repetition, find_repetitions, list_referenced
 from dsmc.traces.story.rounds import Series, describe_series, find_series
 from dsmc.traces.story.state_tags import list_state_tags
 from dsmc.traces.story.texts import DiagramTexts, Texts
@@ -54,18 +55,23 @@ def build_story(trace: TraceData) -> Story:
     trace = add_index_lanes(replace(trace, needs=needs))
     texts = DiagramTexts(trace, captions.find_marked(trace))
     hidden = captions.find_hidden(trace) - texts.held.keys()
-    rows = _write_rows(trace, texts, hidden)
+    texts.bystanders = find_bystanders(trace, {*list_referenced(trace), *texts.held.values()})
+    aside = {m.number for m in trace.messages if {m.sent, m.ended} & texts.bystanders}
+    rows = _write_rows(trace, texts, hidden | aside)
     drawn = [step for row in rows.steps for step in row]
     idle_steps = [step for one in rows.series for step in one.steps]
     idle_messages = {n for step in idle_steps for n in step.sent}
-    undrawn = hidden | idle_messages | set(_list_folded_messages(trace, rows.repetitions))
+    undrawn = hidden | aside | idle_messages | set(_list_folded_messages(trace, rows.repetitions))
     story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, undrawn)
     lines = (words.title(trace), *trace.reasons, *(c.text for row in rows.lines for c in row))
     shown = {step.number for step in (*drawn, *idle_steps)} | {*texts.axis.ticks, *texts.repeated}
     notes = captions.describe_omitted(trace, shown, hidden)
     notes += describe_constants(trace, lines)
-    if idle := _find_idle(story, (*lines, *story.reasons)):
-        notes = (Phrase("not drawn (idle): ", join(", ", map(story.name_lane, idle))), *notes)
+    idle = _find_idle(story, (*lines, *story.reasons))
+    busy = {trace.steps[number].lane for number in texts.bystanders}
+    for label, is_busy in (("bystanders", True), ("idle", False)):
+        if names := [story.name_lane(n) for n in idle if (n in busy) == is_busy]:
+            notes = (fill("not drawn ({}): {}", label, join(", ", names)), *notes)
     captioned = words.list_captioned(trace)
     return replace(
         story,
@@ -140,9 +146,12 @@ def _write_rows(trace: TraceData, texts: Texts, hidden: Collection[int]) -> _Row
     others += [trace.witness.context] if trace.witness else []
     kept = captions.find_marked(trace) | {tag.step or 0 for tag in trace.tags}
     calculating = {step.number for step in trace.steps if step.picks or step.calculations}
+    unfolded = calculating | texts.bystanders | find_last_tests(trace)
+    resets = (one for one in texts.countdowns if trace.loop and one.ending is not Ending.EXPIRED)
+    kept |= {one.begun for one in resets if one.begun <= (trace.loop or 0) < (one.ended or 0)}
     named: set[int] = set()
     while True:
-        series = find_series(trace, texts.countdowns, kept | named | calculating)
+        series = find_series(trace, texts.countdowns, kept | named | unfolded)
         idle = {one.steps[-1].number: describe_series(trace, texts, one) for one in series}
         timed = {step.number for one in series for step in one.steps}
         repetitions = find_repetitions(trace, {*kept, *named, *timed, *texts.held.values()})

@@ -41,7 +41,6 @@ from dsmc.traces.wording.words import is_relevant
 DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
 COLUMNS = 76  # longer text is wrapped
 _SOON = 8  # an arrow across more steps is hard to follow back
-_FEW = 4  # so many messages without an arrow are still named where they are sent
 _FATES = {"received": "delivered", "lost": "lost", "dropped": "dropped", "in flight": "undelivered"}
 
 
@@ -68,7 +67,7 @@ def find_folded(trace: TraceData, texts: Texts) -> list[int]:
         is_tick = step.number in texts.axis.ticks
         if step.number < (trace.length if is_tick else end) and (is_tick or step.silent):
             folded.append(step.number)
-    return folded
+    return [*folded, *texts.bystanders]
 
 
 def find_hidden(trace: TraceData) -> set[int]:
@@ -96,6 +95,10 @@ def list_changes(texts: Texts, step: Step) -> list[Change]:
     changes = (
         one for one in step.changes if shows_all or one in step.picks or one not in step.incidental
     )
+    if not (texts.keeps_all or step.thread):  # an unchanged value matters if it may lose an update
+        sourced = set().union(*map(list_mentions, step.sources))
+        unchanged = (c for c in step.changes if c.was == c.now and c not in step.cited)
+        barred += [c for c in unchanged if c.place and c.place.name not in sourced]
     return [one for one in dict.fromkeys(changes) if one not in barred]
 
 
@@ -125,7 +128,8 @@ def describe_step(
         yield Caption(Phrase("code: ", code), CODE)
     decisions = texts.decisions.get(step.number, ())
     lines = add_arithmetic_lines(step, decisions)
-    yield from (Caption(text, DETAIL) for text in lines if text != texts.write_title(step))
+    for text in (line for line in lines if line != texts.write_title(step)):
+        yield Caption(text, CODE if text in step.sources else DETAIL)
     for original in (one.number for one in _find_repeated(trace, texts, step)):
         if original not in texts.repeated:
             yield Caption(Phrase("again, as in ", StepRef(original)), Style(PURPLE, bold=True))
@@ -145,19 +149,15 @@ def describe_step(
             origin = _name_origin(trace, texts, step, read)
             if origin or not any(_states(text, read) for text in decisions):
                 yield Caption(Phrase("reads ", value, origin), DETAIL)
+    changes = [c for c in list_changes(texts, step) if c not in tagged]
     for change in sorted(
-        (
-            c
-            for c in list_changes(texts, step)
-            if c not in tagged and _is_shown(trace, texts, step, c)
-        ),
+        (c for c in changes if c.was or c.place or select(c.name, Quorum) or c in step.picks),
         key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
     ):
         text = words.brief(trace, change, step.lane)
         if not is_relevant(trace, change):
             yield Caption(text, Style(GREY, italic=True) if change.ghost else DETAIL)
-        # The initial state already lists whole variables.
-        elif step.number or (change.place and change.place.keys):
+        elif step.number:  # the initial state has listed it already
             yield Caption(text, Style(BROWN, step.number == trace.decisive, change.ghost))
     yield from (
         Caption(Phrase("recovers ", equate(one.name, one.now)), DETAIL) for one in step.recovered
@@ -269,21 +269,6 @@ def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
     return title
 
 
-def _is_shown(trace: TraceData, texts: Texts, step: Step, change: Change) -> bool:
-    """The value of a local name is shown only if it is a wide choice that matters, or if the last step uses
-    the name and has no other effect.
-    """
-    if change.was or not step.number or select(change.name, Quorum) or change in step.picks:
-        return True
-    last = trace.steps[-1]
-    is_plain = not (step.branches or last.changes or last.sent or last.operations or last.said)
-    return (
-        is_plain
-        and last.lane == step.lane
-        and change.name in list_mentions(texts.write_title(last))
-    )
-
-
 def describe_state(trace: TraceData, *, final: bool) -> Iterator[Caption]:
     """The variables that the property reads, node by node; `Role.*` if all nodes of a role agree."""
     values: dict[int, list[str]] = {}
@@ -312,12 +297,14 @@ def describe_traffic(
         return m.sender, m.label, (m.number,) if m.ended == step.number else ()
 
     omitted = {*hidden, *texts.held, *_list_operations(trace, step)}
+    every = [texts.messages[n] for n in step.sent if trace.message(n).copy_of is None]
     sent = [texts.messages[n] for n in step.sent if n not in omitted]
     shown = [m for m in sent if m.forger is None and (m.copy_of is None or m.ended == step.number)]
     is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
     is_plain &= not words.is_faulty(trace, step)
     for (sender, label, ending), messages in groupby(shown, identify):
-        ends = [(words.who(trace, m.receiver), _name_fate(trace, m)) for m in messages]
+        copies = [m for m in every if identify(m) == (sender, label, ending)] or list(messages)
+        ends = [(words.who(trace, m.receiver), _name_fate(trace, m)) for m in copies]
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         if ending or not (is_plain or text in map(texts.relabel, step.stated)):
             if len({fate for _, fate in ends}) > 1:
@@ -326,11 +313,6 @@ def describe_traffic(
             elif ends[0][1] != _FATES["received"]:
                 text = fill("{} ({}{})", text, "all " if len(ends) > 1 else "", ends[0][1])
             yield Caption(text, DETAIL, ending)
-    is_named = len(hidden) <= _FEW and step.number not in find_marked(trace)
-    for m in (texts.messages[n] for n in step.sent if is_named):
-        if m.number in hidden and _name_fate(trace, m) == _FATES["in flight"]:
-            to = words.who(trace, m.receiver)
-            yield Caption(fill("its {} to {} stays in flight", m.kind, to), Style(GREY))
     for m in (texts.messages[n] for n, since in texts.held.items() if since == step.number):
         origin = "" if m.source == step.lane else fill(" from {}", words.who(trace, m.source))
         route = fill("{}{} to {}", m.label, origin, words.who(trace, m.receiver))
@@ -346,16 +328,16 @@ def _name_fate(trace: TraceData, m: Message) -> str:
 
 
 def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:
-    """The missed messages that are still in flight."""
+    """The messages in flight that could have avoided the violation. The missed ones stand out."""
     cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
-    for m in (texts.messages[n] for n in dict.fromkeys(trace.missed)):
+    for m in (texts.messages[n] for n in dict.fromkeys((*trace.missed, *trace.awaited))):
         if m.ended is None:
             fate = "cut off" if (m.source, m.receiver) in cut else "still in flight"
             moved = lanes.move_message(m)
             route = lanes.tracks[moved.source].name, lanes.tracks[moved.receiver].name
             yield Caption(
                 fill("{} from {} to {} is {}", m.label, *route, fate),
-                Style(RED, bold=True),
+                Style(RED, bold=True) if m.number in trace.missed else DETAIL,
                 (m.number,),
             )
 

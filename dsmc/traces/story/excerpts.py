@@ -1,4 +1,4 @@
-"""Quotes the code of the steps at which a run goes wrong, and the constants that a picture mentions."""
+"""Quotes the guards of the steps at which a run goes wrong, and the constants that a picture mentions."""
 
 from __future__ import annotations
 
@@ -6,14 +6,11 @@ import re
 from collections.abc import Collection
 
 from dsmc.base.frozen import Node
-from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.spans import find_statement, list_syntax
+from dsmc.frontend.syntax.spans import find_head, find_statement, list_syntax
 from dsmc.ir.names import split_qualified
-from dsmc.ir.system import Kind
-from dsmc.traces.record.code import list_names, write_span
-from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.findings import Missed
+from dsmc.traces.record.code import is_inside, is_written, list_names, write_span
+from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.phrases import (
     Arguments,
     Code,
@@ -24,45 +21,25 @@ from dsmc.traces.record.phrases import (
     join,
     list_parts,
     list_terms,
+    select,
 )
-
-#: A picture quotes at most so many pieces of code, each of at most so many characters.
-_MOST, _LONGEST = 3, 330
 
 
 def choose_excerpts(trace: TraceData, marked: Collection[int]) -> dict[int, str]:
-    """Return the code of the marked steps, and of those that act without a missed message. Each piece
-    occurs once. If a faulty decision is known, quote only its step.
-    """
-    if trace.verdict != "violated":
-        return {}
-    decided = {one.step for one in trace.culprits if one.decision}
-    hasty = {one.before for one in trace.findings if isinstance(one, Missed)}
+    """Return the head of each marked step whose guard is not stated, to show what it fails to test."""
     found: dict[str, int] = {}
-    for step in (trace.steps[n] for n in sorted(decided or {*marked, *hasty}, reverse=True) if n):
-        if len(found) < _MOST and (code := _quote(trace, step)):
-            found.setdefault(code, step.number)
+    run = trace.execution
+    for n in sorted(filter(None, marked)) if run and trace.verdict == "violated" else ():
+        assert run is not None
+        span = run.steps[n - 1].action.origin.span
+        syntax = (
+            find_statement(span) if is_written(span) and not trace.steps[n].operations else None
+        )
+        quoted = (code.span for line in trace.steps[n].branches for code in select(line, Code))
+        guard = getattr(syntax, "when", None)
+        if syntax and guard and not any(is_inside(one, guard.span) for one in quoted):
+            found[write_span(find_head(syntax.span))] = n
     return {number: code for code, number in found.items()}
-
-
-def _quote(trace: TraceData, step: Step) -> str:
-    """Return a handler, action or summarised block on one line, unless it is long or a component's."""
-    if trace.execution is None or step.operations:
-        return ""
-    origin = trace.execution.steps[step.number - 1].action.origin
-    span, is_declared = origin.span, origin.kind not in (Kind.STEP, Kind.FAULT, Kind.RECOVERY)
-    is_imported = any(split_qualified(name)[0] for name in (origin.text, origin.receives))
-    if is_prelude(span.source):
-        return ""
-    if step.is_summary:
-        code = write_span(span)
-    elif (
-        is_declared and step.thread is None and not is_imported and (syntax := find_statement(span))
-    ):
-        code = write_span(syntax.span)
-    else:
-        return ""
-    return code if len(code) <= _LONGEST else ""
 
 
 def list_mentions(text: str) -> set[str]:

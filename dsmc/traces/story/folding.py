@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
+from dsmc.traces.record.timers import list_ticking
 from dsmc.traces.story import captions
 from dsmc.traces.story.captions import COLUMNS
 from dsmc.traces.story.model import Caption
@@ -93,7 +94,7 @@ def describe_row(
     """
 
     def adapt(found: Iterable[Caption]) -> list[Caption]:
-        return [c if c.style == captions.CODE else replace(c, text=shorten(c.text)) for c in found]
+        return [replace(c, text=shorten(c.text)) for c in found]
 
     lines: list[Caption] = []
     for step in row:
@@ -110,7 +111,10 @@ def describe_row(
             if lines[-1].style == detail.style == captions.DETAIL and len(text) <= COLUMNS:
                 detail = replace(lines.pop(), text=text)
             lines.append(detail)
-        lines += adapt(captions.describe_traffic(trace, texts, step, hidden))
+        for send in adapt(captions.describe_traffic(trace, texts, step, hidden)):
+            if send.text == lines[-1].text and not lines[-1].messages:  # the title is that send
+                send = replace(lines.pop(), messages=send.messages)
+            lines.append(send)
     return tuple(lines)
 
 
@@ -125,7 +129,10 @@ def describe_folded_rounds(trace: TraceData, one: Repetition) -> tuple[Caption, 
         Caption(rounds, Style(GREY, bold=True), messages, (one.steps[-1],)),
         Caption(steps, Style(GREY)),
     ]
+    timers = {v.name for v in list_ticking(trace.execution.system)} if trace.execution else ()
     for change in list_net_changes(trace, one, only_relevant=True):
+        if not one.rounds and change.place and change.place.variable in timers:
+            continue
         style = Style(BROWN if words.is_relevant(trace, change) else GREY, italic=change.ghost)
         lines.append(Caption(words.brief(trace, change, None), style))
     return tuple(lines)

@@ -15,12 +15,14 @@ from dsmc.ir import types as t
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.phrases import Arguments, Equation, Part, Place, StepRef, list_parts, select
 from dsmc.traces.record.terms import Form, Shown, Term, expand
-from dsmc.traces.record.timers import is_tick
+from dsmc.traces.record.timers import is_tick, list_ticking
 from dsmc.traces.story import captions
 from dsmc.traces.wording import words
 
 #: A fold hides at least so many rounds and steps, and a round has at most so many steps.
 _FEWEST_ROUNDS, _FEWEST_STEPS, _LONGEST_ROUND = 3, 6, 60
+#: A lasso with more steps draws each different one only once in its stem, and once in its cycle.
+_MOST_DRAWN = 30
 
 
 class Repetition(NamedTuple):
@@ -40,26 +42,51 @@ def find_repetitions(trace: TraceData, kept: Collection[int] = ()) -> list[Repet
     """
     if (run := trace.execution) is None:
         return []
-    if routine := {step.number for step in trace.steps if step.is_routine}:
-        return _fold_routine(trace, routine.difference(kept, _list_referenced(trace)))
-    end = trace.length if trace.loop is None else trace.loop
-    steps = [step for step in trace.steps[1 : end + 1] if not is_tick(run.steps[step.number - 1])]
-    if max(Counter(step.action for step in steps).values(), default=0) < _FEWEST_ROUNDS + 2:
+    steps = [step for step in trace.explained[1:] if not is_tick(run.steps[step.number - 1])]
+    most = max(Counter(step.action for step in steps).values(), default=0)
+    if most < _FEWEST_ROUNDS + 2 and not is_crowded(trace):
         return []
-    shapes: dict[Hashable, int] = {}
-    sequence = [shapes.setdefault(_find_shape(trace, step), len(shapes)) for step in steps]
-    fixed, found = {*kept, *_list_referenced(trace)}, list[Repetition]()
-    for starts in _find_periods(sequence):
-        rounds = [range(steps[a].number, steps[b - 1].number + 1) for a, b in pairwise(starts)]
-        found += _split(rounds, fixed)
-    return [one for one in found if len(one.steps) >= _FEWEST_STEPS]
+    fixed, found, repeats = {*kept, *list_referenced(trace)}, list[Repetition](), set[int]()
+    for _, group in groupby(steps, lambda step: step.number > (trace.loop or 0)):
+        part, shapes = list(group), dict[Hashable, int]()
+        sequence = [shapes.setdefault(_find_shape(trace, step), len(shapes)) for step in part]
+        for starts in _find_periods(sequence):
+            rounds = [range(part[a].number, part[b - 1].number + 1) for a, b in pairwise(starts)]
+            found += (one for one in _split(rounds, fixed) if len(one.steps) >= _FEWEST_STEPS)
+        repeats.update(_list_repeats(trace, part) if trace.loop is not None else ())
+    repeats.update(step.number for step in trace.steps if step.is_routine)
+    if not (repeats and is_crowded(trace)):
+        return found
+    return list(_fold_repeats(trace, repeats.union(*(one.steps for one in found)) - fixed, fixed))
 
 
-def _fold_routine(trace: TraceData, routine: Collection[int]) -> list[Repetition]:
-    """Return a fold for each unbroken series of some steps."""
-    groups = groupby(range(trace.length), routine.__contains__)
-    series = (list(group) for is_routine, group in groups if is_routine)
-    return [Repetition(0, range(one[0], one[-1] + 1)) for one in series]
+def is_crowded(trace: TraceData) -> bool:
+    """Return whether a run has routine steps, or is a lasso with too many steps to draw them all."""
+    is_long = trace.loop is not None and sum(not s.is_merged for s in trace.steps) > _MOST_DRAWN
+    return is_long or len(trace.explained) < len(trace.recorded)
+
+
+def _list_repeats(trace: TraceData, steps: Sequence[Step]) -> Iterator[int]:
+    """Yield those of some steps that equal an earlier one in all but their timers."""
+    assert trace.execution is not None
+    timers, seen = {v.name for v in list_ticking(trace.execution.system)}, set()
+    for step in steps:
+        changes = [c for c in step.changes if c.was != c.now]
+        changes = [c for c in changes if not (c.place and c.place.variable in timers)]
+        sent = ((m.receiver, m.label) for m in map(trace.message, step.sent))
+        if (effects := (step.lane, step.action, step.title, *changes, *sent)) in seen:
+            yield step.number
+        seen.add(effects)
+
+
+def _fold_repeats(trace: TraceData, repeats: set[int], kept: set[int]) -> Iterator[Repetition]:
+    """Yield a fold for each series of repeated steps and ticks, within the stem or the cycle."""
+    assert trace.execution is not None
+    ticks = {n for n, step in enumerate(trace.execution.steps, 1) if is_tick(step)} - kept
+    free, loop = repeats | ticks, trace.loop or 0
+    for _, group in groupby(range(trace.length + 1), lambda n: (n in free, n > loop)):
+        if len(numbers := [n for n in group if n in repeats]) > 2:
+            yield Repetition(0, range(numbers[0], numbers[-1] + 1))
 
 
 def _find_periods(sequence: Sequence[int]) -> Iterator[range]:
@@ -93,7 +120,7 @@ def _split(rounds: Sequence[range], kept: Collection[int]) -> Iterator[Repetitio
             yield Repetition(len(numbers), steps, rounds[numbers[0] - 1])
 
 
-def _list_referenced(trace: TraceData) -> Iterator[int]:
+def list_referenced(trace: TraceData) -> Iterator[int]:
     """Yield the steps that a mark, a sentence, a bar or a highlighted arrow needs."""
     yield from captions.find_marked(trace)
     texts = [words.title(trace), *trace.reasons, *words.why(trace), *words.list_captioned(trace)]
@@ -103,7 +130,7 @@ def _list_referenced(trace: TraceData) -> Iterator[int]:
     yield from (n or 0 for bar in trace.operations for n in (bar.begun, bar.ended))
     edges = trace.anomaly.dependencies if trace.anomaly else ()
     yield from (number for edge in edges for number in edge.steps)
-    highlighted = {*trace.missed, *trace.chain}
+    highlighted = {*trace.missed, *trace.awaited, *trace.chain}
     for m in trace.messages:
         if m.number in highlighted or m.copy_of is not None:
             original = m if m.copy_of is None else trace.message(m.copy_of)
@@ -164,7 +191,7 @@ def list_net_changes(trace: TraceData, one: Repetition, *, only_relevant: bool) 
     steps = trace.steps[one.steps.start : one.steps.stop]
     first = {(c.owner, c.name): c.was for step in reversed(steps) for c in step.changes if c.was}
     last = {(c.owner, c.name): c for step in steps for c in step.changes if c.was}
-    sliced = trace.explained if steps[0].is_routine else steps
+    sliced = steps if one.rounds else trace.explained
     relevant = {
         (c.owner, c.name) for step in sliced for c in step.changes if c not in step.incidental
     }

@@ -16,6 +16,7 @@ from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import fill, join
 from dsmc.traces.record.timers import Countdown, counts_down, list_ticking
 from dsmc.traces.story.model import Caption
+from dsmc.traces.story.repetitions import is_crowded
 from dsmc.traces.story.styles import GREY, Style
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
@@ -38,11 +39,9 @@ class Series(NamedTuple):
 def find_series(
     trace: TraceData, countdowns: Sequence[Countdown], kept: Collection[int]
 ) -> list[Series]:
-    """Return the series to fold. None has a `kept` step, or a step of a cycle. A run with routine
-    steps has none, since those are folded anyway.
-    """
+    """Return the series to fold. None has a `kept` step, or a step of a cycle."""
     run = trace.execution
-    if run is None or trace.explained != trace.recorded or not any(map(counts_down, run.steps)):
+    if run is None or is_crowded(trace) or not any(map(counts_down, run.steps)):
         return []
     rounds = _list_rounds(trace, run)
     starts = Counter(_identify(one[0]) for one in rounds)

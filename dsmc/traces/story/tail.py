@@ -68,6 +68,7 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
         missed=tuple(numbers[n] for n in trace.missed if n in numbers),
         unrelated=tuple(numbers[n] for n in trace.unrelated if n in numbers),
         execution=Execution(run.system, first, run.steps[skipped:]),
+        awaited=(),
         findings=(),  # replays have tested them on the whole run
         culprits=(),
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from dsmc.traces.record.data import Message, Step, TraceData
-from dsmc.traces.record.phrases import Part, Phrase, find_value, list_parts
+from dsmc.traces.record.phrases import Code, Part, Phrase, find_value, list_parts, select
 from dsmc.traces.record.timers import Countdown
 from dsmc.traces.story.decisions import choose_decisions
 from dsmc.traces.story.excerpts import choose_excerpts
@@ -17,15 +17,18 @@ from dsmc.traces.wording.evaluations import describe_test
 class Texts:
     """The trace's own wording, as the viewer and Mermaid have it."""
 
-    #: Whether the outages of nodes are drawn as bars.
-    has_bars = False
+    #: Whether outages are drawn as bars, and whether it also has what is far from the violation.
+    has_bars, keeps_all = False, True
 
     def __init__(self, trace: TraceData, marked: Collection[int] = ()) -> None:
         self.messages: tuple[Message, ...] = trace.messages
         #: The code to quote, by the number of the step.
         self.excerpts: dict[int, str] = {}
+        every = range(len(trace.steps))
         #: The decisions to state below each title.
-        self.decisions = choose_decisions(trace, marked)
+        self.decisions = choose_decisions(trace, every if self.keeps_all else marked)
+        #: The steps of bystanders, which are left out.
+        self.bystanders: set[int] = set()
         self.axis = TimeAxis(trace)
         #: The timers that have a bar, and the step at which a partition holds back each message.
         self.countdowns: list[Countdown] = []
@@ -51,17 +54,21 @@ class Texts:
 
 
 class DiagramTexts(Texts):
-    """Quotes the code of `marked` steps, explains tests, and simplifies the messages of components."""
+    """Quotes the guards of `marked` steps, explains tests, and simplifies the messages of components."""
 
-    has_bars = True
+    has_bars, keeps_all = True, False
 
     def __init__(self, trace: TraceData, marked: Collection[int]) -> None:
         super().__init__(trace, marked)
         self.messages = simplify_messages(trace)
         self.excerpts = choose_excerpts(trace, marked)
         self.countdowns = self.axis.choose_countdowns(self.decisions)
-        self.held = dict(self.axis.list_held(trace.missed))
+        self.held = dict(self.axis.list_held((*trace.missed, *trace.awaited)))
         self._tests = {step.number: describe_test(trace, step) for step in trace.steps}
+        for step in (trace.steps[number] for number in self.decisions):
+            for line in (one for one in self.decisions[step.number] if one in step.sources):
+                if str(select(line, Code)[0]) == step.plain_title:  # the line has the title in it
+                    self._tests[step.number] = line
         for message, simple in zip(trace.messages, self.messages, strict=True):
             if simple is not message:
                 for label in (message.label, message.last_label):

@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from dsmc.ir.types import Int
 from dsmc.traces.explanation.computations import Computation, Operation
-from dsmc.traces.record.phrases import Phrase, fill, join
+from dsmc.traces.record.phrases import Phrase, fill, join, list_terms
+from dsmc.traces.wording.values import abbreviate
 
 _SUMS, _PRODUCTS, _FUNCTIONS = ("+", "-"), ("*", "div", "mod"), ("min", "max")
+_LONGEST_VALUES = 72
+
+
+def is_long(values: str) -> bool:
+    """Return whether some values are too many to state. A number counts as one digit."""
+    numbers = (one for one in list_terms(values) if one.source and isinstance(one.source.type, Int))
+    return len(abbreviate(values)) - sum(len(one.head) - 1 for one in numbers) > _LONGEST_VALUES
 
 
 def write_formula(one: Computation) -> str:

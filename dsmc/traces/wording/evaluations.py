@@ -21,10 +21,12 @@ from dsmc.ir.types import BOOL
 from dsmc.traces.explanation import branches
 from dsmc.traces.explanation.arithmetic import Calculation, find_arithmetic, list_final_calculations
 from dsmc.traces.explanation.computations import DEPTH, AnyReason, Computation, Reason
+from dsmc.traces.explanation.dataflow import Dataflow
 from dsmc.traces.explanation.slicing import find_test, list_conditions
 from dsmc.traces.record.code import (
     is_inside,
     is_quotable,
+    jumps,
     list_names,
     quote_code,
     quote_statements,
@@ -33,9 +35,20 @@ from dsmc.traces.record.code import (
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import AnyTrace, Step, TraceData, Witness
 from dsmc.traces.record.findings import Reversal, Switch
-from dsmc.traces.record.phrases import Name, Phrase, StepRef, equate, fill, join, quote
+from dsmc.traces.record.phrases import (
+    Code,
+    Name,
+    Phrase,
+    StepRef,
+    equate,
+    fill,
+    join,
+    quote,
+    select,
+)
 from dsmc.traces.wording.conditions import describe_binding, describe_sum, name_truth, state_truth
-from dsmc.traces.wording.equations import write_formula, write_operation
+from dsmc.traces.wording.equations import is_long, write_formula, write_operation
+from dsmc.traces.wording.sources import describe_sources
 from dsmc.traces.wording.values import abbreviate
 
 #: The sign between two values if a comparison is true, and if it is false.
@@ -49,31 +62,41 @@ _SIGNS = {
     Op.IN: ("in", "not in"),
 }
 _MAY_BLOCK = ast.AwaitStatement | ast.Require | ast.Pick | ast.Receive | ast.Lock
-_LONGEST_VALUES = 72  # longer values are left out
 _LONGEST_BLOCK = 44  # of a longer block only one statement is quoted
-_LONGEST_SENTENCE = 120  # a longer one gets an ellipsis in place of further clauses
+_LONGEST_SENTENCE = 300  # a longer one gets an ellipsis in place of further clauses
 _MOST_CALCULATIONS = 6  # of one step; the further ones are only counted
 
 
-def add_outcomes(trace: AnyTrace, prop: y.Property) -> AnyTrace:
-    """Return the trace with the decisions of its steps, and the reasons why its assertion fails."""
+def add_evaluations(trace: AnyTrace, prop: y.Property) -> AnyTrace:
+    """Return the trace with the decisions and equations of its steps, and why its assertion fails."""
     if trace.execution is None:
         return trace
-    outcomes, writer = branches.Outcomes(trace), _Writer()
-    lines = defaultdict[int, list[str]](list)
+    flow = Dataflow(trace, prop)
+    outcomes, writer = branches.Outcomes(trace, flow), _Writer()
+    lines = defaultdict[int, list[tuple[str, float]]](list)
     for number, found in outcomes.by_step.items():
-        lines[number] += (_attribute(node, writer.describe_outcome(one)) for node, one in found)
+        for node, outcome in found:
+            line = _attribute(node, writer.describe_outcome(outcome))
+            lines[number].append((line, outcomes.measure(outcome)))
     if isinstance(prop, y.Assertion):
         trace = _add_failure(trace, prop, outcomes, writer)
+    stated = defaultdict[int, set[Span]](set)
     for _ in range(DEPTH):
         earlier, writer.earlier = writer.earlier, []
         for name, one in earlier:
-            line = writer.describe_earlier(name, one, _is_title(trace, one))
-            lines[one.step].append(_attribute(one.receiver, line))
-    return trace.with_steps(
-        replace(trace.steps[n], branches=tuple(dict.fromkeys(filter(None, found))))
-        for n, found in lines.items()
-    )
+            if line := writer.describe_earlier(name, one, _is_title(trace, one)):
+                lines[one.step].append((_attribute(one.receiver, line), one.distance))
+                stated[one.step].add(one.span)
+    trace, steps = _add_arithmetic(trace, prop, flow, stated), []
+    for n, computed in outcomes.computed.items():
+        decisions = dict.fromkeys(line for line, _ in lines[n] if line)
+        quoted = (select(line, Code) for line in (*decisions, *trace.steps[n].calculations))
+        stated[n].update(code.span for codes in quoted for code in codes)
+        sources = dict(describe_sources(computed, stated[n])) if trace.verdict == "violated" else {}
+        step = replace(trace.steps[n], branches=tuple(decisions), sources=tuple(sources))
+        distances = (*(pair for pair in lines[n] if pair[0]), *sources.items())
+        steps.append(replace(step, distance=flow.steps[n], distances=distances))
+    return trace.with_steps(steps)
 
 
 def _attribute(receiver: str, line: str) -> str:
@@ -81,10 +104,13 @@ def _attribute(receiver: str, line: str) -> str:
     return fill("at {}: {}", receiver, line) if receiver and line else line
 
 
-def add_arithmetic(trace: AnyTrace, prop: y.Property) -> AnyTrace:
-    """Return the trace with the wide values that its steps pick, and the equations that matter."""
+def _add_arithmetic(
+    trace: AnyTrace, prop: y.Property, flow: Dataflow, stated: dict[int, set[Span]]
+) -> AnyTrace:
+    """Return the trace with its wide picks and lossy arithmetic, whose code is then `stated`."""
     steps = []
-    for step, (picks, calculations) in find_arithmetic(trace, prop):
+    for step, (picks, calculations) in find_arithmetic(trace, flow):
+        stated[step.number].update(one.formula.span for one in calculations)
         if (lines := _describe_calculations(trace, calculations, step.number)) or picks:
             wraps = not all(one.only_rounds for one in calculations)
             steps.append(replace(step, picks=picks, calculations=lines, wraps_or_caps=wraps))
@@ -144,7 +170,10 @@ def _add_failure(
 ) -> AnyTrace:
     """Add the values that make an assertion false. A component's own test has no code to quote."""
     assert trace.execution is not None
-    system, failure = trace.execution.system, branches.find_failure(outcomes.last, prop.number)
+    system, failure = (
+        trace.execution.system,
+        branches.find_failure(outcomes.computed.get(trace.length, ()), prop.number),
+    )
     conditions = [failure.expr] if failure else list_conditions(system, prop)
     if trace.diagnosis or not conditions or is_internal(system, conditions, prop.span):
         return trace
@@ -305,7 +334,7 @@ def _join(clauses: Sequence[str]) -> str:
 def _describe_definition(name: Span, definition: Computation, *, quotes: bool) -> str:
     """Return how the value of a local name or call is computed. With `quotes`, include the code."""
     inputs = write_formula(definition) or _write_inputs(definition)
-    is_shown = inputs and not _is_long(inputs)
+    is_shown = inputs and not is_long(inputs)
     return _state_value(name, definition, quotes=quotes) if is_shown else ""
 
 
@@ -343,6 +372,9 @@ def _compare(one: Computation) -> str | None:
     Returns None for another expression.
     """
     e, syntax = one.expr, one.syntax
+    if isinstance(syntax, ast.Binary) and (tuples := one.list_compared_tuples()):
+        sign = syntax.op if one.is_code_true else dict(_SIGNS.values())[syntax.op]
+        return join(f" {sign} ", tuples)
     if not (
         isinstance(e, x.Apply)
         and isinstance(syntax, ast.Binary)
@@ -356,17 +388,21 @@ def _compare(one: Computation) -> str | None:
     if sign == "==" and not any(formulas):
         is_stated = any(isinstance(side, x.Lit) for side in e.args)
         values = "" if is_stated else Phrase("both are ", sides[0])
-    return "" if _is_long(values) else values
+    return "" if is_long(values) else values
 
 
 def _write_inputs(one: Computation) -> str:
-    inputs = one.list_inputs()
-    values = join(", ", dict.fromkeys(equate(write_span(span), value) for span, value in inputs))
-    return "" if _is_long(values) else values
+    inputs = (equate(write_span(span), value) for span, value in one.list_inputs())
+    return join(", ", _select_fitting(inputs))
 
 
-def _is_long(values: str) -> bool:
-    return len(abbreviate(values)) > _LONGEST_VALUES
+def _select_fitting(equations: Iterable[str]) -> list[str]:
+    """Return as many different equations as fit into a sentence."""
+    found: list[str] = []
+    for text in equations:
+        if text not in found and not is_long(join(", ", [*found, text])):
+            found.append(text)
+    return found
 
 
 # ---------------------------------------------------------------- what a condition makes the code do
@@ -390,7 +426,7 @@ def _describe_thread_test(test: branches.ThreadTest) -> str:
 
 def _describe_if(syntax: ast.IfStatement, holds: bool) -> str:
     """Return the jump that an `if` leads to, since that is no step, or else the block that it skips."""
-    if holds and branches.jumps(syntax.then):
+    if holds and jumps(syntax.then):
         return Phrase("goes on to ", _quote_block(syntax.then))
     skipped = branches.find_skipped(syntax, holds)
     return _skip(skipped) if skipped else ""
@@ -427,10 +463,7 @@ def describe_reversal(reversal: Reversal) -> str:
     elements = [equate(Name(name), value) for name, value in reversal.elements]
     truths = [fill("{} is {}", quote_code(one.code), name_truth(one.value)) for one in overruled]
     inputs = (equate(write_span(span), value) for one in overruled for span, value in one.inputs)
-    values: list[str] = []
-    for text in inputs:
-        if text not in (*elements, *values) and not _is_long(join(", ", [*values, text])):
-            values.append(text)
+    values = _select_fitting(text for text in inputs if text not in elements)
     facts = join(" ", [join(" and ", truths), fill("({})", join(", ", values)) if values else ""])
     constants = join(
         " and ", [fill("{} is {}", Name(name), value) for name, value in switch.constants]

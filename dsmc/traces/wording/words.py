@@ -26,6 +26,7 @@ from dsmc.traces.record.threads import name_holders
 from dsmc.traces.wording.values import describe_difference
 
 ARROW = "→"
+UNTESTED = "the search for causes used up its budget, so a cause may be unmarked"
 CYCLE_STARTS = "the cycle starts here and repeats forever"
 
 
@@ -194,7 +195,9 @@ def why(trace: TraceData) -> list[str]:
 
 def list_causes(trace: TraceData) -> list[str]:
     """Return the tested claims: the decisive step, the missed messages and the required faults."""
-    return [*_describe_decisive(trace), *trace.causes, *(need.text for need in trace.needs)]
+    untested = [UNTESTED] * (trace.has_untested_causes and not trace.causes)
+    needs = [need.text for need in trace.needs]
+    return [*_describe_decisive(trace), *trace.causes, *untested, *needs]
 
 
 def list_captioned(trace: TraceData) -> list[str]:

@@ -414,7 +414,8 @@ class Guide:
 
     def __init__(self, machine, system):
         self.machine, self._visited = machine, 0
-        same = set(machine.system.variables) & set(system.variables)
+        own = {(v.name, v.type) for v in system.variables}
+        same = [v for v in machine.system.variables if (v.name, v.type) in own]
         shared = (v for v in same if v.purpose not in _CONTROL)
         numbered = {one.variable for one in system.observers}  # each system has its own numbers
         self._names = {v.name for v in shared if v.storage is not y.Storage.LOCAL} - numbered

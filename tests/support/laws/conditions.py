@@ -159,6 +159,22 @@ def _is_confirmed(sentence, evaluated, now, later):
     return True
 
 
+def _has_values(sentence, evaluated):
+    """Does a source give the values of its statement? A formula has that of some arithmetic or call in it."""
+    number, rest = re.fullmatch(r"`c(\d+)`: (.*)", sentence.pattern).groups()
+    statement = sentence.get_span(number)
+    inside = [e for e in evaluated if statement.start <= e.node.span.start < statement.end]
+    for sides, result in re.findall(r"(.*?) = (v\d+)(?:, |$)", rest):
+        value, last = sentence.calculate(result), sides.split(" = ")[-1]
+        if re.fullmatch(r"c\d+", last):
+            uses = list(_list_uses(inside, sentence.get_span(last[1:])))
+        else:
+            uses = inside * _is_equal(value, sentence.calculate(last))
+        if not any(_is_equal(_evaluate(*use), value) for use in uses):
+            return False
+    return True
+
+
 def _list_evaluated(trace, logs, step, line):
     """Return what the node of a line evaluates in a step: the acting node, unless it names another."""
     named = (n for n, lane in enumerate(trace.lanes) if line.startswith(f"at {lane.name}: "))
@@ -181,6 +197,10 @@ def _list_refuted(trace, logs):
             own = _list_evaluated(trace, logs, step, line)
             if not _is_confirmed(Sentence(line), own, sources, later):
                 yield f"step {step.number}: {line}"
+    for step in trace.recorded:
+        for line in step.sources:
+            if not _has_values(Sentence(line), _list_evaluated(trace, logs, step, line)):
+                yield f"step {step.number}: {line}"
     starts = (one.alternative.start for one in trace.findings if isinstance(one, Reversal))
     decisions = (one.decision for one in trace.culprits if one.decision)
     for start, decision in zip(starts, decisions, strict=False):
@@ -201,7 +221,7 @@ def _list_refuted(trace, logs):
 
 def confirm_conditions(job, trace):
     """Yield an outcome for a trace that quotes conditions: all its claims about them must be true."""
-    lines = [line for step in trace.steps for line in step.branches]
+    lines = [line for step in trace.steps for line in (*step.branches, *step.sources)]
     lines += [one.decision for one in trace.culprits]
     lines += trace.reasons if trace.headline.startswith("an assertion") else ()
     if not any(_CLAIM.search(Sentence(line).pattern) for line in lines):

@@ -17,7 +17,7 @@ _RELATIONS = {
 }
 _PATH = r"[A-Za-z_]\w*(\.[A-Za-z_]\w*|\.\d+)*"
 _EQUATION = r"`[^`]+` is (?:`[^`]+`: )?((?:[-\d (]|min\(|max\()[^=`]*) = (-?\d+)(?: \(with .*)?"
-_CLAUSE = re.compile(r"`([^`]+)`(?: is (true|false))?(?:: (.*?))?(?: \((?:with|from) .*)?")
+_CLAUSE = re.compile(r"`([^`]+)`(?: is (true|false))?(?:: (.*?))?(?: \((?:with|from|counting) .*)?")
 
 
 def list_claims(text, find_values):

@@ -229,10 +229,6 @@ class Comparison:
             self._check_receipt(steps, actor, parse(found[1]), found[2], where)
         elif found := re.fullmatch(rf"(?:\w+: )*(?:({_NODE}) )?sends (.*) to (.*)", text):
             self._check_sending(steps, found[1] or actor, parse(found[2]), found[3], where)
-        elif found := re.fullmatch(rf"its (\w+) to ({_NODE}) stays in flight", text):
-            sent = [one for n in steps for one in self.run.list_transfers(n, "send", "duplicate")]
-            kinds = [one.content.head.split(".")[-1] for one in sent if one.receiver == found[2]]
-            self._expect("message", found[1] in kinds, where)
         elif found := re.fullmatch(rf"({_NAME}) := (.*) \(unchanged\)", text):
             self._check_changes(
                 f"{found[1]}: {found[2]} → {found[2]}", actor, first - 1, last, where

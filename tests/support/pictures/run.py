@@ -4,6 +4,7 @@ import re
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import needs_sampling
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import UP, written
 from dsmc.ir.show import node_name, show, show_message
@@ -35,7 +36,9 @@ class Run:
             is_failed = step.target is None
             self.states.append(self.states[-1] if is_failed else machine.decode(step.target))
         self.events = [
-            machine.starts.get(execution.first, ()),
+            execution.first_events
+            if needs_sampling(system)
+            else machine.starts.get(execution.first, ()),
             *(s.events for s in execution.steps),
         ]
         names = [one.short_name for one in system.variables]

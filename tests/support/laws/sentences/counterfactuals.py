@@ -231,3 +231,8 @@ def has_no_fault(scene, *_):
 @CAUSE("uses a failure of a component, which is no declared fault: {rest}")
 def has_failures(scene, text):
     return all(is_failing(scene.run.steps[int(n)]) for n in re.findall(r"\(step (\d+)\)", text))
+
+
+@CAUSE("the search for causes used up its budget, so a cause may be unmarked")
+def is_untested(scene):
+    return scene.run.trace.has_untested_causes and not scene.run.trace.culprits

@@ -1,0 +1,151 @@
+"""A picture explains the steps that the violation depends on, and leaves out the others."""
+
+import pytest
+
+from dsmc.backends.python.wide import build_machine
+from dsmc.checker.api import Options, check
+from dsmc.checker.run.magnitudes import lower_magnitudes
+from dsmc.engine.outcome import Run
+from dsmc.traces.explanation import continuation
+from dsmc.traces.story.build import build_story
+from dsmc.traces.wording.words import UNTESTED
+from tests.support.generator import load_text
+from tests.support.laws.causes import confirm_report
+from tests.support.meaning.sample import open_text
+from tests.support.pictures.facts import find_falsehoods
+
+
+def draw(text):
+    """Return the trace of `p`, and the text of each row of its picture. Every sentence must be true."""
+    with open_text(f"spec s\n{text}") as sample:
+        report = check(job := sample.load(), Options(("p",), engine="python"))
+        assert not [outcome for outcome in confirm_report(job, report) if outcome.differences]
+    trace = report.result("p").trace
+    assert not find_falsehoods(trace)
+    rows = build_story(trace).rows
+    return trace, {row.number: "\n".join(line.text for line in row.captions) for row in rows}
+
+
+def test_a_condition_stands_where_the_violation_depends_on_it():
+    trace, rows = draw("""message Update(time: 0..3, counter: 0..3)
+message Written
+role Peer {
+  on start { send Update(1, 2) to Replica }
+  on Written { send Update(0, 3) to Replica }
+}
+role Replica {
+  var last: 0..3 = 1
+  var logical: 0..3 = 0
+  var seen: 0..3 = 0
+  var issued: 0..4 = 0
+  on Update(time, counter) { if time > last { logical := counter }; seen := counter }
+  timeout write when issued == 0 and seen > 0 { issued := logical + 1; send Written to Peer }
+}
+quiescent p { Replica.issued > 2 }""")
+    assert [n for n, text in rows.items() if "`time > last` is false" in text] == [2]
+    assert rows[3] == "write\n`issued := logical + 1`: 0 + 1 = 1"
+    assert "when `seen > 0`" in trace.render()
+
+
+def test_an_argument_that_reaches_the_property_is_drawn():
+    _, rows = draw("""message Refunded(amount: 1..3, total: 1..3)
+role Provider { on start { send Refunded(1, 3) to Shop } }
+role Shop {
+  var booked: 0..9 = 0
+  proc book(cents: 1..3) { booked := cents }
+  on Refunded(amount, total) { book(total) }
+}
+invariant p { Shop.booked <= 1 }""")
+    assert "`book(total)`: total = 3" in rows[2]
+
+
+def test_long_numbers_keep_the_values_of_a_comparison():
+    _, rows = draw("""var time: 0..2 ** 42 = 1_767_225_600_123
+var author: 0..1 = 1
+var stage: 0..2 = 0
+action write(by in 0..0) when stage == 0 { stage := 1; if (time, by) > (time, author) { stage := 2 } }
+invariant p { stage != 1 }""")
+    assert "(1767225600123, 0) <= (1767225600123, 1)" in rows[1]
+
+
+def test_a_bystander_is_not_drawn():
+    trace, rows = draw("""message Get
+message Value(v: 0..1)
+message Invalidate
+role Store { var row: 0..1 = 0
+  action update when row == 0 { row := 1; broadcast Invalidate to Cache }
+  on Get { reply Value(row) } }
+role Cache[2] { var entry: option<0..1> = none
+  on start { send Get to Store }
+  on Value(v) { entry := some(v) }
+  on Invalidate { entry := none } }
+quiescent p { forall c in Cache: c.entry in {none, some(Store.row)} }""")
+    assert len(rows) == 6
+    assert build_story(trace).notes[0].startswith("not drawn (bystanders): Cache.")
+
+
+def test_a_message_that_would_have_prevented_the_violation_is_labelled():
+    trace, rows = draw("""message Revoke
+message Write
+role Admin { var revoked: bool = false
+  action revoke when not revoked { revoked := true; broadcast Revoke to Gateway } }
+role Gateway[2] { var allowed: bool = true
+  var sent: bool = false
+  ghost late: bool = false
+  on Revoke { allowed := false }
+  action pass when allowed and not sent { sent := true; late := Admin.revoked; send Write to Disk } }
+role Disk { var written: bool = false; on Write { written := true } }
+invariant p { not (Disk.written and exists g in Gateway: g.late) }""")
+    assert "sends Revoke to Gateway.1, Gateway.2 (all undelivered)" in rows[1]
+    late = [line.text for line in build_story(trace).late]
+    assert late == ["Revoke from Admin to Gateway.1 is still in flight"]
+
+
+SEAT = """message Check
+message Free(n: 0..1)
+message Take
+role Shop { var sold: 0..2 = 0
+  on Check { reply Free(max(0, 1 - sold)) }
+  on Take { sold += 1 } }
+role Buyer[2] { on start { send Check to Shop }
+  on Free(n) { if n > 0 { send Take to Shop } } }
+invariant p { Shop.sold <= 1 }"""
+
+
+def test_a_check_before_a_write_is_a_race():
+    _, rows = draw(SEAT)
+    assert sum("race: reads sold = 0" in text for text in rows.values()) == 1
+
+
+def test_a_spent_budget_is_reported(monkeypatch):
+    monkeypatch.setattr(continuation, "_TRANSITIONS", 0)
+    trace, _ = draw(SEAT)
+    assert UNTESTED in trace.render()
+    assert UNTESTED in build_story(trace).reasons
+
+
+@pytest.mark.slow
+def test_a_cycle_draws_each_different_step_once():
+    trace, rows = draw("""var done: bool
+role Job[3] {
+  timer wait: 0..7 = 0
+  deadline run when wait == 0 { wait := 3 + 2 * self.index }
+}
+eventually p { done }""")
+    assert trace.length > 150
+    assert len(rows) < 12
+
+
+def test_the_run_of_a_hunt_gets_small_numbers():
+    job = load_text("""spec s
+message Stamp(time: 0..2 ** 41)
+role A { var sent: bool; action go(at in 1..2 ** 40) when not sent { sent := true; send Stamp(at + 1) to B } }
+role B { var last: 0..2 ** 41 = 0; on Stamp(time) { last := time } }
+invariant p { B.last == 0 }""")
+    machine = build_machine(check(job).system)
+    states = machine.initial()[0][:1]
+    for _ in range(2):
+        states.append(machine.steps_from(states[-1])[-1].target)
+    assert machine.decode(states[-1])["B.last"] == (2**40 + 1,)
+    lowered = lower_magnitudes(machine, 0, Run(tuple(states)))
+    assert machine.decode(lowered.states[-1])["B.last"] == (2,)
