@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 import z3
 
@@ -23,6 +23,7 @@ class ClauseSolver:
     @heeded()
     def __init__(self, facts: Sequence[Truth], spend: Callable[[float], None]) -> None:
         self._spend = spend
+        self._switches: dict[int, z3.BoolRef] = {}
         self._solver = make_solver(z3.SimpleSolver)
         # The problems are nearly propositional, and these settings halve their time.
         self._solver.set("relevancy", 0, "arith.solver", 2)
@@ -42,20 +43,38 @@ class ClauseSolver:
         self._solver.from_string("".join(text))
 
     @heeded()
+    def add_premise(self, number: int, premise: Truth) -> None:
+        """Let queries assume a condition by its number."""
+        switch = self._switches[number] = z3.Bool(f"premise!{number}", self._solver.ctx)
+        self._solver.add(z3.Implies(switch, term(premise)))
+
     def is_possible(self, condition: Truth) -> bool:
         """Return whether a condition can be true. Raises `GaveUp` if Z3 does not know."""
+        return self.refute(condition, ()) is None
+
+    @heeded()
+    def refute(self, condition: Truth, premises: Collection[int]) -> frozenset[int] | None:
+        """Return some of the premises that exclude a condition, or None if they allow it. Raises `GaveUp`."""
         if condition is False:
-            return False
+            return frozenset()
+        self._solver.push()
+        try:
+            self._solver.add(term(condition))
+            if self._check([self._switches[number] for number in sorted(premises)]):
+                return None
+            core = {switch.get_id() for switch in self._solver.unsat_core()}
+            return frozenset(n for n in premises if self._switches[n].get_id() in core)
+        finally:
+            self._solver.pop()
+
+    def _check(self, assumed: Sequence[z3.BoolRef]) -> bool:
         solver = self._solver
-        solver.push()
-        solver.add(term(condition))
         while True:
             before = count_resources(solver)
-            answer = check(solver, ())
+            answer = check(solver, assumed)
             work = (count_resources(solver) - before) / RESOURCE_UNITS
             self._spend(work)
             if answer != z3.unknown:
-                solver.pop()
                 return bool(answer == z3.sat)
             if work < _SLICE:
                 give_up(solver, Clock())

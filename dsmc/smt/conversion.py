@@ -80,11 +80,13 @@ def _bag(at: Context, value: Symbolic, source: t.Bag, target: t.Bag) -> Symbolic
         at.refuse(sc.less(target.bound, sc.total(value)))
     if source.of == target.of:
         return value
-    counts = dict(zip(v.universe(source.of), value, strict=True))
+    if v.get_selection(target.of) and t.size(source.of):
+        raise Unsupported(v.UNSELECTED)
+    counts = dict(zip(v.list_counted(source.of), value, strict=True))
     gone = _lost({old: sc.less(0, n) for old, n in counts.items()}, source.of, target.of)
     at.refuse(sc.either(gone))
     there = {_renamed(source.of, target.of, old): n for old, n in counts.items()}
-    return tuple(there.get(new, 0) for new in v.universe(target.of))
+    return tuple(there.get(new, 0) for new in v.list_counted(target.of))
 
 
 def _listed(at: Context, value: Symbolic, source: t.Bag, target: t.Bag) -> Symbolic:

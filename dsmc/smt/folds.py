@@ -16,7 +16,7 @@ from dsmc.smt import scalar as sc
 from dsmc.smt import sequences
 from dsmc.smt import values as v
 from dsmc.smt.context import Context, World
-from dsmc.smt.operators import changed, index_of
+from dsmc.smt.operators import changed, index_of, is_unselected
 from dsmc.smt.scalar import Number, Truth
 from dsmc.smt.values import Symbolic, Unsupported
 
@@ -37,12 +37,15 @@ def members(at: Context, domain: x.Expr, world: World, among: Known = ()) -> lis
     the `among` in their fields.
     """
     value = at.value(domain, world)
+    fields, wanted = tuple(place for place, _ in among), tuple(one for _, one in among)
     match v.form(domain.type):
         case t.Set(of):
-            all_, places = v.constants(of), _places(of, among)
+            all_, places = v.constants(of), _group_places(domain.type, None, fields).get(wanted, ())
             found = [Member(all_[n], value[n]) for n in places]
         case t.Bag(of):
-            all_, places = v.constants(of), _order_for_bag(of, among)
+            selection = v.get_selection(of)
+            all_ = selection.constants if selection else v.constants(of)
+            places = _group_places(domain.type, selection, fields).get(wanted, ())
             found = [Member(all_[n], sc.less(0, value[n]), value[n]) for n in places]
         case t.Seq():
             length, places = value
@@ -52,22 +55,21 @@ def members(at: Context, domain: x.Expr, world: World, among: Known = ()) -> lis
     return [member for member in found if member.there is not False]
 
 
-@functools.lru_cache(4096)
-def _places(of: Type, among: Known) -> Sequence[int]:
-    """The places of such elements among all."""
-    every = v.universe(of)
-    fits = (all(element[1 + place] == value for place, value in among) for element in every)
-    return tuple(n for n, fit in enumerate(fits) if fit) if among else range(len(every))
+@functools.lru_cache(256)
+def _group_places(
+    domain: t.Set | t.Bag, selection: v.Selection | None, fields: tuple[int, ...]
+) -> dict[Value, list[int]]:
+    """Return the places of a domain's elements in the order of a loop, by the values of some fields."""
+    elements = list(enumerate(selection.values if selection else v.universe(domain.of)))
+    if isinstance(domain, t.Bag):
+        elements.sort(key=lambda pair: t.sort_key(domain.of, pair[1]))
+    groups: dict[Value, list[int]] = {}
+    for place, element in elements:
+        groups.setdefault(tuple(element[1 + n] for n in fields), []).append(place)
+    return groups
 
 
-@functools.lru_cache(4096)
-def _order_for_bag(of: Type, among: Known) -> Sequence[int]:
-    """Return the same places in the order of a bag's elements."""
-    every = v.universe(of)
-    return sorted(_places(of, among), key=lambda n: t.sort_key(of, every[n]))
-
-
-def _known(binder: x.Binder) -> Known:
+def _known(binder: x.Binder, world: World) -> Known:
     """What a binder first asks of the fields of a record: of thousands of messages few are from one node to
     another.
     """
@@ -76,11 +78,22 @@ def _known(binder: x.Binder) -> Known:
     found = []
     for part in x.conjuncts(binder.where):
         match part:
-            case x.Apply(Op.EQ, (x.Field(x.Local(binder.name), _, place), x.Lit(value))):
+            case x.Apply(Op.EQ, (x.Field(x.Local(binder.name), _, place), other)) | x.Apply(
+                Op.IN, (x.Field(x.Local(binder.name), _, place), x.Make(args=(other,)))
+            ) if (value := _find_constant(other, binder, world)) is not None:
                 found.append((place, value))
             case _:
                 break
     return tuple(found)
+
+
+def _find_constant(e: x.Expr, binder: x.Binder, world: World) -> Value | None:
+    """Return the value of a literal, or of a name from outside a binder if that is known."""
+    if isinstance(e, x.Local) and e.name != binder.name:
+        value = world.names.get(e.name)
+        if all(map(sc.known, v.leaves(value))):
+            return v.plain(e.type, value, lambda scalar: scalar)
+    return e.value if isinstance(e, x.Lit) else None
 
 
 class _Case(Frozen):
@@ -96,7 +109,7 @@ def _cases(at: Context, binders: Sequence[x.Binder], case: _Case) -> Generator[_
         yield case
         return
     first, *rest = binders
-    for member in members(at, first.domain, case.world, _known(first)):
+    for member in members(at, first.domain, case.world, _known(first, case.world)):
         world = case.world.with_name(first.name, member.value)
         with at.assuming(member.there):
             there = sc.both((member.there, at.value(first.where, world)))
@@ -124,12 +137,18 @@ def fold(at: Context, e: x.Fold, world: World) -> Symbolic:
     ]
     match e.quantifier:
         case Quantifier.SUM:
-            return sc.total([sc.chosen(p, sc.times(n, value), 0) for p, n, value in found])
+            return sc.total([_multiply(*one) for one in found])
         case Quantifier.MIN | Quantifier.MAX:
             at.refuse(sc.negated(sc.either(p for p, _, _ in found)))
             return _extreme(e.quantifier, [(p, value) for p, _, value in found])
         case _:
             return _collected(e.type, found)
+
+
+def _multiply(there: Truth, count: Number, value: Number) -> Number:
+    """Return what an element adds to a sum. Without a needless test of its count, that stays linear."""
+    product = sc.times(count, value)
+    return product if there is sc.less(0, count) else sc.chosen(there, product, 0)
 
 
 def _quantified(at: Context, e: x.Fold, world: World) -> Truth:
@@ -203,8 +222,10 @@ def _collected(type: Type, found: list[tuple[Truth, Number, Symbolic]]) -> Symbo
             assert all(there is True for there, _, _ in found)
             return tuple(value for _, _, value in found)
         case t.Bag(of):
-            bag: Symbolic = (0,) * len(v.universe(of))
+            bag: Symbolic = (0,) * len(v.list_counted(of))
             for there, count, value in found:
+                if is_unselected(of, value) is not False:
+                    raise Unsupported(v.UNSELECTED)
                 bag = changed(of, bag, value, sc.chosen(there, count, 0))
             return bag
         case _:

@@ -6,6 +6,7 @@ encoder.
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Iterator
 from typing import TypeAlias, cast
 
@@ -46,6 +47,27 @@ def _index_of_fields(type: t.Variant, key: Symbolic) -> Iterator[tuple[int, Trut
             size *= count
         yield from ((first + n, is_it) for n, is_it in found)
         first += size
+
+
+def _index_in_bag(of: Type, element: Symbolic) -> list[tuple[int, Truth]]:
+    """Like `index_of`, among the elements that a bag counts."""
+    if (selection := v.get_selection(of)) is None:
+        return index_of(of, element)
+    types, (fields,) = t.parts(of), element[1]
+
+    @functools.cache
+    def compare(position: int, constant: Symbolic) -> Truth:
+        return v.equal(types[position], fields[position], constant)
+
+    found = (sc.both(map(compare, range(len(types)), own)) for _, (own,) in selection.constants)
+    return [(n, is_it) for n, is_it in enumerate(found) if is_it is not False]
+
+
+def is_unselected(of: Type, element: Symbolic) -> Truth:
+    """Return when the selection of a bag lacks an element."""
+    if v.get_selection(of) is None:
+        return False
+    return sc.negated(sc.either(is_it for _, is_it in _index_in_bag(of, element)))
 
 
 def looked_up(type: Type, cells: tuple[Symbolic, ...], places: list[tuple[int, Truth]]) -> Symbolic:
@@ -134,7 +156,7 @@ def _get(at: Context, e: x.Apply, args: tuple[Symbolic, ...]) -> Symbolic:
 def changed(of: Type, bag: Symbolic, element: Symbolic, count: Number) -> Symbolic:
     """A bag with some more of an element."""
     cells = list(bag)
-    for n, is_it in index_of(of, element):
+    for n, is_it in _index_in_bag(of, element):
         cells[n] = sc.total((cells[n], sc.times(count, sc.counted(is_it))))
     return tuple(cells)
 
@@ -147,9 +169,10 @@ def _bag_length(_: Context, e: x.Apply, args: tuple[Symbolic, ...]) -> Number:
     return cast("Number", args[0][0]) if _is_listed(e.args[0].type) else sc.total(args[0])
 
 
-def _bag_add(_: Context, e: x.Apply, args: tuple[Symbolic, ...]) -> Symbolic:
+def _bag_add(at: Context, e: x.Apply, args: tuple[Symbolic, ...]) -> Symbolic:
     if _is_listed(e.type):
         return seq.appended(_element(e.type), args[0], True, args[1])
+    at.refuse(is_unselected(_element(e.type), args[1]))
     return changed(_element(e.type), args[0], args[1], 1)
 
 
@@ -168,7 +191,7 @@ def _bag_distinct(_: Context, e: x.Apply, args: tuple[Symbolic, ...]) -> Symboli
 
 
 def _bag_has_of(of: Type, element: Symbolic, bag: Symbolic) -> Truth:
-    places = index_of(of, element)
+    places = _index_in_bag(of, element)
     return sc.either(sc.both((is_it, sc.less(0, bag[n]))) for n, is_it in places)
 
 

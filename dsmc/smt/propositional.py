@@ -7,7 +7,7 @@ take longer than such a query, so this module calls the C interface.
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
 import z3
@@ -81,12 +81,12 @@ class SatSolver:
         self._solver.reset()
 
     @heeded()
-    def add_clauses(self, clauses: Iterable[Sequence[int]]) -> None:
+    def add_clauses(self, clauses: Sequence[Sequence[int]]) -> None:
         """Require some disjunctions from now on."""
         context, solver, pack = self._context, self._solver.solver, self._terms.pack
         for clause in clauses:
-            self._spend(_CLAUSE_WORK)
             z3.Z3_solver_assert(context, solver, z3.Z3_mk_or(context, *pack(clause)))
+        self._spend(_CLAUSE_WORK * len(clauses))  # last, so that no gate stays half defined
 
     @heeded()
     def solve(self, assumptions: Sequence[int]) -> bool:
@@ -122,6 +122,8 @@ class Assignment(dict[int, int]):
         self._model, self._terms, self._true = model, terms, true
 
     def __missing__(self, variable: int) -> int:
+        if variable not in self._terms.constants:  # nothing constrains it
+            return -variable
         declaration, literal = self._terms.constants[variable]
         value = z3.Z3_model_get_const_interp(self._model.ctx.ref(), self._model.model, declaration)
         literal = self[variable] = literal if value.value == self._true else -literal

@@ -187,7 +187,11 @@ class Steps:
     def _any(self, way: Way, name: str, of: Type, domain: x.Expr, where: x.Expr) -> Way:
         """Any element of a domain: the one that has the name already, or one of a fresh name."""
         if name not in way.names:
-            fresh = self._fresh.value(of, f"{self._prefix}{name}.{way.picks}")
+            label = f"{self._prefix}{name}.{way.picks}"
+            if isinstance(domain.type, t.Bag) and (selection := v.get_selection(of)):
+                fresh = self._fresh.select(selection, label)
+            else:
+                fresh = self._fresh.value(of, label)
             picked = (*way.picked, Picked(name, of, fresh))
             names = {**way.names, name: fresh}
             way = replace(way, names=names, picks=way.picks + 1, picked=picked)

@@ -5,14 +5,15 @@
 * a set is a truth value for each possible element, a bag a number for each, a map a value for each key,
   all in type order;
 * a sequence is its length with as many places as it may have; those beyond the length are arbitrary;
-* a bag of too many possible elements is what it holds, as a sequence in any order (`form`).
+* a bag of too many possible elements is what it holds, as a sequence in any order (`form`);
+* a bag with a `Selection` has a number only for each selected element.
 """
 
 from __future__ import annotations
 
 import functools
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import zip_longest
 from math import inf
@@ -29,6 +30,7 @@ Symbolic: TypeAlias = Any
 
 #: More possible elements of a set or a bag than this are not written out.
 MOST = 512
+UNSELECTED = "a bag with a message that no random run has sent"
 
 
 class Unsupported(Exception):
@@ -39,8 +41,20 @@ class Unsupported(Exception):
         self.what = what
 
 
+class Selection:
+    """The only `values` that the bags of a record type can hold. Adding another is a range error.
+
+    They all have the type `narrow`, which differs from that of an `element` at most in its bounds.
+    """
+
+    def __init__(self, element: Type, narrow: Type, values: Iterable[Value]) -> None:
+        self.narrow, self.values = narrow, t.sort_bag(element, values)
+        self.constants = tuple(constant(element, value) for value in self.values)
+
+
 class _Limit(threading.local):
     elements = MOST
+    selections: Mapping[Type, Selection] = {}
 
 
 _limit = _Limit()
@@ -54,6 +68,26 @@ def allow_elements(most: int) -> Iterator[None]:
         yield
     finally:
         _limit.elements = outer
+
+
+@contextmanager
+def select_elements(selections: Mapping[Type, Selection]) -> Iterator[None]:
+    """In a block, restrict the bags of some element types. A proof must then exclude range errors."""
+    outer, _limit.selections = _limit.selections, selections
+    try:
+        yield
+    finally:
+        _limit.selections = outer
+
+
+def get_selection(element: Type) -> Selection | None:
+    """Return what the bags of an element type are restricted to, if they are."""
+    return _limit.selections.get(element)
+
+
+def list_counted(element: Type) -> tuple[Value, ...]:
+    """Return the values for which a bag has a number. Raises `Unsupported` if they are too many."""
+    return selection.values if (selection := get_selection(element)) else universe(element)
 
 
 def universe(type: Type) -> tuple[Value, ...]:
@@ -72,7 +106,7 @@ def _list_values(type: Type, most: int) -> tuple[Value, ...]:
 
 def form(type: Type) -> Type:
     """The type whose form the values of a type have."""
-    if not isinstance(type, t.Bag):
+    if not isinstance(type, t.Bag) or get_selection(type.of):
         return type
     size = t.size(type.of)
     return type if size is not None and size <= _limit.elements else t.Seq(type.of, type.bound)
@@ -102,7 +136,10 @@ def constant(type: Type, value: Value) -> Symbolic:
         case t.Seq(of):
             return (len(value), tuple(constant(of, v) for v in value))
         case t.Bag(of):
-            return tuple(value.count(v) for v in universe(of))
+            counts = tuple(value.count(v) for v in list_counted(of))
+            if get_selection(of) and sum(counts) < len(value):
+                raise Unsupported(UNSELECTED)
+            return counts
         case _:
             return value
 
@@ -178,6 +215,10 @@ class Fresh:
             case _:
                 raise AssertionError(type)
 
+    def select(self, selection: Selection, name: str) -> Symbolic:
+        """Return a value that can be any of a selection, and perhaps others."""
+        return self.value(selection.narrow, name)
+
     def like(self, name: str, scalar: Scalar) -> Scalar:
         """Any truth value, or integer between the ends of another."""
         return sc.flag(name) if scalar.ends is None else self.number(name, scalar.ends)
@@ -208,7 +249,7 @@ class Fresh:
         return (self._between(f"{name}.len", 0, bound), places)
 
     def _bag(self, of: Type, bound: int | None, name: str) -> Symbolic:
-        counts = tuple(self.number(f"{name}.{n}", (0, inf)) for n in range(len(universe(of))))
+        counts = tuple(self.number(f"{name}.{n}", (0, inf)) for n in range(len(list_counted(of))))
         if bound is not None:
             self.facts.append(sc.at_most(sc.total(counts), bound))
         return counts
@@ -322,7 +363,7 @@ def plain(type: Type, value: Symbolic, read: Callable[[Scalar], Any]) -> Value:
             held = plain(form(type), value, read)
             return t.sort_bag(of, held)
         case t.Bag(of):
-            counts = zip(universe(of), value, strict=True)
+            counts = zip(list_counted(of), value, strict=True)
             return t.sort_bag(of, (v for v, count in counts for _ in range(read(count))))
         case _:
             return read(value)
