@@ -36,6 +36,8 @@ from dsmc.reduce.symmetry.loops import pick_orders
 from dsmc.reduce.symmetry.observed import find_events, find_observed
 from dsmc.reduce.symmetry.permute import Named, Pinned, Symmetric, is_fixed, names_in
 
+_STOPS_EARLY = "may stop before or after an undefined expression"
+
 
 class Reason(Frozen):
     """Why a type is not symmetric: something, at a place, that tells its values apart."""
@@ -62,6 +64,13 @@ class Symmetry(Frozen):
     def group(self) -> tuple[Symmetric, ...]:
         """Everything that can be permuted."""
         return (*self.types, *self.pinned)
+
+    @property
+    def group_if_defined(self) -> tuple[Symmetric, ...]:
+        """The same, given that no expression is undefined before or after the renaming."""
+        blamed = {one.type for one in self.reasons if not one.text.endswith(_STOPS_EARLY)}
+        excused = dict.fromkeys(one.type for one in self.reasons if one.type not in blamed)
+        return (*self.group, *excused)
 
 
 @cache_on_node
@@ -348,7 +357,7 @@ class _Asked:
             case x.Quantifier.FORALL if tolerant:
                 return ""
             case x.Quantifier.FORALL | x.Quantifier.EXISTS if not self._always_ends(e, facts):
-                return f"`{e.quantifier.value}` may stop before or after an undefined expression"
+                return f"`{e.quantifier.value}` {_STOPS_EARLY}"
             case _:
                 return ""
 
