@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
+from dsmc.analyses.candidate_lemmas import write_candidates
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
@@ -40,6 +41,7 @@ from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
 from dsmc.smt.solving import Clock, GaveUp, Solver
 from dsmc.smt.values import Unsupported
+from dsmc.smt.wording import Lemma
 from dsmc.smt.workspace import new_workspace
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.steps import ReplayError
@@ -77,6 +79,9 @@ class Inductions:
         self._counterexamples: dict[int, Found] = {}
         self._unsupported: dict[int, str] = {}
         self._is_error_free = False
+        #: The invariants that another method has proved, and the candidates that proofs rest on.
+        self._known: list[int] = []
+        self._helpers: dict[Candidate, None] = {}
         self.candidates: list[Candidate] = []
         #: The largest k that was tried, the sampled states, and the candidates beyond the limit.
         self.k = self.samples = self.left_out = 0
@@ -94,6 +99,14 @@ class Inductions:
         """The properties that no run decides. No proof counts until range errors are excluded."""
         is_valid = self._is_error_free and not self.failure
         return self._renumber(self._proofs if is_valid else ()) & self.supported
+
+    @property
+    def invariants(self) -> frozenset[int]:
+        """The invariants that are true until the first range error. Another method may assume them."""
+        return self._renumber(filter(self._is_invariant, self._proofs))
+
+    def _is_invariant(self, number: int) -> bool:
+        return isinstance(self._system.properties[number], y.Invariant)
 
     @property
     def reached(self) -> frozenset[int]:
@@ -116,13 +129,18 @@ class Inductions:
         """Record that another method has proved that no step has a range error."""
         self._is_error_free = True
 
+    def assume(self, proved: Collection[int]) -> None:
+        """Use the invariants among some properties that another method has proved."""
+        numbers = (n for n in sorted(self._wanted) if self._in_whole[n] in proved)
+        self._known = list(filter(self._is_invariant, numbers))
+
     # ------------------------------------------------------------ attempts
 
     @new_workspace()
-    def try_plain(self) -> None:
+    def try_plain(self, work: float | None = None) -> None:
         """Try induction with k = 1 and no candidates. Raises `Mistakes` if there is no initial state."""
         if self._wanted:
-            self._attempt([], 1, self._clock)
+            self._attempt([], 1, self._clock if work is None else _Budget(self._clock, work, 0))
 
     @new_workspace()
     def try_candidates(self, most: int, work: float | None = None) -> None:
@@ -144,11 +162,15 @@ class Inductions:
         self._record_base(base)
 
     def _attempt(self, candidates: Sequence[Candidate], most: int, clock: Clock) -> None:
-        prover = Prover(self._system, self._wanted, candidates, clock)
+        prover = Prover(
+            self._system, self._wanted.difference(self._known), candidates, clock, self._known
+        )
         with catch_stop() as caught:  # finished proofs stay valid
             prover.prove(most)
         self.stopped, self.k = caught.reason or prover.stopped, max(self.k, prover.k)
         self._record_base(prover.base)
+        if any(proof.helpers for n, proof in prover.proved.items() if n not in self._proofs):
+            self._helpers |= dict.fromkeys(prover.helpers)
         self._proofs = prover.proved | self._proofs
         self._counterexamples |= prover.refuted
         self._unsupported |= prover.refused
@@ -187,6 +209,13 @@ class Inductions:
         """Return a result for each property, after the audit."""
         results = tuple(map(self._build_result, range(len(self._system.properties))))
         return add_observed(self._whole, self._system, results, "not proved: ")
+
+    @overtime()
+    def list_lemmas(self) -> list[Lemma]:
+        """Return the auxiliary invariants of the proofs."""
+        return (
+            write_candidates(self._system, self._helpers) if self._helpers and self.proved else []
+        )
 
     def _build_result(self, number: int) -> Result:
         prop = self._system.properties[number]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 
 from dsmc.backends.python.machine import PythonMachine
@@ -22,14 +23,29 @@ from dsmc.ir import system as y
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.invariants.api import Learnt, Task
+from dsmc.search.invariants.breaking import BreakingStep
+from dsmc.search.invariants.judging import weigh_property
+from dsmc.smt.wording import Lemma
+from dsmc.traces.model import Trace
+from dsmc.traces.unproved import trace_breaking_step
 
-#: The learner's budget. Under a time limit it is at most this share of the seconds that are left.
-WORK, _TIME_SHARE = 30.0, 0.5
+#: The budgets of the learner and of Z3. Under a time limit each is at most this share of the seconds left.
+WORK, _SOLVER_WORK, _TIME_SHARE = 30.0, 200.0, 0.5
 #: Its share of the free memory. That can be large, since k-induction reuses what the learner frees.
 _MEMORY_SHARE = 0.9
-#: Samples keep no runs. For the properties that they decide, a search of so many states looks for the
-#: shortest one, and then random runs with this effort for any.
+#: For the properties that samples decide, a search of so many states looks for the shortest run. If the
+#: samples have no run of this system either, random runs with this effort look for any.
 _STATES, _RUN_EFFORT = 20_000, 100_000
+
+
+class Tuning(Frozen):
+    """What the user sets: a factor for the learner's budget, and the seed of its random runs."""
+
+    budget: float = 1.0
+    seed: int = 0
+
+
+DEFAULT_TUNING = Tuning()
 
 
 class Learning(Frozen):
@@ -48,6 +64,9 @@ class Learning(Frozen):
     #: The limit or Ctrl-C that ended it, and the defect that has voided its proof.
     stopped: str = ""
     failure: str = ""
+    #: The lemmas as text, and a step that breaks each property on which the learner is stuck.
+    texts: tuple[Lemma, ...] = ()
+    steps: Mapping[int, Trace] = {}
 
     @property
     def settled(self) -> frozenset[int]:
@@ -56,16 +75,35 @@ class Learning(Frozen):
 
 
 def learn(
-    job: Job, system: y.System, wanted: frozenset[int], seconds: float | None, spent: float
+    job: Job,
+    system: y.System,
+    wanted: frozenset[int],
+    seconds: float | None,
+    spent: float,
+    *,
+    known: frozenset[int] = frozenset(),
+    tuning: Tuning = DEFAULT_TUNING,
 ) -> Learning:
-    """Try to prove some properties, after some of the `seconds` of a time limit are `spent`."""
-    work = WORK if seconds is None else min(WORK, _TIME_SHARE * (seconds - spent))
+    """Try to prove properties from the `known` invariants, after some `seconds` of a limit are `spent`."""
+    most = math.inf if seconds is None else _TIME_SHARE * (seconds - spent)
+    task = Task(
+        wanted,
+        min(most, WORK * max(1.0, tuning.budget)),
+        memory_share=_MEMORY_SHARE,
+        known=known,
+        seed=tuning.seed,
+        guessing_share=min(1.0, tuning.budget),
+        solver_work=min(most, _SOLVER_WORK * max(1.0, tuning.budget)),
+        explains=True,
+    )
     found, machine = Learning(), PythonMachine(system)
     try:
         with catch_stop() as caught, enforce(seconds, spent=spent):
-            learnt = find_invariant(machine, Task(wanted, work, memory_share=_MEMORY_SHARE))
+            learnt = find_invariant(machine, task)
             found = _record_proofs(system, learnt)
-            runs = _find_runs(job, machine, learnt.decided)
+            steps = {number: _trace_step(job, step) for number, step in learnt.steps.items()}
+            found = replace(found, texts=learnt.lemmas, steps=steps)
+            runs = _find_runs(job, machine, learnt)
             found = replace(found, results={**found.results, **runs})
     except ReductionError as error:
         reasons = dict.fromkeys(wanted, "the proof failed its audit")
@@ -87,14 +125,21 @@ def _record_proofs(system: y.System, learnt: Learnt) -> Learning:
     return replace(found, results=results, lemmas=learnt.certificate.lemmas)
 
 
-def _find_runs(job: Job, machine: PythonMachine, numbers: frozenset[int]) -> dict[int, Result]:
-    """Return the results of those properties that a short search or new random runs decide."""
-    if not numbers:
+def _trace_step(job: Job, step: BreakingStep) -> Trace:
+    return trace_breaking_step(
+        step.machine, step.prop, step.run, model=job.name, guess=step.guess, reason=step.reason
+    )
+
+
+def _find_runs(job: Job, machine: PythonMachine, learnt: Learnt) -> dict[int, Result]:
+    """Return the results of the properties that samples seem to decide, if a run confirms that."""
+    if not (numbers := learnt.decided):
         return {}
-    searched = search(machine, Goal(numbers), SearchConfig(engine="python"), Limits(_STATES))
+    states = _STATES // max(weigh_property(machine.system.properties[n]) for n in numbers)
+    searched = search(machine, Goal(numbers), SearchConfig(engine="python"), Limits(states))
     if searched.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         raise_stop(searched.statistics.stopped)
-    runs = searched.runs
+    runs = {**learnt.runs, **searched.runs}
     if rest := numbers.difference(runs):
         effort = scale_effort(machine.system) + _RUN_EFFORT
         runs = audit_system(machine, frozenset(), effort, undecided=rest).runs | runs

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from dsmc.analyses.induction import ONLY_WITHOUT_ERRORS, Inductions
-from dsmc.analyses.learning import Learning, learn
+from dsmc.analyses.learning import DEFAULT_TUNING, WORK, Learning, Tuning, learn
 from dsmc.analyses.vacuous_proofs import review_vacuity
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
@@ -26,8 +26,9 @@ from dsmc.frontend.typecheck.models import ExpectAll, Expectation, ExpectPropert
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.system import System
-from dsmc.search.invariants.preparation import MOST_VALUES, find_wide_variable
+from dsmc.search.invariants.preparation import find_wide_variable
 from dsmc.smt.solving import Clock
+from dsmc.smt.wording import Lemma
 
 #: The budget of k-induction before the learner starts. It is larger if an integer has more than a few
 #: values, because the learner then needs a lemma for each value of each comparison.
@@ -56,6 +57,8 @@ class Proof(Frozen):
     lemmas: int | None = None
     #: What is unknown about the vacuity of the properties that hold.
     notes: tuple[str, ...] = ()
+    #: The lemmas of both methods, with those of an unfinished proof.
+    lemma_texts: tuple[Lemma, ...] = ()
 
     @property
     def unused(self) -> tuple[str, ...]:
@@ -65,7 +68,11 @@ class Proof(Frozen):
 
 
 def prove(
-    job: Job, properties: tuple[str, ...] = (), most: int = 3, seconds: float | None = None
+    job: Job,
+    properties: tuple[str, ...] = (),
+    most: int = 3,
+    seconds: float | None = None,
+    tuning: Tuning = DEFAULT_TUNING,
 ) -> Proof:
     """Try to prove the properties of a job, by a learnt invariant or by k-induction with k up to the most.
 
@@ -74,9 +81,9 @@ def prove(
     system = compile_job(job, properties)
     refuse_unknown(job, system, properties)
     seconds_left = TimeLeft(seconds)
-    proof = _prove_system(job, system, most, seconds)
+    proof = _prove_system(job, system, most, seconds, tuning)
     options = Options(limits=Limits(seconds=seconds).with_left(seconds_left()))
-    pinned = add_pins(_as_report(proof), options, partial(_prove_variant, most), None)
+    pinned = add_pins(_as_report(proof), options, partial(_prove_variant, most, tuning), None)
     proof = _compare(replace(proof, interrupted=pinned.interrupted), pinned.surprises)
     if not proof.interrupted:
         options = replace(options, limits=options.limits.with_left(seconds_left()))
@@ -107,9 +114,13 @@ def _compare(proof: Proof, of_pins: tuple[Surprise, ...]) -> Proof:
     return replace(proof, surprises=tuple(surprises), decided=tuple(decided))
 
 
-def _prove_variant(most: int, variant: JobVariant, options: Options, *_: object) -> Report:
+def _prove_variant(
+    most: int, tuning: Tuning, variant: JobVariant, options: Options, *_: object
+) -> Report:
     """Stand in for the check of one fault budget of a `tolerates` expectation."""
-    return _as_report(_prove_system(variant.job, variant.system, most, options.limits.seconds))
+    return _as_report(
+        _prove_system(variant.job, variant.system, most, options.limits.seconds, tuning)
+    )
 
 
 def _as_report(proof: Proof) -> Report:
@@ -119,7 +130,9 @@ def _as_report(proof: Proof) -> Report:
     )
 
 
-def _prove_system(job: Job, system: System, most: int, seconds: float | None) -> Proof:
+def _prove_system(
+    job: Job, system: System, most: int, seconds: float | None, tuning: Tuning
+) -> Proof:
     """Try to prove the properties of a system, without comparing the job's expectations."""
     clock = Clock(seconds)
     inductions = Inductions(job, system, clock)
@@ -131,37 +144,37 @@ def _prove_system(job: Job, system: System, most: int, seconds: float | None) ->
         has_time = seconds is None or clock.gone < seconds
         return has_time and causes.isdisjoint((Cause.INTERRUPTED, Cause.TIME_LIMIT))
 
-    inductions.try_plain()
+    inductions.try_plain(_COUNTERS_WORK)
 
     # Where candidates succeed they are usually quick, so they get a short turn before the learner.
-    budget, has_tried_all = _choose_first_budget(system), False
-    if budget and inductions.undecided and not inductions.stopped:
-        inductions.try_candidates(most, budget)
+    has_tried_all = False
+    if inductions.undecided and not inductions.stopped:
+        work = _COUNTERS_WORK if find_wide_variable(system, _FEW_VALUES) else _FIRST_WORK
+        inductions.try_candidates(most, min(1, tuning.budget) * work)
         has_tried_all = not inductions.stopped
 
     safety = frozenset(n for n, p in enumerate(system.properties) if not isinstance(p, y.APART))
-    rest = safety - inductions.proved - inductions.reached
+    known = inductions.invariants
+    rest = safety - inductions.proved - inductions.reached - known
     if rest and may_continue():
-        learning = learn(job, system, rest, seconds, clock.gone)
+        learning = learn(job, system, rest, seconds, clock.gone, known=known, tuning=tuning)
     if learning.lemmas is not None:
         inductions.exclude_range_errors()
+        proved = {n for n, result in learning.results.items() if result.verdict is Verdict.HOLDS}
+        inductions.assume(proved)
+        has_tried_all &= not any(isinstance(system.properties[n], y.Invariant) for n in proved)
 
     rest = inductions.undecided - learning.settled
     if rest and not has_tried_all and may_continue():
         if rest <= learning.sampled:  # no proof exists, but there may be shorter runs
             inductions.try_base_cases(most)
         else:
-            inductions.try_candidates(most)
+            inductions.try_candidates(most, WORK * tuning.budget if tuning.budget < 1 else None)
 
     inductions.audit()
+    if inductions.failure and known:
+        learning = Learning(stopped=learning.stopped)
     return _build_proof(job, system, inductions, learning, clock)
-
-
-def _choose_first_budget(system: System) -> float:
-    """Return the work of k-induction before the learner, or 0 if the learner will decline at once."""
-    if find_wide_variable(system, MOST_VALUES):
-        return 0
-    return _COUNTERS_WORK if find_wide_variable(system, _FEW_VALUES) else _FIRST_WORK
 
 
 def _build_proof(
@@ -184,6 +197,7 @@ def _build_proof(
         interrupted=INTERRUPTED in (inductions.stopped, learning.stopped),
         warnings=tuple(map(warn_of_proof, filter(None, (inductions.failure, learning.failure)))),
         lemmas=learning.lemmas,
+        lemma_texts=(*inductions.list_lemmas(), *learning.texts),
     )
 
 
@@ -198,6 +212,11 @@ def _add_learnt(result: Result, number: int, learning: Learning, *, is_induced: 
         return result
     if number in learning.sampled:
         return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}; try `dsmc check`")
-    if cause_of(reason) or not is_induced:
-        return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}")
+    if cause_of(reason) or not is_induced or learning.steps:
+        return Result(
+            result.prop,
+            Verdict.UNKNOWN,
+            trace=learning.steps.get(number),
+            note=f"not proved: {reason}",
+        )
     return replace(result, note=f"{result.note}; no invariant was learnt, because {reason}")

@@ -29,6 +29,7 @@ from dsmc.engine.stop import catch_stop, cause_of, raise_stop
 from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task
+from dsmc.search.invariants.judging import weigh_property
 from dsmc.smt.solving import Clock
 
 #: The effort of the random runs, on top of an audit's, and the work of k-induction and of the learner.
@@ -111,8 +112,11 @@ class _Reviewer:
 
     def _take_runs(self, machine: PythonMachine, probes: frozenset[int]) -> None:
         effort = scale_effort(machine.system) + _RUN_EFFORT
-        audit = audit_system(narrow_machine(machine), frozenset(), effort, undecided=probes)
-        self._reached.update(audit.runs)
+        weights = {n: weigh_property(machine.system.properties[n]) for n in probes}
+        quick, narrow = frozenset(n for n in probes if weights[n] == 1), narrow_machine(machine)
+        for some in filter(None, (quick, probes - quick)):
+            steps = effort // max(weights[n] for n in some)
+            self._reached.update(audit_system(narrow, frozenset(), steps, undecided=some).runs)
 
     def _induce(self, machine: PythonMachine, probes: frozenset[int]) -> None:
         inductions = Inductions(self._job, machine.system, Clock())

@@ -198,6 +198,10 @@ def proof_data(proof: Proof) -> dict[str, Any]:
             "k": proof.k, "sample": proof.sample, "candidates": proof.candidates,
             "left_out": proof.left_out, "lemmas": proof.lemmas, "seconds": round(proof.seconds, 6),
         },
+        "lemmas": [
+            {"text": one.text, "instances": one.instances, "proved": one.is_proved}
+            for one in proof.lemma_texts
+        ],
     }  # fmt: skip
 
 

@@ -36,6 +36,8 @@ class Confirmed(Frozen):
     lemmas: int
     #: The switches of the reductions that it relies on.
     reductions: tuple[str, ...]
+    #: The number of the spec's invariants that it includes.
+    stated: int = 0
 
 
 class Unfinished(Frozen):

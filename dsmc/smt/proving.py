@@ -26,11 +26,17 @@ class Proven(Frozen):
 
 class Prover:
     """What is `proved`, what a run from an initial state breaks (`base.found`), and for what is neither
-    the last counterexample to induction (`refuted`); or `stopped`, and why.
+    the last counterexample to induction (`refuted`); or `stopped`, and why. The `known` invariants have
+    another proof.
     """
 
     def __init__(
-        self, system: System, wanted: frozenset[int], guesses: Sequence[Candidate], clock: Clock
+        self,
+        system: System,
+        wanted: frozenset[int],
+        guesses: Sequence[Candidate],
+        clock: Clock,
+        known: Sequence[int] = (),
     ) -> None:
         self.base = Bounded(system, wanted, Solver(clock))
         self.proved: dict[int, Proven] = {}
@@ -42,13 +48,18 @@ class Prover:
         self._clock = clock
         self._views = Views(system)
         self._guesses = list(guesses)
-        self._lemmas: list[Claim] = []
+        self._lemmas: list[Claim] = [*known]
 
     @property
     def open_(self) -> list[int]:
         """What is neither proved nor violated."""
         decided = self.proved.keys() | self.refused.keys()
         return [number for number in self.base.open_ if number not in decided]
+
+    @property
+    def helpers(self) -> list[Candidate]:
+        """The candidates that are proved."""
+        return [claim for claim in self._lemmas if not isinstance(claim, int)]
 
     @heeded()
     def prove(self, most: int) -> None:
@@ -85,7 +96,7 @@ class Prover:
         shown = induction.shown(claims, self._lemmas)
         self._lemmas += shown.claims
         self._guesses = [guess for guess in self._guesses if guess not in set(shown.claims)]
-        helpers = sum(not isinstance(claim, int) for claim in self._lemmas)
+        helpers = len(self.helpers)
         self.proved |= {c: Proven(self.k, helpers) for c in shown.claims if isinstance(c, int)}
         self.refuted |= shown.refuted
         self.refused |= induction.refused

@@ -6,12 +6,15 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import Property
+from dsmc.ir.expr import FALSE
+from dsmc.ir.system import Invariant, Property
 from dsmc.traces.model import Trace
 from dsmc.traces.replay import lanes, replay
 from dsmc.traces.wording.states import Labels
 
 _SOME_STATE = "an arbitrary state, possibly unreachable"
+_WITHIN_LEMMAS = "a state that satisfies the invariants and the lemmas so far"
+_AS_INITIALLY = "(the other variables have their initial values)"
 
 
 def unproved(
@@ -26,8 +29,33 @@ def unproved(
     said = tuple(labels.list_lines(first))  # all of the state, and not only what might differ
     start = replace(trace.steps[0], title=_SOME_STATE, said=said, changes=())
     steps = f"{trace.length} step{'s' * (trace.length != 1)}"
-    headline = f"{prop.name} is not proved: it fails {steps} after a state that may be unreachable"
+    when = f"{steps} after" if trace.length else "in"
+    headline = f"{prop.name} is not proved: it fails {when} a state that may be unreachable"
     return replace(trace, headline=headline, verdict="not proved", steps=(start, *trace.steps[1:]))
+
+
+def trace_breaking_step(
+    machine: PythonMachine, prop: Property, run: Run, *, model: str, guess: str, reason: str
+) -> Trace:
+    """Return the trace of a step from a state that satisfies the lemmas of an unfinished proof.
+
+    `guess` is a condition that would exclude that state. A `reason` replaces the property's explanation.
+    """
+    first, *others = machine.initial()[0]
+    shown = Invariant(prop.name, FALSE) if reason else prop
+    trace = unproved(machine, shown, run, first, spec=machine.system.title, model=model)
+    start, reasons = trace.steps[0], (reason,) if reason else trace.reasons
+    if not others:
+        initial = machine.decode(first)
+        usual = Labels(machine.system, trace.lanes, [initial, trace.states[0]]).list_lines(initial)
+        said = [line for line in start.said if line not in usual]
+        start = replace(
+            start, said=(*said, _AS_INITIALLY) if len(said) < len(start.said) else start.said
+        )
+    if guess:
+        reasons += (f"state 0 violates this guess, which random runs support: `{guess}`",)
+    steps = (replace(start, title=_WITHIN_LEMMAS), *trace.steps[1:])
+    return replace(trace, steps=steps, reasons=reasons)
 
 
 def _in_flight_before(trace: Trace) -> Trace:

@@ -189,7 +189,7 @@ def test_candidates_follow_when_the_learner_runs_out_of_memory(
     spec, monkeypatch, is_sudden
 ) -> None:
     monkeypatch.setattr("dsmc.analyses.induction._CANDIDATE_WORK", 10)
-    sudden = patch("dsmc.search.invariants.api.Encoding", side_effect=LimitReached("memory", 1))
+    sudden = patch("dsmc.search.invariants.rounds.Encoding", side_effect=LimitReached("memory", 1))
     with sudden if is_sudden else exhaust_memory_share():
         proof = prove(*load(spec(COPIES + "quiescent done { copied == 100 }")))
     assert notes(proof)["behind"].startswith("proved, k = 1, with")
@@ -199,7 +199,8 @@ def test_candidates_follow_when_the_learner_runs_out_of_memory(
 def test_candidates_prove_what_the_learner_declines(spec: Callable[[str], Path]) -> None:
     text = """spec s
 var n: 0..1000 = 0
-action up when n < 2 { n += 1 }
+var wide: 0..1000 = 0
+action up when n < 2 { n += 1; wide := 1000 }
 action bad when n == 8 { n := 9 }
 invariant fine { n != 9 }
 """
@@ -234,7 +235,7 @@ def test_what_is_not_proved_is_not_violated(spec: Callable[[str], Path]) -> None
     (hard,) = (r for r in proof.results if r.name == "hard")
     assert hard.word == "unknown"
     assert hard.note == (
-        "not proved: not k-inductive up to k = 1; no invariant was learnt, because `n` has an integer"
+        "not proved: not k-inductive up to k = 1; no invariant was learnt, because `m` has an integer"
         " with more than 256 values"
     )
     assert hard.trace is not None
@@ -249,7 +250,7 @@ def test_a_base_that_fails_is_a_run(spec: Callable[[str], Path]) -> None:
     """It takes two steps: the base case needs k = 3. Below that, only the audit finds the run."""
     text = """spec s
 var n: 0..999 = 0
-action up when n < 9 { n += 1 }
+action up when n < 999 { n += 1 }
 invariant few { n < 2 }
 """
     audited = proof_of(spec(text), most=2)
@@ -335,7 +336,7 @@ def test_one_candidate(spec: Callable[[str], Path]) -> None:
         "spec s\nvar n: 0..999 = 0\naction up when n < 9 { n += 1 }\ninvariant not_7 { n != 7 }\n"
     )
     told = run(str(spec(text))).output
-    assert "  1 candidate for auxiliary invariants, from 10 states\n" in told
+    assert "  1 candidate for auxiliary invariants, from 20 states\n" in told
 
 
 def test_the_start_does_without_z3() -> None:

@@ -121,7 +121,7 @@ def test_the_audit_finds_a_wrong_lemma(spec, monkeypatch):
 
     monkeypatch.delenv(STRICT, raising=False)
     monkeypatch.setattr("dsmc.search.invariants.learner.Learner.find_invariant", claim_all)
-    monkeypatch.setattr("dsmc.search.invariants.api.confirm", lambda *_: None)
+    monkeypatch.setattr("dsmc.search.invariants.rounds.confirm", lambda *_: None)
     assert list_proofs(check_text(spec, LARGE)) == ["failed: a random run violates a lemma"]
 
 
@@ -129,7 +129,7 @@ def test_ctrl_c_during_the_proof_ends_the_check(spec, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("dsmc.search.invariants.api.confirm", interrupt)
+    monkeypatch.setattr("dsmc.search.invariants.rounds.confirm", interrupt)
     report = check_text(spec, LARGE)
     assert report.interrupted
     assert (report.result("exclusive").word, list_proofs(report)) == ("unknown", ["interrupted"])

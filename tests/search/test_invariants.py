@@ -7,13 +7,18 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.reduce.plan import Reductions
-from dsmc.search.invariants.api import enter_workspace, learn_invariant
+from dsmc.search.invariants.api import learn_invariant
 from dsmc.search.invariants.atoms import Test as AtomTest
-from dsmc.search.invariants.confirmation import RejectedError, confirm
-from dsmc.search.invariants.encoding import Encoding
+from dsmc.search.invariants.confirmation import RejectedError
 from tests.support import oracle
 from tests.support.common import compile_once, small_jobs, system_of
-from tests.support.invariants import find_excluded_state, learn, list_proved, make_task
+from tests.support.invariants import (
+    confirm_again,
+    find_excluded_state,
+    learn,
+    list_proved,
+    make_task,
+)
 
 LOCK = """spec mutex
 message Acquire
@@ -130,8 +135,8 @@ def test_the_bound_of_a_sequence_is_proved():
     invariant short { q.len < 3 }
     """
     proved, reasons = prove(LATE + text)
-    assert not proved
-    assert "grows longer than in the first random runs" in reasons["short"]
+    assert proved == {"no_range_error"}
+    assert reasons == {"short": "a random run seems to violate it"}
 
 
 @pytest.mark.parametrize(("rounds", "is_proved"), [(4, True), (9, False)])
@@ -152,13 +157,16 @@ def test_nothing_is_proved_beside_a_range_error():
 @pytest.mark.parametrize(
     ("declaration", "reason"),
     [
-        ("var n: 0..1000 = 0", "`n` has an integer with more than 256 values"),
+        (
+            "var n: 0..1000 = 0\naction up when n < 1000 { n += 1 }",
+            "`n` has an integer with more than 256 values",
+        ),
         ("var m: map<0..99, set<0..99>> = [k: {} for k in 0..99]", "most of all `m`"),
         ("var q: seq<bool> = []\naction add { q := q + [true] }", "grows beyond 12 elements"),
     ],
 )
 def test_a_large_encoding_is_declined_before_it_is_built(declaration, reason, monkeypatch):
-    monkeypatch.setattr("dsmc.search.invariants.api.Encoding", None)
+    monkeypatch.setattr("dsmc.search.invariants.rounds.Encoding", None)
     proved, reasons = prove(f"spec s\n{declaration}\ninvariant fine {{ true }}\n")
     assert not proved
     assert reason in reasons["fine"]
@@ -186,10 +194,7 @@ def test_a_limit_passes():
 def submit(change):
     """Give Z3 the invariant of the lock, after a function of its orbits and atoms has changed it."""
     invariant = learn(system_of(LOCK)).invariant
-    with enter_workspace():
-        encoding = Encoding(invariant.prepared.system, invariant.vocabulary.longest)
-        orbits = change(list(invariant.orbits), invariant.vocabulary.atoms)
-        confirm(encoding, invariant.vocabulary, orbits, invariant.implied)
+    confirm_again(invariant, change(list(invariant.orbits), invariant.vocabulary.atoms))
 
 
 def test_z3_confirms_the_learnt_invariant():
@@ -212,7 +217,7 @@ def test_z3_rejects_a_lemma_that_a_step_breaks():
 def test_z3_remembers_a_message_after_its_receipt():
     def add_never_received(orbits, atoms):
         sent = (n for n, atom in atoms.items() if atom.test is AtomTest.WAS_SENT)
-        return [*orbits, *([(n, -atoms[n].siblings[0])] for n in sent)]
+        return [*orbits, *([(n, -atoms[n].siblings[0])] for n in sent if atoms[n].path)]
 
     with pytest.raises(RejectedError, match="a step does not preserve it"):
         submit(add_never_received)

@@ -9,10 +9,17 @@ from unittest import mock
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.checker.plan.schedule import Kind, Start
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task, enter_workspace
+from dsmc.search.invariants.atoms import BoundError
+from dsmc.search.invariants.confirmation import confirm
+from dsmc.search.invariants.encoding import Encoding
+from dsmc.search.invariants.learner import Learner
+from dsmc.search.invariants.stated import StatedInvariants
+from dsmc.search.invariants.walks import Sampler
 from tests.support import oracle
 from tests.support.hunts import edit_share
 
@@ -24,8 +31,29 @@ WORK = 1.5
 @contextmanager
 def sample_briefly():
     with (
-        mock.patch("dsmc.search.invariants.api.FIRST_STEPS", _FIRST_STEPS),
+        mock.patch("dsmc.search.invariants.rounds.FIRST_STEPS", _FIRST_STEPS),
         mock.patch("dsmc.checker.audit.lemmas._STEPS", _AUDIT_STEPS),
+    ):
+        yield
+
+
+def bound_hastily():
+    """Select the messages of every channel, and take the first bounds from one step."""
+    return mock.patch.multiple(
+        "dsmc.search.invariants.bounds", FEW_SCALARS=0, _RUNS=1, _RUN_STEPS=1, _IDLE_RUNS=1
+    )
+
+
+@contextmanager
+def claim_everything():
+    """Plant a fault: the learner samples nothing, and claims that every property needs no lemma."""
+
+    def claim_all(learner):
+        return frozenset(learner._properties), []
+
+    with (
+        mock.patch.multiple(Sampler, decides=lambda *_: False, explore=lambda *_: None),
+        mock.patch.multiple(Learner, learn=lambda *_: True, find_invariant=claim_all),
     ):
         yield
 
@@ -60,10 +88,19 @@ def make_task(system, work=WORK):
     return Task(frozenset(numbers), work)
 
 
-def learn(system, work=WORK):
+def learn(system, work=WORK, **settings):
     """Return the audited result for all safety properties. Raises `ReductionError`."""
     with sample_briefly():
-        return find_invariant(PythonMachine(system), make_task(system, work))
+        return find_invariant(PythonMachine(system), replace(make_task(system, work), **settings))
+
+
+def confirm_again(invariant, orbits):
+    """Give Z3 other lemmas for a proof, whose first property is an invariant. Raises `RejectedError`."""
+    with enter_workspace():
+        encoding = Encoding(invariant.prepared.system, invariant.vocabulary.longest)
+        stated = StatedInvariants(encoding)
+        stated.add(0)
+        confirm(encoding, invariant.vocabulary, orbits, invariant.implied, stated)
 
 
 def list_proved(system, learnt):
@@ -71,7 +108,7 @@ def list_proved(system, learnt):
 
 
 def find_excluded_state(invariant, most):
-    """Return a reachable state that violates a lemma, among the first `most`, or else None.
+    """Return a reachable state that violates a lemma or a bound, among the first `most`, or else None.
 
     The interpreter takes the steps. A state counts again for each set of messages sent before it.
     """
@@ -84,9 +121,12 @@ def find_excluded_state(invariant, most):
     ]
     waiting = [(state, 0) for state in slow.initial()]
     seen = set(waiting)
-    with enter_workspace():
+    with enter_workspace(invariant.selections):
         for state, sent in waiting:
-            row = vocabulary.read_state(slow.thaw(state)) | sent
+            try:
+                row = vocabulary.read_state(slow.thaw(state)) | sent
+            except BoundError:
+                return slow.thaw(state)
             if any(row & true == true and not row & false for true, false in masks):
                 return slow.thaw(state)
             if len(seen) < most and slow.holds(system.within, state):

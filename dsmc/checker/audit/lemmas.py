@@ -5,15 +5,17 @@ from __future__ import annotations
 from random import Random
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.reductions import audit_reductions
 from dsmc.reduce.symmetry.permute import permuted_state
 from dsmc.search.invariants.api import Invariant, enter_workspace
 from dsmc.search.invariants.encoding import LOOP_ROUNDS
+from dsmc.search.invariants.judging import weigh_property
 from dsmc.search.invariants.samples import Samples
 from dsmc.search.invariants.symmetry import list_generators
-from dsmc.search.invariants.walks import Sampler, Stepper
+from dsmc.search.invariants.walks import OutgrownError, Sampler, Stepper
 from dsmc.smt.agreement import Bounds
 
 #: The steps on which the lemmas are evaluated. The learner's runs have another seed.
@@ -22,15 +24,21 @@ _STEPS, _SEED = 10_000, 1
 _RENAMED_STATES = 8
 
 
-def audit_invariant(original: PythonMachine, claims: frozenset[int], invariant: Invariant) -> str:
+def audit_invariant(
+    original: PythonMachine, claims: frozenset[int], invariant: Invariant, seed: int = 0
+) -> str:
     """Return why a proof that no run decides the `claims` is wrong, or nothing if it passes.
 
+    `seed` is the learner's. A property that is slow to evaluate is tested only on the new samples.
     Raises `ReductionError` if the test of a reduction fails with an exception.
     """
     prepared, steps = invariant.prepared, scale_effort(original.system)
-    with enter_workspace():
-        sampler = Sampler(Stepper(invariant.machine, _SEED), invariant.vocabulary)
-        sampler.explore(_STEPS)
+    with enter_workspace(invariant.selections):
+        sampler = Sampler(Stepper(invariant.machine, abs(seed) + _SEED), invariant.vocabulary)
+        try:
+            sampler.explore(_STEPS)
+        except OutgrownError:
+            return "a random run exceeds a bound of the proof"
         sampler.samples.index()
         cubes = (cube for orbit in invariant.orbits for cube in orbit)
         if any(map(sampler.samples.select, cubes)):
@@ -40,14 +48,21 @@ def audit_invariant(original: PythonMachine, claims: frozenset[int], invariant: 
         if not _are_renamed_correctly(invariant, sampler.samples):
             return "a renamed lemma does not describe the renamed states"
         bounds = Bounds(invariant.vocabulary.longest, LOOP_ROUNDS)
-        encoded = audit_system(
-            invariant.machine, invariant.implied, steps, encoded=prepared.system, bounds=bounds
+        quick = tuple(prop for prop in prepared.system.properties if weigh_property(prop) == 1)
+        implied, compared = (
+            _select_quick(invariant.machine, invariant.implied),
+            replace(prepared.system, properties=quick),
         )
+        encoded = audit_system(invariant.machine, implied, steps, encoded=compared, bounds=bounds)
     return (
         encoded.failure
         or audit_reductions(prepared.parts, steps).failure
-        or audit_system(original, claims, steps // 2, seed=_SEED).failure
+        or audit_system(original, _select_quick(original, claims), steps // 2, seed=_SEED).failure
     )
+
+
+def _select_quick(machine: PythonMachine, numbers: frozenset[int]) -> frozenset[int]:
+    return frozenset(n for n in numbers if weigh_property(machine.system.properties[n]) == 1)
 
 
 def _are_renamed_correctly(invariant: Invariant, samples: Samples) -> bool:

@@ -35,7 +35,7 @@ def find_invariant(machine: PythonMachine, task: Task) -> Learnt:
         if learnt.invariant is None:
             return learnt
         with overtime():  # the proof would be lost without it
-            failure = audit_invariant(machine, learnt.proved, learnt.invariant)
+            failure = audit_invariant(machine, learnt.proved, learnt.invariant, task.seed)
     if failure:
         raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, detail=failure))
     return learnt
@@ -45,7 +45,14 @@ def run_proof(machine: PythonMachine, query: Query, request: Proving) -> Proof:
     """Try to prove the properties of a request. Raises like `find_invariant`."""
     probes = request.properties & query.probes
     learnt = find_invariant(
-        machine, Task(request.properties, request.work, probes, query.reductions)
+        machine,
+        Task(
+            request.properties,
+            request.work,
+            probes,
+            query.reductions,
+            false_alarms=query.false_alarms,
+        ),
     )
     unproved = sorted(request.properties - probes - learnt.proved - learnt.decided)
     reasons = dict.fromkeys(learnt.reasons[number] for number in unproved)

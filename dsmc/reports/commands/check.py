@@ -48,6 +48,9 @@ if TYPE_CHECKING:
     from dsmc.traces.model import Trace
 
 _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME { … }`"
+_STRENGTHEN = (
+    "add an invariant that excludes state 0 above, or try a larger --budget or another --seed"
+)
 _FAIRNESS = "help: a plain `action` never has to run; if it must, write `fair action` or `timeout`"
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
@@ -204,7 +207,7 @@ def _describe_tests(tests: Tests) -> list[str]:
     ]
 
 
-def build_proof_document(proof: Proof) -> Document:
+def build_proof_document(proof: Proof, *, with_lemmas: bool = False) -> Document:
     """Return the verdicts, with the counterexamples to the properties and to induction."""
     unproved = [r.trace for r in proof.results if r.trace and r.verdict is Verdict.UNKNOWN]
     left_out = f" ({proof.left_out:,} more were not tried)" if proof.left_out else ""
@@ -215,9 +218,26 @@ def build_proof_document(proof: Proof) -> Document:
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"
         f" from {many(proof.sample, 'state')}",
         *proof.notes,
+        *[_STRENGTHEN] * bool(unproved),
         *describe_unused(proof.unused),
     ]
-    return replace(_build_verdicts(proof, covered), traces=[*_traces(proof), *unproved])
+    lemmas = "".join(f"{line}\n" for line in _list_lemmas(proof)) if with_lemmas else ""
+    return replace(
+        _build_verdicts(proof, covered), traces=[*_traces(proof), *unproved], conclusion=lemmas
+    )
+
+
+def _list_lemmas(proof: Proof) -> Iterator[str]:
+    if not proof.lemma_texts:
+        yield "  no lemmas"
+    for is_proved, heading in (
+        (True, "lemmas"),
+        (False, "lemmas that rest on unproved properties"),
+    ):
+        if lemmas := [one for one in proof.lemma_texts if one.is_proved == is_proved]:
+            yield f"  {heading}:"
+        for text, instances, _ in lemmas:
+            yield f"    {text}" + f"  # and {many(instances - 1, 'renaming')}" * (instances > 1)
 
 
 def _actions(simulation: Simulation) -> str:

@@ -11,18 +11,23 @@ import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
-from dsmc.backends.codec import rank_of
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.reduce.symmetry.permute import Permutation, permuted
+from dsmc.search.invariants.narrowing import narrow_integer
+from dsmc.search.invariants.patterns import group_messages
 from dsmc.smt import scalar as sc
 from dsmc.smt.scalar import Truth
 from dsmc.smt.steps import State
-from dsmc.smt.values import Symbolic, universe
+from dsmc.smt.values import Symbolic, list_counted, universe
 
 Cube: TypeAlias = tuple[int, ...]
 
 _NAMES = (t.Enum, t.Symbols, t.Role, t.NodeId)
+
+
+class BoundError(Exception):
+    """A value exceeds a bound that was taken from random runs, so the atoms do not describe it."""
 
 
 class Test(enum.Enum):
@@ -56,12 +61,21 @@ class Atom(NamedTuple):
     siblings: range
 
 
+class Pattern(NamedTuple):
+    """A `message` with None in some fields, and the atoms which say that one of its matches was sent."""
+
+    members: tuple[int, ...]
+    message: t.Value
+
+
 class Cell(NamedTuple):
     """The atoms of a value: those of its own scalar, case or length, and the cells of its parts."""
 
     type: t.Type
     atoms: range
     parts: tuple[Cell, ...] = ()
+    #: The values of an integer, or the elements or keys of a collection, each with its position.
+    values: Mapping[t.Value, int] = {}
 
 
 class _Place(NamedTuple):
@@ -94,15 +108,24 @@ def count_scalars(of: t.Type, longest: int) -> int:
 
 
 class Vocabulary:
-    """The atoms of some variables. `longest` bounds the sequences of each that have no bound.
+    """The atoms of some variables. `longest` bounds the sequences of each that have no bound, and `ranges`
+    its wide integers.
 
     `clauses` hold in every state, by the meaning of the atoms. Raises `Unsupported`.
     """
 
-    def __init__(self, variables: Sequence[y.Variable], longest: Mapping[str, int]) -> None:
-        self.longest = longest
+    def __init__(
+        self,
+        variables: Sequence[y.Variable],
+        longest: Mapping[str, int],
+        ranges: Mapping[str, t.Int] = {},
+    ) -> None:
+        self.longest, self.ranges = longest, ranges
         self.atoms: dict[int, Atom] = {}
         self.clauses: list[tuple[int, ...]] = []
+        self.patterns: dict[int, Pattern] = {}
+        #: For an atom of a single message, the row of the patterns that it implies.
+        self.covering: dict[int, int] = {}
         self.cells = {one.name: self._add_cell(one.type, _Place(one)) for one in variables}
         #: The row of all atoms, and that of the atoms which record past messages.
         self.all = (2 << len(self.atoms)) - 2
@@ -114,8 +137,10 @@ class Vocabulary:
         match of:
             case t.Bool():
                 return Cell(of, self._add_atoms(place, [(Test.IS_TRUE, 0)]))
-            case t.Int(low, high):
-                return Cell(of, self._add_integer(place, low, high))
+            case t.Int():
+                span = narrow_integer(of, self.ranges.get(place.variable.name))
+                own = self._add_integer(place, span.low, span.high)
+                return Cell(of, own, (), t.rank_values(span))
             case t.Enum() | t.Symbols() | t.Role() | t.NodeId():
                 return Cell(of, self._add_name(place, t.names_count(of)))
             case t.Option() | t.Tuple() | t.Record() | t.Message():
@@ -128,11 +153,16 @@ class Vocabulary:
                 )
                 return Cell(of, length, tuple(self._add_cell(element, one) for one in places))
             case t.Set(key) | t.Map(key) | t.Bag(key):
-                places = (place.enter(Selector((n,))) for n in range(len(universe(key))))
+                keys = list_counted(key) if isinstance(of, t.Bag) else universe(key)
+                positions = {value: n for n, value in enumerate(keys)}
+                places = (place.enter(Selector((n,))) for n in range(len(keys)))
                 if isinstance(of, t.Bag):
-                    return Cell(of, range(0), tuple(map(self._add_count, places)))
+                    counts = tuple(map(self._add_count, places))
+                    return Cell(of, self._add_patterns(key, counts, place), counts, positions)
                 entry = of.value if isinstance(of, t.Map) else t.BOOL
-                return Cell(of, range(0), tuple(self._add_cell(entry, one) for one in places))
+                return Cell(
+                    of, range(0), tuple(self._add_cell(entry, one) for one in places), positions
+                )
             case _:
                 raise AssertionError(of)
 
@@ -176,6 +206,21 @@ class Vocabulary:
         self.clauses += [(-twice, once), *((-once, one) for one in sent)]
         return Cell(t.Int(0, 2), own)
 
+    def _add_patterns(self, of: t.Type, counts: Sequence[Cell], place: _Place) -> range:
+        """Add an atom for each pattern of a channel, which says that a matching message was sent."""
+        if place.variable.purpose is not y.Purpose.CHANNEL or place.path:
+            return range(0)
+        assert isinstance(of, t.Record)
+        first = len(self.atoms) + 1
+        for positions, message in group_messages(of, list_counted(of)).items():
+            (atom,) = self._add_atoms(place, [(Test.WAS_SENT, 1)])
+            members = tuple(counts[n].atoms[-1] for n in positions)
+            self.patterns[atom] = Pattern(members, message)
+            self.clauses += [(-atom, *members), *((-one, atom) for one in members)]
+            for one in (own for n in positions for own in counts[n].atoms):
+                self.covering[one] = self.covering.get(one, 0) | 1 << atom
+        return range(first, len(self.atoms) + 1)
+
     def _add_atoms(self, place: _Place, tests: Sequence[tuple[Test, int]]) -> range:
         own = range(len(self.atoms) + 1, len(self.atoms) + 1 + len(tests))
         for number, (test, value) in zip(own, tests, strict=True):
@@ -191,15 +236,24 @@ class Vocabulary:
         return sum(self.read(cell, values[name]) for name, cell in self.cells.items())
 
     def read(self, cell: Cell, value: t.Value) -> int:
-        """Return the true atoms of a cell that has a plain value."""
+        """Return the true atoms of a cell that has a plain value. Raises `BoundError`."""
         of, parts = cell.type, cell.parts
         match of:
-            case t.Set(element):
-                return sum(1 << parts[rank_of(element, one)].atoms[0] for one in value)
-            case t.Bag(element):
-                return sum(
-                    self.read(parts[rank_of(element, one)], value.count(one)) for one in set(value)
-                )
+            case t.Int() if value not in cell.values:
+                raise BoundError
+            case t.Seq() if len(value) > len(parts):
+                raise BoundError
+            case t.Bag() if not cell.values.keys() >= set(value):
+                raise BoundError
+            case t.Set():
+                return sum(1 << parts[cell.values[one]].atoms[0] for one in value)
+            case t.Bag():
+                row = 0
+                for element in set(value):
+                    count = parts[cell.values[element]]
+                    row |= self._read_scalar(count, value.count(element))
+                    row |= self.covering.get(count.atoms[0], 0)
+                return row
             case t.Map():
                 return sum(map(self.read, parts, value))
             case t.Seq():
@@ -240,6 +294,8 @@ class Vocabulary:
 
     def evaluate(self, number: int, state: State) -> Truth:
         """Return when an atom is true in a symbolic state. Only messages in flight count as sent."""
+        if pattern := self.patterns.get(number):
+            return sc.either(self.evaluate(one, state) for one in pattern.members)
         atom, (exists, scalar) = self.atoms[number], self.select(number, state)
         if exists is False or atom.test is Test.IS_TRUE:
             return sc.both((exists, scalar))
@@ -252,6 +308,8 @@ class Vocabulary:
         """Map each literal to the one that says the same about the state with permuted names."""
         cells = self.cells.values()
         atoms = dict(pair for cell in cells for pair in _match_atoms(cell, cell, permutation))
+        numbers = {frozenset(one.members): number for number, one in self.patterns.items()}
+        atoms |= {n: numbers[frozenset(atoms[one] for one in own)] for own, n in numbers.items()}
         return atoms | {-source: -target for source, target in atoms.items()}
 
 
@@ -262,7 +320,7 @@ def _match_atoms(source: Cell, target: Cell, permutation: Permutation) -> Iterat
         atoms = [atoms[permuted(of, name, permutation)] for name in range(len(atoms))]
     elif isinstance(of, t.Set | t.Bag | t.Map):
         key = of.key if isinstance(of, t.Map) else of.of
-        parts = [parts[rank_of(key, permuted(key, one, permutation))] for one in universe(key)]
+        parts = [parts[target.values[permuted(key, one, permutation)]] for one in source.values]
     yield from zip(source.atoms, atoms, strict=True)
     for old, new in zip(source.parts, parts, strict=True):
         yield from _match_atoms(old, new, permutation)

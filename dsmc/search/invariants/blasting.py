@@ -7,7 +7,7 @@ choice. It only guides the learner, and Z3 confirms the result on the terms them
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from dsmc.search.invariants.atoms import Test, Vocabulary
@@ -17,7 +17,7 @@ from dsmc.search.invariants.sat import Circuit
 from dsmc.smt import scalar as sc
 from dsmc.smt import terms as t
 from dsmc.smt.runs import Move
-from dsmc.smt.scalar import Number, Truth
+from dsmc.smt.scalar import Number, Scalar, Truth
 from dsmc.smt.values import Unsupported
 
 #: The most values of a choice that the learner considers.
@@ -48,7 +48,8 @@ class Blaster:
         self._after: dict[tuple[int, int], int] = {}
         circuit.add_clauses(vocabulary.clauses)
         for siblings in dict.fromkeys(atom.siblings for atom in vocabulary.atoms.values()):
-            self._bind(siblings)
+            if siblings[0] not in vocabulary.patterns:
+                self._bind(siblings)
         self._third = circuit.add_input()
         for fact in encoding.facts:
             if not _is_range(fact):
@@ -80,13 +81,15 @@ class Blaster:
         atom = vocabulary.atoms[number]
         if state[atom.variable] is self._state[atom.variable]:
             return number
-        term = vocabulary.evaluate(number, state)
-        if term is vocabulary.evaluate(number, self._state):
-            return number
+        pattern = vocabulary.patterns.get(number)
         if atom.test is Test.WAS_SENT:
-            is_new = circuit.conjoin((self.translate(term), -atom.siblings[0]))
-            return circuit.disjoin((number, is_new))
-        return self.translate(term)
+            in_flight = (
+                vocabulary.atoms[n].siblings[0] for n in (pattern.members if pattern else (number,))
+            )
+            new = (circuit.conjoin((self.translate_after(n, move), -n)) for n in in_flight)
+            return circuit.disjoin((number, *new))
+        term = vocabulary.evaluate(number, state)
+        return number if term is vocabulary.evaluate(number, self._state) else self.translate(term)
 
     def translate(self, truth: Truth) -> int:
         """Return the literal of a truth value. Raises `Unsupported`."""
@@ -98,6 +101,17 @@ class Blaster:
                     spend(_TERM_WORK)
                     self._literals[part] = self._build_gate(part)
         return self._literals[truth]
+
+    def read(self, model: Mapping[int, int], scalar: Scalar) -> int:
+        """Return the value that a model of the circuit gives a scalar of the state."""
+        if sc.known(scalar):
+            return int(scalar)
+        if scalar.ends is None:
+            return model[self._literals[scalar]] > 0
+        values, at_least, equals = self._integers[scalar]
+        return max(
+            (n for n, atom in (at_least or equals).items() if model[atom] > 0), default=values[0]
+        )
 
     def _build_gate(self, term: t.Term) -> int:
         match term:

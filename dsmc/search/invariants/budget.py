@@ -5,14 +5,16 @@ from __future__ import annotations
 import math
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from dsmc.base.limits import find_memory_limit, poll
 from dsmc.base.resources import resident_bytes
-from dsmc.base.work import add_work, is_out_of_work, measure_work
+from dsmc.base.work import add_work, is_out_of_work, limit_work, measure_work
+from dsmc.smt.values import Unsupported
 
 #: The work between two measurements of the memory.
 _MEASURING_INTERVAL = 0.01
+NO_INVARIANT = "the learner's budget ran out"
 _NO_MEMORY = "the learner's share of the memory ran out"
 
 
@@ -47,6 +49,28 @@ def limit_memory(share: float) -> Iterator[None]:
         raise DeclinedError(_NO_MEMORY) from None
     finally:
         _share.due = math.inf
+
+
+@contextmanager
+def stop_after(work: float) -> Iterator[None]:
+    """Leave a block once it has done some work."""
+    with suppress(OutOfWorkError), limit_work(work):
+        yield
+
+
+@contextmanager
+def require_within(work: float, reason: str) -> Iterator[None]:
+    """Decline if a block needs more than some work."""
+    try:
+        with limit_work(work):
+            yield
+    except OutOfWorkError:
+        raise DeclinedError(reason) from None
+
+
+def describe_unsupported(error: Unsupported) -> str:
+    """Return the reason for the user if something has no encoding."""
+    return f"the SMT encoding does not support {error.what}"
 
 
 def spend(work: float = 0.0) -> None:

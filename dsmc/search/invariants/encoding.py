@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
@@ -10,8 +9,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.names import shown
 from dsmc.search.invariants.budget import spend
+from dsmc.search.invariants.narrowing import encode_excess, narrow_type
 from dsmc.smt import asking
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
@@ -36,21 +35,23 @@ class Violation(NamedTuple):
 
 
 class Encoding:
-    """The formulas of a system. `longest` bounds the sequences of each variable that have no bound.
+    """The formulas of a system. `longest` bounds the sequences of each variable that have no bound,
+    and `ranges` its wide integers.
 
     `moves` are the ways of all steps from `state`, and of the initialisation. Raises `Unsupported`.
     """
 
-    def __init__(self, system: y.System, longest: Mapping[str, int]) -> None:
-        self.system, self._longest = system, longest
+    def __init__(
+        self, system: y.System, longest: Mapping[str, int], ranges: Mapping[str, t.Int] = {}
+    ) -> None:
+        self.system, self._longest, self._ranges = system, longest, ranges
         self._types = {one.name: one.type for one in system.variables}
         self._fresh = Fresh()
         self._steps = Steps(system, self._fresh, spend, LOOP_ROUNDS)
         self.state: dict[str, Symbolic] = {}
         for name, of in self._types.items():
-            bounded = Fresh(longest[name])
-            self.state[name] = bounded.value(of, f"s.{name}")
-            self._fresh.facts += bounded.facts
+            narrow = narrow_type(of, longest[name], ranges.get(name))
+            self.state[name] = self._fresh.value(narrow, f"s.{name}")
         self._is_within = self.good(system.within, self.state)
         self.moves = [Move(-1, way, way.taken) for way in self._steps.initial("init.")]
         for number, action in enumerate(system.actions):
@@ -64,26 +65,25 @@ class Encoding:
         """What the types say about the state and about the choices of the steps."""
         return self._fresh.facts
 
-    def list_exceedable(self) -> list[str]:
-        """Describe how a step could exceed each kind of bound that only the encoding has."""
+    @property
+    def has_loops(self) -> bool:
+        """Whether a step could need more than `LOOP_ROUNDS`."""
         blocks = (self.system.init, *(action.body for action in self.system.actions))
-        has_loops = any(isinstance(one, s.While) for block in blocks for one in s.walk(block))
-        ways = [f"a loop has more than {LOOP_ROUNDS} rounds"] * has_loops
-        if names := [
-            f"`{shown(n)}`" for n, of in self._types.items() if has_unbounded_sequence(of)
-        ]:
-            ways.append(f"{' or '.join(names)} grows longer than in the first random runs")
-        return ways
+        return any(isinstance(one, s.While) for block in blocks for one in s.walk(block))
 
     def good(self, e: x.Expr, state: State, old: State | None = None) -> Truth:
         """Return when a condition is defined and true."""
         true, error = self._steps.truth(e, state, old)
         return sc.both((true, sc.negated(error)))
 
+    def encode_condition(self, e: x.Expr) -> tuple[Truth, Truth]:
+        """Return when a condition is true in the state, and when it is undefined."""
+        return self._steps.truth(e, self.state)
+
     def list_violations(self, prop: y.Property) -> list[Violation]:
         """Return the conditions under which the state, or a step from it, decides a property.
 
-        Exceeding the bound of a sequence or loop counts as a range error.
+        Exceeding a bound of the encoding counts as a range error.
         """
         if isinstance(prop, asking.OF_STATES):
             found = [Violation(asking.decided_by_state(self, prop, self.state))]
@@ -102,7 +102,9 @@ class Encoding:
         bad = asking.decided_by_step(self, prop, self.state, move)
         if isinstance(prop, y.NoError):
             overflows = (
-                _overflows(self._types[name], way.state[name], self._longest[name])
+                encode_excess(
+                    self._types[name], way.state[name], self._longest[name], self._ranges.get(name)
+                )
                 for name in self._list_assigned(way.state)
             )
             bad = sc.either((bad, sc.both((way.taken, sc.either(overflows)))))
@@ -152,7 +154,13 @@ class _FixedChoices(Fresh):
     def value(self, type: t.Type, name: str) -> Symbolic:
         if isinstance(type, t.Int):
             type = t.Int(type.low, min(type.high, type.low + _MOST_VALUES - 1))
-        constants = v.constants(type)
+        return self._choose(v.constants(type))
+
+    def select(self, selection: v.Selection, name: str) -> Symbolic:
+        any_value = v.constant(selection.narrow, t.default(selection.narrow))
+        return self._choose(selection.constants or (any_value,))
+
+    def _choose(self, constants: tuple[Symbolic, ...]) -> Symbolic:
         if self._next == len(self._positions):
             self._positions.append((0, len(constants)))
         self._next += 1
@@ -167,33 +175,3 @@ class _FixedChoices(Fresh):
                 self._positions.append((position + 1, count))
                 return True
         return False
-
-
-@functools.cache
-def has_unbounded_sequence(of: t.Type) -> bool:
-    """Return whether the values of a type can contain a sequence of any length."""
-    return any(isinstance(inner, t.Seq) and inner.bound is None for inner in t.inside(of))
-
-
-def _overflows(of: t.Type, value: Symbolic, longest: int) -> Truth:
-    """Return when a value contains a sequence without a bound that has too many elements."""
-    if not has_unbounded_sequence(of):
-        return False
-    match of:
-        case t.Seq(element, bound):
-            length, places = value
-            inside = (
-                sc.both((sc.less(n, length), _overflows(element, one, longest)))
-                for n, one in enumerate(places)
-            )
-            return sc.either((bound is None and sc.less(longest, length), *inside))
-        case t.Map(_, entry):
-            return sc.either(_overflows(entry, one, longest) for one in value)
-        case t.Option() | t.Tuple() | t.Record() | t.Message():
-            return sc.either(
-                sc.both((sc.same(value[0], case), _overflows(field, one, longest)))
-                for case, fields in enumerate(value[1])
-                for field, one in zip(t.field_types(of, case), fields, strict=True)
-            )
-        case _:
-            return False  # a set or bag lists every possible element

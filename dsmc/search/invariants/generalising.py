@@ -31,6 +31,14 @@ def shorten(samples: Samples, cube: Sequence[int]) -> Cube:
     return best
 
 
+def find_pair(samples: Samples, cube: Sequence[int]) -> Cube | None:
+    """Return a convincing part of a cube that has no sample and at most two literals, if there is one."""
+    add_work(_LITERAL_WORK * len(cube))
+    pairs = next(_list_candidates(samples, sorted(cube, key=samples.count)))
+    best = max(pairs, key=lambda pair: count_expected(samples, pair), default=None)
+    return best if best and count_expected(samples, best) >= CONVINCING else None
+
+
 def count_expected(samples: Samples, cube: Cube) -> float:
     """Return how many samples a cube would have if one literal were independent of the others.
 

@@ -1,36 +1,28 @@
-"""Turns a system into one that has a Boolean encoding, and declines it if that would be too large."""
+"""Turns a system into one that has a Boolean encoding: without observers, and with its symmetry."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from dsmc.base.aliases import forward
 from dsmc.base.frozen import replace
-from dsmc.engine.machine import State
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir import types as t
 from dsmc.ir.access import head_of, of_property, variables_in
-from dsmc.ir.names import shown
 from dsmc.ir.width import has_wide_integer, most_choices
 from dsmc.reduce.interface import Goal, Reduced, list_names, list_switches
 from dsmc.reduce.passes import add_permutations, reduce_system
 from dsmc.reduce.plan import SWITCHES
-from dsmc.reduce.symmetry.detect import symmetry
+from dsmc.reduce.symmetry.detect import Symmetry, symmetry
 from dsmc.reduce.symmetry.permute import Symmetric
-from dsmc.search.invariants.atoms import count_scalars
 from dsmc.search.invariants.budget import DeclinedError
-from dsmc.search.invariants.encoding import has_unbounded_sequence
-from dsmc.search.invariants.walks import Stepper
 
-#: The most scalars of a state (see `count_scalars`), and the most values of one integer.
-MOST_SCALARS, MOST_VALUES = 6_000, 256
+__getattr__ = forward(
+    __name__, "dsmc.search.invariants.bounds", "MOST_ELEMENTS", "MOST_SCALARS", "MOST_VALUES"
+)
+
 #: The most choices of one step, all of which the reference engine enumerates.
 MOST_CHOICES = 100_000
-#: The bound of a sequence that has none is taken from so many runs of so many steps.
-_RUNS, _RUN_STEPS = 40, 150
-#: The most elements that such a sequence may have.
-MOST_ELEMENTS = 12
 
 
 class Prepared(NamedTuple):
@@ -62,6 +54,12 @@ class Prepared(NamedTuple):
         """Whether an observer without a monitor was removed. It might have had a range error."""
         return bool(self.rewritten.system.observers)
 
+    @property
+    def alarms(self) -> frozenset[str]:
+        """The properties that now only say that a monitor raises no alarm."""
+        errors = list_names(p for p in self.system.properties if isinstance(p, y.NoError))
+        return self.rewritten.stop_at & list_names(self.system.properties) - errors
+
     def list_void(self, proved: frozenset[str]) -> frozenset[str]:
         """Return the proofs that count only if no monitor raises an alarm, unless that is proved too."""
         monitored = self.rewritten.stop_at
@@ -77,7 +75,8 @@ def prepare(system: y.System, goal: Goal) -> Prepared:
     Assertions and `no_range_error` stay in any case, since the steps refer to them.
     Raises `DeclinedError`, and `ReductionError` for a defect in a reduction.
     """
-    _limit_width(system)
+    if most_choices(system) > MOST_CHOICES:
+        raise DeclinedError(f"a step has more than {MOST_CHOICES:,} choices")
     allowed = goal.allowed.without(
         name for name in SWITCHES if name not in ("monitors", "symmetry")
     )
@@ -85,7 +84,7 @@ def prepare(system: y.System, goal: Goal) -> Prepared:
         system, replace(goal, allowed=replace(allowed, keep_lengths=False))
     )
     system, observed = rewritten.system, {one.variable for one in rewritten.system.observers}
-    in_steps = tuple(p for p in system.properties if isinstance(p, y.NoError | y.Assertion))
+    in_steps = _list_in_steps(system)
     kept = tuple(
         prop
         for prop in system.properties
@@ -97,8 +96,17 @@ def prepare(system: y.System, goal: Goal) -> Prepared:
     )
     system = replace(_remove_variables(system, observed), properties=kept, observers=())
     steps = replace(system, properties=in_steps)
-    group = symmetry(steps).group if allowed.symmetry else ()
+    group = find_step_symmetry(system).group if allowed.symmetry else ()
     return Prepared(system, rewritten, add_permutations(Reduced(steps), steps, group))
+
+
+def _list_in_steps(system: y.System) -> tuple[y.Property, ...]:
+    return tuple(p for p in system.properties if isinstance(p, y.NoError | y.Assertion))
+
+
+def find_step_symmetry(system: y.System, *properties: y.Property) -> Symmetry:
+    """Return the names that the steps of a system treat alike, and some of its properties too."""
+    return symmetry(replace(system, properties=(*_list_in_steps(system), *properties)))
 
 
 def find_wide_variable(system: y.System, values: int) -> y.Variable | None:
@@ -106,14 +114,6 @@ def find_wide_variable(system: y.System, values: int) -> y.Variable | None:
     observed = {one.variable for one in system.observers}
     own = (one for one in system.variables if one.name not in observed)
     return next((one for one in own if has_wide_integer(one.type, values)), None)
-
-
-def _limit_width(system: y.System) -> None:
-    if variable := find_wide_variable(system, MOST_VALUES):
-        name = shown(variable.name)
-        raise DeclinedError(f"`{name}` has an integer with more than {MOST_VALUES} values")
-    if most_choices(system) > MOST_CHOICES:
-        raise DeclinedError(f"a step has more than {MOST_CHOICES:,} choices")
 
 
 def _remove_variables(system: y.System, names: set[str]) -> y.System:
@@ -135,54 +135,3 @@ def _remove_variables(system: y.System, names: set[str]) -> y.System:
     if not names.isdisjoint(variables_in(code)):
         raise DeclinedError("a step depends on a history that has no monitor")
     return system
-
-
-def choose_bounds(stepper: Stepper) -> dict[str, int]:
-    """Return for each variable a bound for its unbounded sequences: one more than random runs reach.
-
-    Raises `DeclinedError` if a state would then have too many scalars.
-    """
-    machine = stepper.machine
-    variables = machine.system.variables
-    longest = dict.fromkeys((one.name for one in variables), 1)
-    _limit_size(variables, longest)
-    if growing := [one for one in variables if has_unbounded_sequence(one.type)]:
-        for values in map(machine.decode, _list_states(stepper)):
-            for variable in growing:
-                length = max(_list_lengths(variable.type, values[variable.name]), default=0)
-                if length > MOST_ELEMENTS:
-                    what = "queue" if variable.purpose is y.Purpose.CHANNEL else "sequence"
-                    where = f"a {what} in `{shown(variable.name)}`"
-                    raise DeclinedError(f"{where} grows beyond {MOST_ELEMENTS} elements")
-                longest[variable.name] = max(longest[variable.name], length + 1)
-        _limit_size(variables, longest)
-    return longest
-
-
-def _list_states(stepper: Stepper) -> Iterator[State]:
-    for _ in range(_RUNS if stepper.initial else 0):
-        yield (start := stepper.random.choice(stepper.initial))
-        yield from stepper.walk(start, _RUN_STEPS)
-
-
-def _list_lengths(of: t.Type, value: t.Value) -> Iterator[int]:
-    """Yield the lengths of the unbounded sequences in a value."""
-    if not has_unbounded_sequence(of):
-        return
-    if isinstance(of, t.Seq) and of.bound is None:
-        yield len(value)
-    if isinstance(of, t.Option | t.Tuple | t.Record | t.Message):
-        parts = zip(t.field_types(of, value[0]), value[1:], strict=True)
-    else:
-        parts = zip([t.parts(of)[-1]] * len(value), value, strict=True)
-    for inner, part in parts:
-        yield from _list_lengths(inner, part)
-
-
-def _limit_size(variables: tuple[y.Variable, ...], longest: Mapping[str, int]) -> None:
-    sizes = {one.name: count_scalars(one.type, longest[one.name]) for one in variables}
-    if sum(sizes.values()) > MOST_SCALARS:
-        largest = shown(max(sizes, key=sizes.__getitem__))
-        raise DeclinedError(
-            f"the parts of a state have more than {MOST_SCALARS:,} values, most of all `{largest}`"
-        )

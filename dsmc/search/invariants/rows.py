@@ -10,7 +10,7 @@ from dsmc.backends import codec
 from dsmc.backends.python.layout import Layout
 from dsmc.base.work import add_work
 from dsmc.ir import types as t
-from dsmc.search.invariants.atoms import Cell, Vocabulary
+from dsmc.search.invariants.atoms import BoundError, Cell, Vocabulary
 
 #: A packed map with more bits than this is read entry by entry.
 _FEW_BITS = 8
@@ -51,9 +51,12 @@ class _Bag(dict[Any, int]):
 
     def __init__(self, vocabulary: Vocabulary, cell: Cell) -> None:
         assert isinstance(cell.type, t.Bag)
-        elements = zip(codec.members(cell.type.of), cell.parts, strict=True)
-        super().__init__((register, vocabulary.read(part, 1)) for register, part in elements)
+        for element in cell.values:
+            self[codec.encode(cell.type.of, element)] = vocabulary.read(cell, (element,))
         self._once = sum(1 << part.atoms[0] for part in cell.parts)
+
+    def __missing__(self, element: Any) -> int:
+        raise BoundError
 
     def read(self, bag: tuple[Any, ...]) -> int:
         row, previous = 0, None
@@ -83,7 +86,7 @@ class RowReader:
         ]
 
     def follow(self, source: Any, row: int, target: Any) -> int:
-        """Return the row of a target. What was sent before its source stays sent."""
+        """Return the row of a target. What was sent before its source stays sent. Raises `BoundError`."""
         if self._boxes:
             for number, (read, kept) in enumerate(self._boxes, 1):
                 if target[number] is not source[number]:

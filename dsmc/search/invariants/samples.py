@@ -34,6 +34,8 @@ class Sample(NamedTuple):
     state: State
     row: int
     undone: tuple[Renaming, ...] = ()
+    #: The sample from which a step leads to `state`.
+    source: Sample | None = None
 
 
 class Samples:

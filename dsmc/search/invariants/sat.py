@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import functools
+import operator
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from dsmc.search.invariants.atoms import list_bits
@@ -89,6 +91,33 @@ class Circuit:
     def get_core(self) -> list[int]:
         """Return the assumptions that the last query needed, if it was unsatisfiable."""
         return self._solver.get_core()
+
+    def get_model(self) -> Mapping[int, int]:
+        """Return the true literal of each variable, if the last query was satisfiable."""
+        return self._solver.get_model()
+
+    def simulate(self, literal: int, get_column: Callable[[int], int]) -> int:
+        """Evaluate a literal in many states, given a bit for each state and atom. Choices are false."""
+        columns = {self.true: -1}
+
+        def evaluate(one: int) -> int:
+            if one < 0:
+                return ~evaluate(-one)
+            if one not in columns:
+                parts = self._gates.get(one)
+                if parts is None:
+                    columns[one] = get_column(one) if one <= self._atoms else 0
+                elif isinstance(parts, _Choice):
+                    condition, yes, no = map(evaluate, parts)
+                    columns[one] = condition & yes | ~condition & no
+                else:
+                    columns[one] = functools.reduce(operator.and_, [evaluate(p) for p in parts])
+            return columns[one]
+
+        column = evaluate(literal)
+        spend(_VISIT_WORK * len(columns))
+        columns.clear()  # `evaluate` refers to itself, so only the garbage collector would free them
+        return column
 
     @heeded()
     def explain(self, goals: Iterable[int]) -> list[int]:

@@ -29,11 +29,16 @@ class Image(NamedTuple):
     renaming: Renaming | None = None
 
 
+def list_name_generators(group: Sequence[Symmetric]) -> list[Permutation]:
+    """Return a few permutations of which all others in a group are composed."""
+    pinned = count_pinned(tuple(group)).items()
+    return [one for of, count in pinned for one in generators(of, count)]
+
+
 def list_generators(vocabulary: Vocabulary, group: Sequence[Symmetric]) -> list[Renaming]:
     """Return a few renamings of which all others in a group are composed."""
-    pinned = count_pinned(tuple(group)).items()
     renamings = []
-    for names in (one for of, count in pinned for one in generators(of, count)):
+    for names in list_name_generators(group):
         literals = vocabulary.permute(names)
         inverse = {of: tuple(map(new.index, range(of.size))) for of, new in names.items()}
         renamings.append(Renaming(literals, inverse, {new: old for old, new in literals.items()}))

@@ -12,15 +12,19 @@ from math import log
 from random import Random
 
 from dsmc.backends.python.machine import ByAction, PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.engine.growing import Growing
-from dsmc.engine.judge import is_within, judge_states
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.reduce.symmetry.permute import Named, permuted_state
-from dsmc.search.invariants.atoms import Vocabulary, list_bits
+from dsmc.search.invariants.atoms import BoundError, Vocabulary, list_bits
 from dsmc.search.invariants.budget import DeclinedError, spend
+from dsmc.search.invariants.judging import find_deciding_run, weigh_property
 from dsmc.search.invariants.rows import RowReader
 from dsmc.search.invariants.samples import Sample, Samples
+from dsmc.search.invariants.symmetry import Renaming
 
 #: All initial states are samples, so a lemma is true in each of them.
 _MOST_INITIAL = 50_000
@@ -30,7 +34,7 @@ _FULL_RUN, _SHORT_RUN, _NEAR_RUN = 150, 35, 12
 _STEPS_PER_WEIGHTS, _ORDERS = 70, 8
 #: The factors by which the weights may make faults and requests rarer than other steps.
 _RARITIES = (1, 16, 256)
-#: The properties are evaluated on one of so many samples. The learner notices what that misses.
+#: Ordinary properties are evaluated on one of so many samples. The learner notices what that misses.
 _JUDGED_STRIDE = 16
 #: Sampling ends early if a batch of so many steps finds only so many new states.
 _BATCH, _FEW_NEW = 1_000, 20
@@ -43,6 +47,14 @@ _ACTION_WORK, _SUCCESSOR_WORK, _SAMPLE_WORK, _VARIABLE_WORK = 1e-6, 1.5e-6, 1.2e
 def _limit_initial_states(states: list[State]) -> None:
     if len(states) > _MOST_INITIAL:
         raise DeclinedError(f"there are more than {_MOST_INITIAL:,} initial states")
+
+
+class OutgrownError(Exception):
+    """Some sampled `states` exceed the bounds of the vocabulary."""
+
+    def __init__(self, states: list[State]) -> None:
+        super().__init__()
+        self.states = states
 
 
 class Stepper:
@@ -105,7 +117,7 @@ class Stepper:
 
 
 class Sampler:
-    """Adds reachable states to `samples`."""
+    """Adds reachable states to `samples`. Each method that takes steps raises `OutgrownError`."""
 
     def __init__(self, stepper: Stepper, vocabulary: Vocabulary) -> None:
         self.stepper, self.samples = stepper, Samples(vocabulary)
@@ -122,6 +134,9 @@ class Sampler:
         self._entered: list[int] = []
         self._entry_counts: dict[int, int] = defaultdict(int)
         self._judged = 0
+        self._outside: list[State] = []
+        #: A run for each property that a sample was seen to decide.
+        self.runs: dict[int, Run] = {}
 
     def explore(self, steps: int) -> None:
         """Take about so many steps, or fewer if they seldom find a new state."""
@@ -130,13 +145,15 @@ class Sampler:
             while taken < _BATCH:
                 taken += self._walk(*self._choose_start())
             if len(self.samples.members) - before < _FEW_NEW:
-                return
+                break
+        self._require_inside()
 
     def explore_from(self, start: Sample, steps: int) -> None:
         """Take about so many steps in short runs from a sample, and return to it later."""
         self._novel.append(start)
         while steps > 0:
             steps -= self._walk(start, self._random.randint(1, _SHORT_RUN))
+        self._require_inside()
 
     def explore_near(self, columns: Sequence[int], steps: int) -> None:
         """Take about so many steps in very short runs from the samples of some columns."""
@@ -146,7 +163,12 @@ class Sampler:
             first = self._random.randrange(column.bit_length())
             later = column >> first
             start = self.samples.members[first + (later & -later).bit_length() - 1]
-            steps -= self._walk(self._restore(start), _NEAR_RUN)
+            steps -= self._walk(start, _NEAR_RUN)
+        self._require_inside()
+
+    def _require_inside(self) -> None:
+        if self._outside:
+            raise OutgrownError(self._outside)
 
     def list_successors(self, source: Sample, action: int, copies: int = 0) -> list[Sample]:
         """Return the targets of an action's steps.
@@ -154,7 +176,7 @@ class Sampler:
         With `copies`, each element that a bag has several times first gets that many. This leaves the
         row as it is, but the state may be unreachable.
         """
-        machine, state = self._machine, self._restore(source).state
+        machine, state = self._machine, self._rename(source.state, source.undone)
         if copies:
             values = machine.decode(state)
             for name in (
@@ -166,28 +188,49 @@ class Sampler:
                 )
             state = machine.encode(values)
         targets = self.stepper.list_successors(state, action)
-        return [Sample(one, self._reader.follow(state, source.row, one)) for one in targets]
+        try:
+            return [
+                Sample(one, self._reader.follow(state, source.row, one), (), source)
+                for one in targets
+            ]
+        except BoundError:
+            raise OutgrownError(targets) from None
 
-    def _restore(self, sample: Sample) -> Sample:
-        """Return a sample whose state is renamed like its row."""
-        if not sample.undone:
-            return sample
+    def decides(self, sample: Sample, number: int) -> bool:
+        """Return whether a sample or a step from it decides a property, and record the run if so."""
+        end = find_deciding_run(self._machine, self._rename(sample.state, sample.undone), number)
+        if end is None:
+            return number in self.stepper.violated
+        earlier, undone = [], sample.undone
+        while sample.source:
+            sample = sample.source
+            undone = (*sample.undone, *undone)
+            earlier.append(self._rename(sample.state, undone))
+        self.runs[number] = replace(end, states=(*reversed(earlier), *end.states))
+        return True
+
+    def _rename(self, state: State, undone: Sequence[Renaming]) -> State:
+        """Return the state of a sample, renamed like its row."""
+        if not undone:
+            return state
         machine, names = self._machine, dict[Named, tuple[int, ...]]()
-        for renaming in sample.undone:
+        for renaming in undone:
             for of, inverse in renaming.inverse.items():
                 names[of] = tuple(inverse[name] for name in names.get(of, range(of.size)))
         spend(_VARIABLE_WORK * len(machine.system.variables))
-        values = permuted_state(machine.system, machine.decode(sample.state), names)
-        return Sample(machine.encode(values), sample.row)
+        return machine.encode(permuted_state(machine.system, machine.decode(state), names))
 
     def list_decided(self) -> set[int]:
-        """Return the properties that the steps so far have decided, or some states since the last call."""
-        judged = self.samples.members[self._judged :: _JUDGED_STRIDE]
-        states = [sample.state for sample in judged if not sample.undone]
+        """Return the properties that the steps so far have decided, or some of the states."""
+        initial, new = self.initial[self._judged :], self.samples.members[self._judged :]
         self._judged = len(self.samples.members)
-        spend(_SUCCESSOR_WORK * len(states) * len(self._machine.state_deciders))
-        decided = judge_states(self._machine, states, lambda _: True)
-        return {*self.stepper.violated, *(number for number, _ in decided)}
+        for number, decide in self._machine.state_deciders.items():
+            stride = _JUDGED_STRIDE * weigh_property(self._machine.system.properties[number])
+            judged = [*initial, *(one for one in new[::stride] if not one.undone)]
+            spend(_SUCCESSOR_WORK * len(judged))
+            if number not in self.runs and (index := decide([one.state for one in judged])) >= 0:
+                self.decides(judged[index], number)
+        return {*self.stepper.violated, *self.runs}
 
     def _choose_start(self) -> tuple[Sample, int]:
         random = self._random
@@ -200,13 +243,17 @@ class Sampler:
 
     def _walk(self, start: Sample, length: int) -> int:
         """Take one run, and return the number of its states."""
-        source, before, count = start.state, start.row, 1
+        source, last, count = self._rename(start.state, start.undone), start, 1
         follow, add = self._reader.follow, self.samples.add
         for state in self.stepper.walk(source, length):
-            row = follow(source, before, state)
-            if add(sample := Sample(state, row)):
-                self._note_changes(sample, row ^ before)
-            source, before, count = state, row, count + 1
+            try:
+                row = follow(source, last.row, state)
+            except BoundError:
+                self._outside.append(state)
+                break
+            if add(sample := Sample(state, row, (), last)):
+                self._note_changes(sample, row ^ last.row)
+            source, last, count = state, sample, count + 1
         spend(_SAMPLE_WORK * count)
         return count
 

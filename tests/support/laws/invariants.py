@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 from dsmc import check
+from dsmc.analyses.learning import Tuning, learn
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import is_witness
 from dsmc.reduce.plan import Reductions
+from dsmc.search.invariants.api import learn_invariant
 from tests.support import invariants
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
 from tests.support.laws.subject import ORDINARY, strip_model
@@ -13,10 +17,41 @@ from tests.support.laws.subject import ORDINARY, strip_model
 _STATES = 600
 
 
-def learn_invariant(subject, _):
-    """The learner alone, on the system that the plain check has searched."""
+def learn_alone(subject, rng):
+    """The learner, on the system that the plain check has searched. Half the time its bounds must grow."""
+    with invariants.bound_hastily() if rng.random() < 0.5 else nullcontext():
+        learnt = invariants.learn(subject.report.system, explains=True)
+    yield from _compare_proofs(subject, learnt)
+
+
+def claim_everything(subject, _):
+    """Z3 alone keeps out the false invariants and the tight bounds of a learner that claims them all."""
     system = subject.report.system
-    learnt = invariants.learn(system)
+    with invariants.bound_hastily(), invariants.claim_everything():
+        learnt = learn_invariant(system, invariants.make_task(system))
+    yield from _compare_proofs(subject, learnt) if learnt.invariant else [AGREES]
+
+
+def show_breaking_steps(subject, _):
+    """A learner that may not guess passes its audit, and shows at most one step for a property."""
+    system = subject.report.system
+    with invariants.sample_briefly():
+        found = learn(
+            subject.job, system, invariants.make_task(system).wanted, None, 0, tuning=Tuning(1e-9)
+        )
+    if found.failure:
+        yield differ("a proof failed its audit", found.failure)
+    for trace in found.steps.values():
+        text = trace.render()
+        yield (
+            AGREES
+            if trace.length <= 1 and "may be unreachable" in text
+            else differ("a wrong breaking step", text)
+        )
+
+
+def _compare_proofs(subject, learnt):
+    system = subject.report.system
     if learnt.invariant is None:
         yield skip("nothing was proved")
         return
@@ -52,6 +87,8 @@ def prove_in_pause(subject, _):
 
 
 LAWS = (
-    Law("learnt-invariant", learn_invariant, max_skipped=0.3, rate=0.02),
+    Law("learnt-invariant", learn_alone, max_skipped=0.3, rate=0.02),
+    Law("claimed-invariant", claim_everything, rate=0.02),
+    Law("breaking-step", show_breaking_steps, rate=0.01),
     Law("proof-in-pause", prove_in_pause, max_skipped=0.3, rate=0.01),
 )

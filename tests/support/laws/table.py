@@ -28,6 +28,7 @@ from tests.support.laws import (
     zones,
 )
 from tests.support.laws.respelling import comparison as respelling
+from tests.support.laws.respelling import details
 
 _MODULES = (
     asking,
@@ -42,6 +43,7 @@ _MODULES = (
     claims,
     delays,
     zones,
+    details,
     ghosts,
     guarantees,
     invariants,
