@@ -10,6 +10,7 @@ from dsmc.search.invariants.api import enter_workspace, learn_invariant
 from dsmc.search.invariants.atoms import Vocabulary
 from dsmc.search.invariants.confirmation import RejectedError, confirm
 from dsmc.search.invariants.encoding import Encoding
+from dsmc.search.invariants.judging import weigh_property
 from dsmc.search.invariants.stated import StatedInvariants
 from tests.search.test_invariants import LATE, LOCK, assert_true, prove
 from tests.support.common import system_of
@@ -173,3 +174,18 @@ def test_the_audit_finds_a_pattern_that_is_not_renamed(monkeypatch):
     )
     failure = audit_invariant(PythonMachine(system), learnt.proved, learnt.invariant)
     assert failure == "a renamed lemma does not describe the renamed states"
+
+
+# ---------------------------------------------------------------- properties that are slow to evaluate
+
+
+@pytest.mark.parametrize("kind", ["invariant", "transition", "quiescent"])
+def test_the_audit_tests_a_property_with_many_rounds(kind):
+    system = system_of(f"""spec s
+    var n: 0..9 = 0
+    role R {{ timeout up when n < 9 {{ n += 1 }} }}
+    {kind} wrong {{ forall a in 0..49, b in 0..49: a + b + n != 107 }}""")
+    assert weigh_property(system.properties[0]) > 1
+    invariant = learn(system, wanted=frozenset({len(system.properties) - 1})).invariant
+    failure = audit_invariant(PythonMachine(system), frozenset({0}), invariant)
+    assert failure == "a random run contradicts the verdict on `wrong`"

@@ -5,14 +5,13 @@ from __future__ import annotations
 from random import Random
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.frozen import replace
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.reductions import audit_reductions
 from dsmc.reduce.symmetry.permute import permuted_state
 from dsmc.search.invariants.api import Invariant, enter_workspace
 from dsmc.search.invariants.encoding import LOOP_ROUNDS
-from dsmc.search.invariants.judging import weigh_property
+from dsmc.search.invariants.judging import build_caching_machine
 from dsmc.search.invariants.samples import Samples
 from dsmc.search.invariants.symmetry import list_generators
 from dsmc.search.invariants.walks import OutgrownError, Sampler, Stepper
@@ -29,12 +28,12 @@ def audit_invariant(
 ) -> str:
     """Return why a proof that no run decides the `claims` is wrong, or nothing if it passes.
 
-    `seed` is the learner's. A property that is slow to evaluate is tested only on the new samples.
-    Raises `ReductionError` if the test of a reduction fails with an exception.
+    `seed` is the learner's. Raises `ReductionError` if the test of a reduction fails with an exception.
     """
     prepared, steps = invariant.prepared, scale_effort(original.system)
+    machine = build_caching_machine(invariant.machine)
     with enter_workspace(invariant.selections):
-        sampler = Sampler(Stepper(invariant.machine, abs(seed) + _SEED), invariant.vocabulary)
+        sampler = Sampler(Stepper(machine, abs(seed) + _SEED), invariant.vocabulary)
         try:
             sampler.explore(_STEPS)
         except OutgrownError:
@@ -43,26 +42,19 @@ def audit_invariant(
         cubes = (cube for orbit in invariant.orbits for cube in orbit)
         if any(map(sampler.samples.select, cubes)):
             return "a random run violates a lemma"
-        if not invariant.implied.isdisjoint(sampler.list_decided()):
+        if not invariant.implied.isdisjoint(sampler.list_decided(spares_slow=False)):
             return "a random run decides a proved property"
         if not _are_renamed_correctly(invariant, sampler.samples):
             return "a renamed lemma does not describe the renamed states"
         bounds = Bounds(invariant.vocabulary.longest, LOOP_ROUNDS)
-        quick = tuple(prop for prop in prepared.system.properties if weigh_property(prop) == 1)
-        implied, compared = (
-            _select_quick(invariant.machine, invariant.implied),
-            replace(prepared.system, properties=quick),
+        encoded = audit_system(
+            machine, invariant.implied, steps, encoded=prepared.system, bounds=bounds
         )
-        encoded = audit_system(invariant.machine, implied, steps, encoded=compared, bounds=bounds)
     return (
         encoded.failure
         or audit_reductions(prepared.parts, steps).failure
-        or audit_system(original, _select_quick(original, claims), steps // 2, seed=_SEED).failure
+        or audit_system(build_caching_machine(original), claims, steps // 2, seed=_SEED).failure
     )
-
-
-def _select_quick(machine: PythonMachine, numbers: frozenset[int]) -> frozenset[int]:
-    return frozenset(n for n in numbers if weigh_property(machine.system.properties[n]) == 1)
 
 
 def _are_renamed_correctly(invariant: Invariant, samples: Samples) -> bool:

@@ -220,12 +220,16 @@ class Sampler:
         spend(_VARIABLE_WORK * len(machine.system.variables))
         return machine.encode(permuted_state(machine.system, machine.decode(state), names))
 
-    def list_decided(self) -> set[int]:
-        """Return the properties that the steps so far have decided, or some of the states."""
+    def list_decided(self, *, spares_slow: bool = True) -> set[int]:
+        """Return the properties that the steps so far have decided, or some of the states.
+
+        With `spares_slow`, a property that is slow to evaluate is tested on fewer states.
+        """
         initial, new = self.initial[self._judged :], self.samples.members[self._judged :]
         self._judged = len(self.samples.members)
         for number, decide in self._machine.state_deciders.items():
-            stride = _JUDGED_STRIDE * weigh_property(self._machine.system.properties[number])
+            prop = self._machine.system.properties[number]
+            stride = _JUDGED_STRIDE * (weigh_property(prop) if spares_slow else 1)
             judged = [*initial, *(one for one in new[::stride] if not one.undone)]
             spend(_SUCCESSOR_WORK * len(judged))
             if number not in self.runs and (index := decide([one.state for one in judged])) >= 0:
