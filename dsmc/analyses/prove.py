@@ -155,14 +155,16 @@ def _prove_system(
 
     safety = frozenset(n for n, p in enumerate(system.properties) if not isinstance(p, y.APART))
     known = inductions.invariants
-    rest = safety - inductions.proved - inductions.reached - known
+    rest = safety - inductions.proved - inductions.reached
     if rest and may_continue():
         learning = learn(job, system, rest, seconds, clock.gone, known=known, tuning=tuning)
     if learning.lemmas is not None:
         inductions.exclude_range_errors()
         proved = {n for n, result in learning.results.items() if result.verdict is Verdict.HOLDS}
         inductions.assume(proved)
-        has_tried_all &= not any(isinstance(system.properties[n], y.Invariant) for n in proved)
+        has_tried_all &= not any(
+            isinstance(system.properties[n], y.Invariant) for n in proved - known
+        )
 
     rest = inductions.undecided - learning.settled
     if rest and not has_tried_all and may_continue():

@@ -415,7 +415,7 @@ def record_static_proofs(claims: Claims, known: Ledger) -> Ledger:
 def record_invariant(confirmed: Confirmed) -> Ledger:
     """Record the properties that an inductive invariant implies."""
     lemmas = f"{confirmed.lemmas:,} lemma{'s' * (confirmed.lemmas != 1)}"
-    what = f"an inductive invariant of {lemmas}" if confirmed.lemmas else "it for every state"
+    what = f"an inductive invariant of {lemmas}" if confirmed.lemmas else "it without lemmas"
     if confirmed.stated and not confirmed.lemmas:
         what = "that the stated invariants suffice"
     proof = Proved(confirmed.reductions, f"Z3 confirmed {what}")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.engine.judge import judge_states
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.expr import FALSE
@@ -13,7 +14,6 @@ from dsmc.traces.replay import lanes, replay
 from dsmc.traces.wording.states import Labels
 
 _SOME_STATE = "an arbitrary state, possibly unreachable"
-_WITHIN_LEMMAS = "a state that satisfies the invariants and the lemmas so far"
 _AS_INITIALLY = "(the other variables have their initial values)"
 
 
@@ -54,8 +54,17 @@ def trace_breaking_step(
         )
     if guess:
         reasons += (f"state 0 violates this guess, which random runs support: `{guess}`",)
-    steps = (replace(start, title=_WITHIN_LEMMAS), *trace.steps[1:])
+    steps = (replace(start, title=_describe_start(machine, run.states[0])), *trace.steps[1:])
     return replace(trace, steps=steps, reasons=reasons)
+
+
+def _describe_start(machine: PythonMachine, state: State) -> str:
+    """Say which invariants a state satisfies. The learner assumes none that is false or too large."""
+    properties = machine.system.properties
+    broken = judge_states(machine, [state], lambda n: isinstance(properties[n], Invariant))
+    if names := " or ".join(f"`{properties[number].name}`" for number, _ in broken):
+        return f"a state that satisfies the lemmas so far, but not {names}"
+    return "a state that satisfies the invariants and the lemmas so far"
 
 
 def _in_flight_before(trace: Trace) -> Trace:

@@ -177,3 +177,27 @@ def test_the_options(spec):
     printed = run(path, "--lemmas").stdout
     assert all(one["proved"] and one["text"] in printed for one in first["lemmas"])
     assert run(path, "--budget", "nan").exit_code == 2
+
+
+@pytest.mark.usefixtures("_no_candidates")
+def test_an_invariant_that_only_lacks_the_range_errors_is_proved_beside_a_history(spec):
+    text = """spec s
+    history h: register<0..1> = 0
+    role C { process { begin h.write(1); end h.write } }
+    var n: 0..9 = 0
+    var m: 0..1 = 0
+    action up when n < 4 { n += 2 }
+    action bad when n == 7 { m -= 1 }
+    invariant zero { m == 0 }
+    guarantee linearizable(h)
+    """
+    assert words(prove(*load(spec(text)), ("zero", "linearizable"))) == {
+        "zero": "holds", "linearizable": "unknown", "no_range_error": "unknown",
+    }  # fmt: skip
+
+
+@pytest.mark.usefixtures("_no_candidates")
+def test_a_breaking_step_names_the_invariants_that_its_state_violates(spec):
+    text = LOCK + "invariant idle { forall c in Client: not c.inside }"
+    start = prove(*load(spec(text)), tuning=HASTY).results[0].trace.steps[0]
+    assert start.title == "a state that satisfies the lemmas so far, but not `idle`"

@@ -212,7 +212,7 @@ class Round:
         if self._task.explains:
             self._record_lemmas(orbits, is_proved=True)
         attempt.stated = len(implied.intersection(self._stated.conditions) - self._alarms)
-        names = self._name(implied - self._known)
+        names = self._name(implied - (self._known - self._wanted))
         attempt.reasons = dict.fromkeys(prepared.list_void(names), _AFTER_ALARM) | attempt.reasons
         invariant = Invariant(
             prepared, machine, self._vocabulary, orbits, implied, self._bounds.selections

@@ -34,7 +34,7 @@ class Task(Frozen):
     allowed: Reductions = Reductions()
     #: The attempt is declined beyond this share of the free memory, so that a search can go on.
     memory_share: float = 0.5
-    #: The invariants that have another proof, so that they can be assumed.
+    #: The invariants that another proof shows up to the first range error, so that they can be assumed.
     known: frozenset[int] = frozenset()
     #: See `Goal.false_alarms`.
     false_alarms: tuple[str, ...] = ()
