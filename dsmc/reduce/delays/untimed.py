@@ -15,6 +15,7 @@ from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
 from dsmc.ir.faults import DELAY, DRIFT
 from dsmc.reduce.protocol.formulas import has_mark
+from dsmc.reduce.protocol.instant import match_renumbering
 
 
 def hide_ageing(system: y.System) -> y.System:
@@ -50,9 +51,8 @@ def _drop_renumbering(block: s.Block) -> s.Block:
     """Leave out the code of `lower.network.renumbering` that takes messages out and puts them back."""
     kept: list[s.Statement] = []
     for statement in block:
-        match (*kept[-2:], statement):
-            case s.Let(), s.Assign(), s.For(body=(s.Assign(), s.Mark(s.RENUMBER))):
-                del kept[-2:]
-            case _:
-                kept.append(s.map_parts(statement, lambda e: e, _drop_renumbering))
+        if match_renumbering((*kept[-2:], statement)):
+            del kept[-2:]
+        else:
+            kept.append(s.map_parts(statement, lambda e: e, _drop_renumbering))
     return tuple(kept)

@@ -16,7 +16,7 @@ from dsmc.ir import system as y
 from dsmc.ir.build import me
 from dsmc.ir.names import SELF
 from dsmc.reduce.protocol.echoes import hoist_receipts
-from dsmc.reduce.protocol.formulas import has_mark, rewrite
+from dsmc.reduce.protocol.formulas import rewrite
 from dsmc.reduce.protocol.network import Network, Step
 
 
@@ -52,7 +52,7 @@ class Instant:
             return tuple(self._drop_renumbering(name, inner))
 
         while block:
-            requests, replies = _match_renumbering(block[:3]), _match_renumbering(block[3:6])
+            requests, replies = match_renumbering(block[:3]), match_renumbering(block[3:6])
             if requests and replies:
                 self.renumbered.setdefault(name, []).append(CallChannels(requests, replies))
                 block = block[6:]
@@ -61,10 +61,10 @@ class Instant:
                 block = block[1:]
 
 
-def _match_renumbering(code: s.Block) -> str | None:
+def match_renumbering(code: s.Block) -> str | None:
     """Return the channel that three statements renumber, if that is what they do."""
     match code:
-        case s.Let(), s.Assign(place), s.For(body=body) if has_mark(body, s.RENUMBER):
+        case s.Let(), s.Assign(place), s.For(body=(s.Assign(), s.Mark(s.RENUMBER))):
             return place.base.name
     return None
 
