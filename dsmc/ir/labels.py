@@ -28,4 +28,6 @@ def label_variable(variable: Variable) -> str:
         return f"quorums and control state of {head}"
     if variable.storage is Storage.INTERNAL:
         return f"faults of {head}" if name != names.shown(name) else f"the history `{name}`"
+    if variable.storage is Storage.LOCAL and not variable.shown_at:  # a component declares it
+        return f"the internal locals of {head}"
     return names.written(name)

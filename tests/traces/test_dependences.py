@@ -6,7 +6,9 @@ from dsmc.backends.python.wide import build_machine
 from dsmc.checker.api import Options, check
 from dsmc.checker.run.magnitudes import lower_magnitudes
 from dsmc.engine.outcome import Run
+from dsmc.ir.labels import label_variable
 from dsmc.traces.explanation import continuation
+from dsmc.traces.render import RENDERERS
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.words import UNTESTED
 from tests.support.generator import load_text
@@ -56,7 +58,7 @@ role Shop {
   on Refunded(amount, total) { book(total) }
 }
 invariant p { Shop.booked <= 1 }""")
-    assert "`book(total)`: total = 3" in rows[2]
+    assert rows[2] == "on Refunded(amount: 1, total: 3) from Provider\n`book(total)`"
 
 
 def test_long_numbers_keep_the_values_of_a_comparison():
@@ -149,3 +151,82 @@ invariant p { B.last == 0 }""")
     assert machine.decode(states[-1])["B.last"] == (2**40 + 1,)
     lowered = lower_magnitudes(machine, 0, Run(tuple(states)))
     assert machine.decode(lowered.states[-1])["B.last"] == (2,)
+
+
+def test_a_late_overwrite_is_marked_in_place_of_a_lagging_replica():
+    trace, rows = draw("""message Put(v: 1..2)
+message Stored(v: 1..2)
+role Client { var committed: 0..2 = 0
+  var acks: set<Replica> = {}
+  on start { broadcast Put(1) to Replica }
+  on Stored(v) from r when v == committed + 1 {
+    acks += r
+    if acks.len >= 2 { committed := v; acks := {}; if v == 1 { broadcast Put(2) to Replica } } } }
+role Replica[3] { var version: 0..2 = 0; on Put(v) { version := v; reply Stored(v) } }
+invariant p { forall a, b in Replica: a == b or max(a.version, b.version) >= Client.committed }""")
+    text = "\n".join(rows.values())
+    assert "race: writes version" in text
+    assert not trace.missed
+    assert "skips the block with `committed := v`" in text
+    assert all(form[0] != "(" for arrow in build_story(trace).arrows for form in arrow.forms)
+
+
+def test_an_exchange_of_interchangeable_nodes_is_no_race():
+    trace, _ = draw("""message Fetch
+message Job(n: 0..2)
+role Queue { var last: 0..2 = 0; on Fetch { last += 1; reply Job(last) } }
+role Worker[2] { var job: 0..2 = 0
+  var failed: bool = false
+  on start { send Fetch to Queue }
+  on Job(n) { job := n }
+  action give_up when job == 2 { failed := true } }
+invariant p { forall w in Worker: not w.failed }""")
+    assert "race" not in trace.render()
+
+
+def test_a_skipped_else_if_and_the_decisive_answer_are_drawn():
+    _, rows = draw("""import "std/rpc.dsm"
+use ship: RemoteCall<Orders, Shipping, bool, bool>
+role Orders { var held: bool = true
+  var paid: bool = true
+  process { let ok = ship.call_and_wait(Shipping, true)
+    if not ok { paid := false } else if held { held := false } } }
+role Shipping { on ship.serve(_, _) { either { return true } or { return false } } }
+quiescent p { not Orders.held }""")
+    assert "sends Reply(response: false)" in rows[2]
+    assert rows[3].startswith("ship: true returns false")
+    assert "skips `held := false` under `else if held`" in rows[3]
+
+
+def test_a_dependence_follows_a_message_into_the_next_pass_of_a_cycle():
+    _, rows = draw("""message Refresh
+message Token(t: 1..2)
+role Agent { var done: bool = false
+  on start { send Refresh to Sidecar }
+  on Token(t) { if t == 2 { done := true } else { send Refresh to Sidecar } } }
+role Sidecar { var cached: 0..2 = 0
+  on Refresh { if cached == 0 { cached := 1 }; reply Token(cached) } }
+eventually p { Agent.done }""")
+    assert "`cached == 0` is false" in rows[4]
+
+
+def test_a_source_gives_the_operands_of_a_test():
+    trace, rows = draw("""var total: 0..9 = 5
+var discount: 0..2 = 0
+action order { discount := if total >= 4 then 2 else 0 }
+invariant p { discount == 0 }""")
+    assert "else 0`: total = 5" in rows[1]
+    assert "teal:" in RENDERERS["svg"](trace)
+
+
+def test_a_timeout_after_a_loss_is_due_to_that_fault():
+    trace, _ = draw("""import "std/rpc.dsm"
+use api: RemoteCall<Owner, Registry, bool, bool> { const TIMEOUT = 3; const DELAY = 1 }
+role Owner { var missed: bool = false
+  process { let answer = api.call(Registry, true); missed := answer == none } }
+role Registry { on api.serve(_, _) { return true } }
+faults { lose api.Call at most 1 }
+invariant p { not Owner.missed }""")
+    assert "needs: loss" in trace.render()
+    assert "no declared fault" not in trace.render()
+    assert "Owner.attempt" not in map(label_variable, trace.execution.system.variables)

@@ -405,7 +405,7 @@ def test_a_shortened_label_keeps_the_field_that_differs():
     assert [labels[0] for labels in list_labels(messages).values()] == [
         f"Precommit(…, Block.{n}, …)" for n in (1, 2)
     ]
-    assert list_labels(messages)[0][-2:] == ["(…, Block.1, …)", "Precommit(…)"]
+    assert all(label.startswith("Precommit(") for label in list_labels(messages)[0])
 
 
 @pytest.mark.parametrize(

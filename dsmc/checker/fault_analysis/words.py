@@ -18,6 +18,7 @@ from dsmc.ir.faults import (
     Trait,
     list_faults,
 )
+from dsmc.ir.names import is_within
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
 from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
@@ -77,10 +78,27 @@ def describe_failures(trace: Trace) -> list[Need]:
     others = (
         (s, [o for o in s.operations if o.is_failure and not o.is_fault]) for s in trace.steps
     )
-    failures = {step.number: describe_operations(found) for step, found in others if found}
+    failures = {
+        step.number: describe_operations(found)
+        for step, found in others
+        if found and not _follows_loss(trace, step, found[0].instance)
+    }
     listed = "; ".join(f"{text} (step {number})" for number, text in failures.items())
     text = f"uses a failure of a component, which is no declared fault: {listed}"
     return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []
+
+
+def _follows_loss(trace: Trace, step: Step, instance: str) -> bool:
+    """Has a fault destroyed a message of the operation that fails in a step?"""
+    earlier = trace.steps[: step.number]
+    own = (one for one in earlier if (one.lane, one.thread) == (step.lane, step.thread))
+    begun = max((one.number for one in own if one.sent), default=step.number)
+    sent = (
+        m for m in trace.messages if begun <= m.sent < step.number and is_within(m.kind, instance)
+    )
+    lost = (m for m in sent if m.fate in ("lost", "dropped") and (m.ended or 0) < step.number)
+    has_fault = any(one.fault for one in earlier)
+    return has_fault and any(step.lane in (m.sender, m.receiver) for m in lost)
 
 
 def describe_faultless(trace: Trace, reported: Trace, steps: int) -> tuple[Need, ...]:

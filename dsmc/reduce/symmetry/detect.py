@@ -34,7 +34,16 @@ from dsmc.reduce.symmetry.commute import clash
 from dsmc.reduce.symmetry.local_names import is_optional_local, make_locals_optional
 from dsmc.reduce.symmetry.loops import pick_orders
 from dsmc.reduce.symmetry.observed import find_events, find_observed
-from dsmc.reduce.symmetry.permute import Named, Pinned, Symmetric, is_fixed, names_in
+from dsmc.reduce.symmetry.permute import (
+    Named,
+    Pinned,
+    Symmetric,
+    Values,
+    is_fixed,
+    names_in,
+    permuted_state,
+    transposition,
+)
 
 _STOPS_EARLY = "may stop before or after an undefined expression"
 
@@ -83,6 +92,16 @@ def symmetry(system: y.System) -> Symmetry:
     pinned = (Pinned(of, asked.pinned[of]) for of in sorted(blamed, key=lambda of: of.name))
     reasons = tuple(dict.fromkeys(asked.reasons))
     return Symmetry(tuple(types), reasons, tuple(of for of in pinned if of.size > 1))
+
+
+def are_mirror_images(system: y.System, one: Values, other: Values) -> bool:
+    """Return whether an exchange of two symmetric values turns a state into another one.
+
+    The variables do not include histories, so a system with observers has no such states.
+    """
+    types = () if system.observers else symmetry(system).types
+    swaps = (transposition(of, a, b) for of in types for a in range(of.size) for b in range(a))
+    return any(permuted_state(system, one, swap) == other for swap in swaps)
 
 
 def restore_symmetry(system: y.System) -> y.System:

@@ -16,7 +16,7 @@ from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.explanation.turning_point import find_turning_point
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import AnyTrace
-from dsmc.traces.record.findings import Finding
+from dsmc.traces.record.findings import Finding, Race
 
 
 def add_causes(
@@ -39,14 +39,15 @@ def add_causes(
     if replays.can_test():
         trace = replace(trace, chain=narrow_chain(suspected, replays))
         deliveries = find_missed(suspected, replays)
-        unrelated = tuple(n for n in trace.unrelated if n not in deliveries.helpful)
-        flying = (n for n in sorted(deliveries.helpful) if trace.message(n).ended is None)
-        awaited = tuple(n for n in flying if n not in deliveries.missed)
-        trace = replace(trace, missed=deliveries.missed, awaited=awaited, unrelated=unrelated)
-        trace = _add(trace, *deliveries.findings)
         if is_spent := replays.continuation.budget.is_spent:  # that must not hide a race
             replays = Replays(trace, machine, number)
-        trace = _add(trace, *find_culprits(trace, replays))
+        culprits = find_culprits(replace(trace, missed=deliveries.missed), replays)
+        if suspected.missed or not any(isinstance(one, Race) for one in culprits):
+            trace = _add(replace(trace, missed=deliveries.missed), *deliveries.findings)
+        unrelated = tuple(n for n in trace.unrelated if n not in deliveries.helpful)
+        flying = (n for n in sorted(deliveries.helpful) if trace.message(n).ended is None)
+        awaited = tuple(n for n in flying if n not in trace.missed)
+        trace = _add(replace(trace, awaited=awaited, unrelated=unrelated), *culprits)
         trace = _add(trace, find_stall(trace, machine, replays))
     is_spent |= replays.continuation.budget.is_spent
     trace = mark_interrupted(trace, replays)

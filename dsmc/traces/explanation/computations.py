@@ -261,14 +261,15 @@ class Computation:
         return part.span != self.span and is_inside(part.span, self.span) and is_quotable(part.span)
 
     def list_inputs(self) -> list[tuple[Span, Shown]]:
-        """Return the code and the value of the largest operands that are neither constant nor sums."""
+        """Return the code and the value of the largest operands that are not constants, sums or tests."""
         inputs, waiting = [], self._place_operands()[::-1]
         while waiting:
             part = waiting.pop()
             varies = any(isinstance(one, x.Local | x.Global) for one in x.walk(part.expr))
             is_sum = isinstance(part.syntax, ast.Binary) and part.syntax.op in ("+", "-")
             is_body = isinstance(self.expr, x.Fold) and part.expr is self.expr.body
-            is_compound = is_sum or is_body or isinstance(part.expr, x.Make)
+            is_test = isinstance(part.syntax, ast.Binary) and part.expr.type == t.BOOL
+            is_compound = is_sum or is_test or is_body or isinstance(part.expr, x.Make)
             if is_compound or not (varies and self.has_operand(part) and part.value):
                 waiting += part._place_operands()[::-1]
             elif not isinstance(part.syntax, ast.OwnNode):

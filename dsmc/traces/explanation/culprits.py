@@ -22,7 +22,7 @@ _MOST_STATES = 300
 
 
 def find_culprits(trace: TraceData, replays: Replays) -> tuple[Finding, ...]:
-    """Return the failures that the violation needs and, unless a message is missed, its race.
+    """Return the failures that the violation needs, and its race.
 
     That may be a race with work that is still pending, if only one such step averts the violation.
     """
@@ -32,7 +32,7 @@ def find_culprits(trace: TraceData, replays: Replays) -> tuple[Finding, ...]:
             success = _find_success(trace, replays, n)
             if success is not None and (replayed := replays.replace_step(n, success)):
                 found[n] = Failure(n, replayed.alternative)
-        if not trace.missed and (race := find_race(trace, replays)):
+        if race := find_race(trace, replays):
             found[race.step] = race
         elif not (trace.missed or replays.is_about_end or has_faults(trace)) and trace.length:
             tested = (_test_pending(trace, replays, s) for s in replays.list_pending(trace.length))

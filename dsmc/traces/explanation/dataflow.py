@@ -35,6 +35,7 @@ from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import is_inside, is_quotable, jumps
 from dsmc.traces.record.data import UNRELATED, Step, TraceData
 from dsmc.traces.record.failures import FailureTracer
+from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.threads import find_node
 
@@ -67,6 +68,7 @@ class Dataflow:
         self._sent: dict[tuple[int, int, int | None], float] = {}
         self.accesses: dict[int, list[Access]] = {}
         self.steps: dict[int, float] = {}
+        self._in_flight = [m for m in trace.messages if m.ended is None]
         self._add_property()
         self._add_blockers()
         recorded = self._list_accesses()
@@ -105,7 +107,7 @@ class Dataflow:
                 is_done = is_at_rest and (variable.storage in HIDDEN or variable.is_hidden)
                 matters = (helps or action.origin.starts or not self._watched) and not is_done
                 _lower(self._live, [Location(name)], _ENABLES if matters else UNRELATED)
-        senders = {m.sent for m in trace.messages if m.ended is None}
+        senders = {m.sent for m in self._in_flight}
         for action in self._system.actions if is_at_rest else awaited:
             tests = [action.guard, *(param.where for param in action.params)]
             for name, value in reversed(action.names):
@@ -142,7 +144,8 @@ class Dataflow:
     def _add_received(self, step: Step, accesses: Sequence[Access]) -> None:
         """Note that a step needs its messages, and which of their fields."""
         taken, distance = self._run.steps[step.number - 1], self.steps[step.number]
-        messages = map(self._trace.message, step.received)
+        messages, loop = list(map(self._trace.message, step.received)), self._trace.loop
+        messages += [m for m in self._in_flight if arrives_in_cycle(m, messages, loop)]
         originals = (m if m.copy_of is None else self._trace.message(m.copy_of) for m in messages)
         senders = {m.sent for m in originals}
         kinds = (event.values[2][0] for event in taken.events if event.kind == "receive")

@@ -7,6 +7,7 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import NamedTuple
 
+from dsmc.reduce.symmetry.detect import are_mirror_images
 from dsmc.traces.explanation.conflicts import Conflict, Footprints
 from dsmc.traces.explanation.moves import follow_moved_step
 from dsmc.traces.explanation.replays import Outcome, Replays
@@ -72,6 +73,19 @@ class _Search:
         for n in (one.step for one in trace.findings if isinstance(one, TurningPoint)):
             # A race is settled at the decisive step.
             self._pairs = [p for p in self._pairs if p.early.number <= n <= p.late.number]
+        if trace.missed:
+            self._pairs = list(filter(self._is_late_overwrite, self._pairs))
+
+    def _is_late_overwrite(self, pair: _Pair) -> bool:
+        """Does a message overwrite what a newer one of its kind and sender has written?"""
+        if not (pair.early.received and pair.late.received):
+            return False
+        new, old = (self._trace.message(step.received[0]) for step in (pair.early, pair.late))
+        conflicts = self._prints.list_conflicts(pair.early.number, pair.late.number)
+        overwrites = any(not (one.early_reads or one.late_reads) for one in conflicts)
+        return (
+            overwrites and old.sent < new.sent and (old.kind, old.sender) == (new.kind, new.sender)
+        )
 
     def find_first(self) -> Race | None:
         """Most exchanges merely derail a run. One counts if all other steps still follow, or else if
@@ -172,7 +186,7 @@ class _Search:
         """Replay the run with the late step, and those that lead to it, before the early one.
 
         They must stay the same operations, and the late one must still use the place of the conflict.
-        Two equal steps have no other order.
+        Two equal steps have no other order, and neither have those of interchangeable nodes.
         """
         trace, replays, start = self._trace, self._replays, pair.early.number
         moved = self._list_leading(pair.late.number, start)
@@ -188,6 +202,10 @@ class _Search:
         outcome = replays.run(start, moved, rest)
         if outcome is None or not outcome.is_harmless:
             return None
+        system, end = trace.execution.system, pair.late.number
+        for state in outcome.paths[0].list_states()[end - start + 1 :][:1]:
+            if are_mirror_images(system, replays.decode(state), trace.states[end]):
+                return None
         step = follow_moved_step(trace, replays, moved, outcome.paths[0])
         written = {one.variable for one in self._prints.writes[start]}
         conflicts = self._list_explaining(pair, moved)

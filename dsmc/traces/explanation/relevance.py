@@ -16,8 +16,7 @@ from dsmc.ir.access import looked_at
 from dsmc.ir.names import written
 from dsmc.traces.explanation.slicing import Slice, has_effects, list_conditions, list_node_keys
 from dsmc.traces.record.changes import HIDDEN, Values
-from dsmc.traces.record.components import is_deferral
-from dsmc.traces.record.data import STATE, AnyTrace, Change, Execution, Step, Tag, TraceData
+from dsmc.traces.record.data import STATE, AnyTrace, Change, Step, Tag, TraceData
 from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import Name, Phrase, list_terms
 from dsmc.traces.record.timers import is_tick
@@ -57,9 +56,8 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         run = replace(run, accesses=tuple(cone.accesses))
         trace = replace(trace, unrelated=cone.list_unrelated(), execution=run)
     arrivals = {tag.step: tag for tag in _list_arrivals(trace, run.system, prop)}
-    kept = {*arrivals, *_list_deferrals(trace.steps, run)}
-    if trace.stays and not trace.witness:  # the heading names the last step
-        kept.add(trace.length)
+    is_last_named = trace.stays and not trace.witness  # by the heading
+    kept = {*arrivals, trace.length} if is_last_named else set(arrivals)
     steps = {}
     for step in trace.explained[1:]:
         origin = run.steps[step.number - 1].action.origin
@@ -74,33 +72,6 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         if are_ticks and not is_boundary:
             steps[step.number] = replace(step, silent=True, is_merged=True)
     return replace(trace.with_steps(steps.values()), tags=(*trace.tags, *arrivals.values()))
-
-
-def _list_deferrals(steps: Sequence[Step], run: Execution) -> Iterator[int]:
-    """Yield the steps that defer code to a commit at which it has a visible effect."""
-    internal = {v.name for v in run.system.variables if v.is_in_component or v.is_hidden}
-    for step in steps:
-        if any(map(is_deferral, step.operations)) and (n := _find_commit(step.number, run)):
-            commit = steps[n]
-            places = [one.place for one in commit.changes if one not in commit.incidental]
-            writes = any(place and place.variable not in internal for place in places)
-            if writes or commit.said or commit.emits or commit.error:
-                yield step.number
-
-
-def _find_commit(number: int, run: Execution) -> int | None:
-    """Return the step that runs the log to which a step appends, unless the log is cleared first."""
-    hidden = {v.name for v in run.system.variables if v.is_hidden}
-    targets = [one.target for one in run.accesses[number]] if run.accesses else []
-    logs = [target for target in targets if target and target.variable in hidden]
-    for later in range(number + 1, len(run.accesses)):
-        for access in run.accesses[later]:
-            reads = any(log.overlaps(source) for log in logs for source in access.sources)
-            if reads and access.target is None:
-                return later
-            if not reads and access.target in logs:
-                return None
-    return None
 
 
 def _list_named_labels(system: y.System, prop: y.Property) -> set[str]:

@@ -27,6 +27,7 @@ from dsmc.traces.render.shapes import (
 )
 from dsmc.traces.render.tags import Stack
 from dsmc.traces.story.build import build_story
+from dsmc.traces.story.captions import CODE
 from dsmc.traces.story.model import RACE, Edge, Row, Story
 from dsmc.traces.story.styles import BLUE, CHAR, GREY, ORANGE, PURPLE, RED, WHITE, Style
 from dsmc.traces.wording import words
@@ -230,6 +231,7 @@ def write_legend(story: Story, groups: Sequence[Group]) -> list[str]:
         shows = "decisive step" if story.has_turning_point else f"where {story.outcome}"
         entries.append(f"yellow: {shows}")
     entries += ["brown: state that the property reads"] if story.has_state else []
-    texts = (shape for group in groups for shape in group.shapes if isinstance(shape, Text))
+    texts = [shape for group in groups for shape in group.shapes if isinstance(shape, Text)]
+    entries += ["teal: code that leads to the violation"] * any(one.style == CODE for one in texts)
     entries += ["italic: ghost variable"] * any(text.style.italic for text in texts)
     return [" · ".join(entry.replace(" ", "\N{NO-BREAK SPACE}") for entry in entries)]

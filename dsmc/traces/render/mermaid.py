@@ -33,7 +33,7 @@ def render(trace: TraceData) -> str:
     ]
     if trace.witness is not None:
         head.append(_note(trace, None, [trace.witness.sentence, trace.witness.context]))
-    texts = Texts(trace, captions.find_marked(trace))
+    texts = Texts(trace)
     late = captions.describe_late(trace, texts, ThreadLanes(trace, ()))
     final = (caption.text for caption in chain(late, captions.describe_end(trace)))
     repetitions = find_repetitions(trace)

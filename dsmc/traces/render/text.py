@@ -74,7 +74,7 @@ def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     """Return the lines of some of a trace's steps."""
     lines: list[str] = []
     lanes = ThreadLanes(trace, trace.steps)
-    decisions = choose_decisions(trace, range(len(trace.steps)))
+    decisions = choose_decisions(trace, None)
     width = max((len(track.name) for track in lanes.tracks), default=0)
     for step in steps:
         stated = decisions.get(step.number, []) if step.distances else []

@@ -83,7 +83,7 @@ def build_story(trace: TraceData) -> Story:
 
 def build_full_story(trace: TraceData) -> Story:
     """Return the story with a row for every step, and every message."""
-    texts = Texts(trace, captions.find_marked(trace))
+    texts = Texts(trace)
     groups = [[step] for step in trace.steps if not step.is_merged]
     rows = _Rows(groups, [describe_row(trace, texts, group, ()) for group in groups])
     return _assemble(trace, texts, ThreadLanes(trace, trace.steps), rows, ())

@@ -13,6 +13,7 @@ from dsmc.traces.record.locations import locate
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import (
     Arguments,
+    Code,
     Phrase,
     Prose,
     Quorum,
@@ -24,6 +25,7 @@ from dsmc.traces.record.phrases import (
     find_value,
     join,
     list_parts,
+    list_terms,
     quote,
     select,
 )
@@ -95,7 +97,7 @@ def list_changes(texts: Texts, step: Step) -> list[Change]:
     changes = (
         one for one in step.changes if shows_all or one in step.picks or one not in step.incidental
     )
-    if not (texts.keeps_all or step.thread):  # an unchanged value matters if it may lose an update
+    if texts.is_picture and not step.thread:  # an unchanged value matters if it may lose an update
         sourced = set().union(*map(list_mentions, step.sources))
         unchanged = (c for c in step.changes if c.was == c.now and c not in step.cited)
         barred += [c for c in unchanged if c.place and c.place.name not in sourced]
@@ -127,15 +129,17 @@ def describe_step(
     if code := texts.excerpts.get(step.number):
         yield Caption(Phrase("code: ", code), CODE)
     decisions = texts.decisions.get(step.number, ())
-    lines = add_arithmetic_lines(step, decisions)
-    for text in (line for line in lines if line != texts.write_title(step)):
-        yield Caption(text, CODE if text in step.sources else DETAIL)
+    lines = [one for one in add_arithmetic_lines(step, decisions) if one != texts.write_title(step)]
+    if lines and (parts := list_parts(lines[0]))[0] == "then ":  # nothing comes before it
+        lines[0] = Phrase("after a write, ", *parts[1:])
+    for text in lines:
+        yield _caption_source(text, title) if text in step.sources else Caption(text, DETAIL)
     for original in (one.number for one in _find_repeated(trace, texts, step)):
         if original not in texts.repeated:
             yield Caption(Phrase("again, as in ", StepRef(original)), Style(PURPLE, bold=True))
     if events := [event for event in step.said if event not in step.stated]:
         yield Caption(join("; ", events), Style(PURPLE))
-    for mark in words.marks(trace, step, has_bars=texts.has_bars):
+    for mark in words.marks(trace, step, has_bars=texts.is_picture):
         yield Caption(mark, Style(RED if is_faulty else GREEN))
     if step.prevents:
         statements = join(" or ", map(quote, step.prevents[:2]))
@@ -175,6 +179,15 @@ def describe_step(
         stutters = step.number and abstract.allowed and not abstract.actions
         yield Caption(action, Style(colour, bold=not stutters))
         yield from (Caption(line, Style(colour)) for line in state if not stutters)
+
+
+def _caption_source(source: str, title: str) -> Caption:
+    """Return a source, without its values if the title has them all by the same names."""
+    known = {one.name: str(one.term) for term in list_terms(title) for one in term.items}
+    known |= {a.name: str(a.value) for one in select(title, Arguments) for a in one.items}
+    code, *names = select(source, Code)
+    values = join(", ", [fill("{} = {}", name, known.get(str(name), "")) for name in names])
+    return Caption(quote(code) if source == fill("`{}`: {}", code, values) else source, CODE)
 
 
 def _states(decision: str, read: Change) -> bool:
@@ -302,6 +315,7 @@ def describe_traffic(
     shown = [m for m in sent if m.forger is None and (m.copy_of is None or m.ended == step.number)]
     is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
     is_plain &= not words.is_faulty(trace, step)
+    is_plain &= not (trace.turning_point and step.number == trace.decisive)  # it may be a choice
     for (sender, label, ending), messages in groupby(shown, identify):
         copies = [m for m in every if identify(m) == (sender, label, ending)] or list(messages)
         ends = [(words.who(trace, m.receiver), _name_fate(trace, m)) for m in copies]

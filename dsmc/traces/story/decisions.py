@@ -14,11 +14,12 @@ from dsmc.traces.record.terms import Shown, Term
 _ROOM = 10
 
 
-def choose_decisions(trace: TraceData, marked: Collection[int]) -> dict[int, list[str]]:
+def choose_decisions(trace: TraceData, marked: Collection[int] | None) -> dict[int, list[str]]:
     """Return the conditions and sources to state at each step that has any.
 
     Those near the violation are all stated, but an equal line only at its first and last step. As far as
-    there is room, other code is stated where it is nearest. A `marked` step has all its conditions.
+    there is room, other code is stated where it is nearest. A `marked` step has all its conditions,
+    and None marks every step.
     """
     lines = sorted((d, step.number, line) for step in trace.explained for line, d in step.distances)
     if any(one.decision for one in trace.culprits):  # then the faulty line is known
@@ -34,7 +35,7 @@ def choose_decisions(trace: TraceData, marked: Collection[int]) -> dict[int, lis
             outlines.add(_find_outline(line))
     chosen = defaultdict[int, list[str]](list)
     for step in trace.explained:
-        always = step.branches if step.number in marked else ()
+        always = step.branches if marked is None or step.number in marked else ()
         for line in (*step.branches, *step.sources):
             if line in always or step.number in (first.get(line), last.get(line)):
                 chosen[step.number].append(line)

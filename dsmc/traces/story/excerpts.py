@@ -29,12 +29,11 @@ def choose_excerpts(trace: TraceData, marked: Collection[int]) -> dict[int, str]
     """Return the head of each marked step whose guard is not stated, to show what it fails to test."""
     found: dict[str, int] = {}
     run = trace.execution
-    for n in sorted(filter(None, marked)) if run and trace.verdict == "violated" else ():
-        assert run is not None
+    if run is None or trace.verdict != "violated":
+        return {}
+    for n in sorted(n for n in marked if n and not trace.steps[n].operations):
         span = run.steps[n - 1].action.origin.span
-        syntax = (
-            find_statement(span) if is_written(span) and not trace.steps[n].operations else None
-        )
+        syntax = find_statement(span) if is_written(span) else None
         quoted = (code.span for line in trace.steps[n].branches for code in select(line, Code))
         guard = getattr(syntax, "when", None)
         if syntax and guard and not any(is_inside(one, guard.span) for one in quoted):

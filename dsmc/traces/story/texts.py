@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.phrases import Code, Part, Phrase, find_value, list_parts, select
 from dsmc.traces.record.timers import Countdown
 from dsmc.traces.story.decisions import choose_decisions
-from dsmc.traces.story.excerpts import choose_excerpts
+from dsmc.traces.story.excerpts import choose_excerpts, list_mentions
 from dsmc.traces.story.time_axis import TimeAxis
 from dsmc.traces.wording.components import simplify_messages
 from dsmc.traces.wording.evaluations import describe_test
@@ -17,16 +18,15 @@ from dsmc.traces.wording.evaluations import describe_test
 class Texts:
     """The trace's own wording, as the viewer and Mermaid have it."""
 
-    #: Whether outages are drawn as bars, and whether it also has what is far from the violation.
-    has_bars, keeps_all = False, True
+    #: Whether outages are drawn as bars, and unchanged values are left out.
+    is_picture = False
 
-    def __init__(self, trace: TraceData, marked: Collection[int] = ()) -> None:
+    def __init__(self, trace: TraceData, marked: Collection[int] | None = None) -> None:
         self.messages: tuple[Message, ...] = trace.messages
         #: The code to quote, by the number of the step.
         self.excerpts: dict[int, str] = {}
-        every = range(len(trace.steps))
         #: The decisions to state below each title.
-        self.decisions = choose_decisions(trace, every if self.keeps_all else marked)
+        self.decisions = choose_decisions(trace, marked)
         #: The steps of bystanders, which are left out.
         self.bystanders: set[int] = set()
         self.axis = TimeAxis(trace)
@@ -35,16 +35,16 @@ class Texts:
         self.held: dict[int, int] = {}
         #: The steps in folded rounds. No caption refers to them.
         self.repeated: Collection[int] = ()
-        self._tests: dict[int, str] = {}
+        self._titles: dict[int, str] = {}
         self._labels: dict[Part | None, Part] = {}
 
     def write_title(self, step: Step) -> str:
         """Return the title of a step."""
-        return self._tests.get(step.number) or self.relabel(step.title)
+        return self._titles.get(step.number) or self.relabel(step.title)
 
     def write_plain_title(self, step: Step) -> str:
         """Return the title without the number of the thread."""
-        return self._tests.get(step.number) or self.relabel(step.plain_title)
+        return self._titles.get(step.number) or self.relabel(step.plain_title)
 
     def relabel(self, text: str) -> str:
         """Return a text of the trace with the labels of `messages`."""
@@ -56,7 +56,7 @@ class Texts:
 class DiagramTexts(Texts):
     """Quotes the guards of `marked` steps, explains tests, and simplifies the messages of components."""
 
-    has_bars, keeps_all = True, False
+    is_picture = True
 
     def __init__(self, trace: TraceData, marked: Collection[int]) -> None:
         super().__init__(trace, marked)
@@ -64,12 +64,17 @@ class DiagramTexts(Texts):
         self.excerpts = choose_excerpts(trace, marked)
         self.countdowns = self.axis.choose_countdowns(self.decisions)
         self.held = dict(self.axis.list_held((*trace.missed, *trace.awaited)))
-        self._tests = {step.number: describe_test(trace, step) for step in trace.steps}
+        self._titles = {step.number: describe_test(trace, step) for step in trace.steps}
         for step in (trace.steps[number] for number in self.decisions):
             for line in (one for one in self.decisions[step.number] if one in step.sources):
                 if str(select(line, Code)[0]) == step.plain_title:  # the line has the title in it
-                    self._tests[step.number] = line
+                    self._titles[step.number] = line
         for message, simple in zip(trace.messages, self.messages, strict=True):
             if simple is not message:
                 for label in (message.label, message.last_label):
                     self._labels[find_value(label)] = simple.label
+        for step in (one for one in trace.steps if one.received and one.operations):
+            m, result = self.messages[step.received[0]], describe_operations(step.operations)
+            is_reply = list_parts(step.title)[0] == "receive" and m != trace.message(m.number)
+            if is_reply and not step.fault and list_mentions(m.text) <= list_mentions(result):
+                self._titles[step.number] = result  # it has all the values of the reply

@@ -32,8 +32,8 @@ from dsmc.traces.record.code import (
     quote_statements,
     write_span,
 )
-from dsmc.traces.record.components import is_internal
-from dsmc.traces.record.data import AnyTrace, Step, TraceData, Witness
+from dsmc.traces.record.components import is_deferral, is_internal
+from dsmc.traces.record.data import UNRELATED, AnyTrace, Step, TraceData, Witness
 from dsmc.traces.record.findings import Reversal, Switch
 from dsmc.traces.record.phrases import (
     Code,
@@ -95,6 +95,8 @@ def add_evaluations(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         sources = dict(describe_sources(computed, stated[n])) if trace.verdict == "violated" else {}
         step = replace(trace.steps[n], branches=tuple(decisions), sources=tuple(sources))
         distances = (*(pair for pair in lines[n] if pair[0]), *sources.items())
+        if flow.steps[n] < UNRELATED and any(map(is_deferral, step.operations)):
+            step = replace(step, silent=False)
         steps.append(replace(step, distance=flow.steps[n], distances=distances))
     return trace.with_steps(steps)
 
@@ -428,6 +430,8 @@ def _describe_if(syntax: ast.IfStatement, holds: bool) -> str:
     """Return the jump that an `if` leads to, since that is no step, or else the block that it skips."""
     if holds and jumps(syntax.then):
         return Phrase("goes on to ", _quote_block(syntax.then))
+    if holds and isinstance(other := syntax.orelse, ast.IfStatement) and other.then.items:
+        return fill("{} under `else if {}`", _skip(other.then), write_span(other.condition.span))
     skipped = branches.find_skipped(syntax, holds)
     return _skip(skipped) if skipped else ""
 
@@ -449,11 +453,9 @@ def _quote_block(block: ast.Block) -> str:
     text = write_span(block.items[0].span.to(block.items[-1].span)) if block.items else ""
     if len(text) <= _LONGEST_BLOCK:
         return quote(text)
-    blocks = (one for one in list_syntax(block.span) if isinstance(one, ast.Block))
-    statements = sorted((st for one in blocks for st in one.items), key=lambda st: st.span.start)
-    sends = [one for one in statements if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
-    effects = [one for one in statements if not isinstance(one, ast.Let | ast.LocalVariable)]
-    chosen = (sends or effects or statements)[0]
+    sends = [one for one in block.items if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
+    effects = [one for one in block.items if not isinstance(one, ast.Let | ast.LocalVariable)]
+    chosen = (sends or effects or block.items)[0]  # a nested statement might not run
     return Phrase("the block with ", quote(write_span(find_head(chosen.span))))
 
 

@@ -33,9 +33,7 @@ def _shorten(message: Term, others: Sequence[Term]) -> list[str]:
     differing, needed = _list_differing(message, others), _list_needed(message, others)
     # Without such fields, the first one is better than none.
     terms = [_keep(message, kept or [0]) for kept in (range(len(message.items)), differing, needed)]
-    if needed and not any(_has_parentheses(message.items[n].term) for n in needed):
-        terms.append(terms[-1]._replace(head=""))  # the receiving step names the type
-    elif needed:
+    if needed:
         terms.append(_narrow(message, others))
     labels = []
     for term in map(abbreviate_term, terms):
@@ -67,11 +65,6 @@ def _narrow(term: Term, others: Sequence[Term]) -> Term:
         inner = _narrow(omit_some(item.term), [omit_some(other.items[n].term) for other in others])
         items[n] = item._replace(term=inner)
     return _keep(term._replace(items=tuple(items)), _list_needed(term, others))
-
-
-def _has_parentheses(term: Term) -> bool:
-    collections = (Form.SET, Form.SEQUENCE, Form.MAP)
-    return any(one.items and one.form not in collections for one in abbreviate_term(term).walk())
 
 
 def _keep(term: Term, kept: Collection[int]) -> Term:

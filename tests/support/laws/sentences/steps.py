@@ -115,6 +115,15 @@ def chooses_block(statement, holds, verb, code):
     return _quotes(no if holds == (verb == "skips") else yes, code)
 
 
+@EFFECT("skips [the block with ]{code} under {code}")
+def skips_else_if(statement, holds, code, head):
+    other = getattr(statement, "orelse", None)
+    if not (holds and isinstance(other, ast.IfStatement)):
+        return False
+    is_head = squeeze(head) == squeeze(f"else if {other.condition.span.text}")
+    return is_head and _quotes(other.then, code)
+
+
 @EFFECT("enters the `<if|else|while>`", "the <loop> ends")
 def enters(statement, holds, word):
     is_if = isinstance(statement, ast.IfStatement)
