@@ -21,7 +21,7 @@ from dsmc.traces.explanation.computations import Computation, Recorder
 from dsmc.traces.explanation.dataflow import Dataflow
 from dsmc.traces.explanation.slicing import Test, find_test
 from dsmc.traces.record.accesses import Access
-from dsmc.traces.record.code import is_inside, is_quotable, is_written, jumps
+from dsmc.traces.record.code import is_inside, is_quotable, is_written, jumps, list_enclosing
 from dsmc.traces.record.data import NEAR, Step, TraceData
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.timers import counts_down, list_ticking
@@ -337,15 +337,12 @@ def find_skipped(syntax: ast.IfStatement, holds: bool) -> ast.Block | None:
     return skipped if isinstance(skipped, ast.Block) and skipped.items else None
 
 
+@lru_cache(maxsize=1024)
 def _find_if(condition: Span) -> ast.IfStatement | None:
     """Return the `if` statement of the spec that has a condition."""
-    return _index_ifs(condition.source).get(condition) if is_written(condition) else None
-
-
-@lru_cache(maxsize=8)
-def _index_ifs(source: Source) -> dict[Span, ast.IfStatement]:
-    nodes = list_syntax(Span(source, 0, len(source.text)))
-    return {one.condition.span: one for one in nodes if isinstance(one, ast.IfStatement)}
+    nodes = list_enclosing(condition) if is_written(condition) else ()
+    tests = (one for one in nodes if isinstance(one, ast.IfStatement))
+    return next((one for one in tests if one.condition.span == condition), None)
 
 
 @lru_cache(maxsize=8)

@@ -49,7 +49,9 @@ class Slice:
         self.accesses = list_accesses(trace)
         #: For each variable, the parts that threads or other code (None) write, apart from faults.
         self._writers = defaultdict[str, set[tuple[Location, Thread | None]]](set)
-        self._index_writes()
+        for step in (step for step in trace.explained if not step.fault):
+            for target in {a.target for a in self.accesses[step.number] if a.target}:
+                self._writers[target.variable].add((target, step.thread))
         self._overwrites = Overwrites(trace, self.accesses)
         self._origins: dict[Location, list[Origin]] = {}
         conditions = list_conditions(system, prop)
@@ -78,12 +80,6 @@ class Slice:
         if history is not None and self._values_only:
             stored = next(m.asks[1] for m in history.methods if m.name == "write")
             self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}
-
-    def _index_writes(self) -> None:
-        for step in self._trace.explained:
-            for target in {a.target for a in self.accesses[step.number] if a.target}:
-                if not step.fault:
-                    self._writers[target.variable].add((target, step.thread))
 
     def _list_origins(self, location: Location) -> list[Origin]:
         """Return all changes of a location, in the order of the run."""

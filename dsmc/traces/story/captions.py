@@ -245,11 +245,8 @@ def _find_repeated(trace: TraceData, texts: Texts, step: Step) -> Iterator[Step]
     if is_resent or (step.starts_thread and step.operations):
         earlier = reversed(trace.steps[1 : step.number + 1])
         before = dropwhile(lambda s: not (is_resent or words.is_faulty(trace, s)), earlier)
-        repeats = (
-            s
-            for s in islice(before, 1, None)
-            if _write_title(trace, texts, s) == _write_title(trace, texts, step)
-        )
+        title = _write_title(trace, texts, step)
+        repeats = (s for s in islice(before, 1, None) if _write_title(trace, texts, s) == title)
         yield from islice((s for s in repeats if s.lane == step.lane or step.operations), 1)
 
 

@@ -72,6 +72,7 @@ def add_evaluations(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     if trace.execution is None:
         return trace
     flow = Dataflow(trace, prop)
+    logs = {v.name for v in trace.execution.system.variables if v.is_hidden and not v.owner}
     outcomes, writer = branches.Outcomes(trace, flow), _Writer()
     lines = defaultdict[int, list[tuple[str, float]]](list)
     for number, found in outcomes.by_step.items():
@@ -95,7 +96,8 @@ def add_evaluations(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         sources = dict(describe_sources(computed, stated[n])) if trace.verdict == "violated" else {}
         step = replace(trace.steps[n], branches=tuple(decisions), sources=tuple(sources))
         distances = (*(pair for pair in lines[n] if pair[0]), *sources.items())
-        if flow.steps[n] < UNRELATED and any(map(is_deferral, step.operations)):
+        written_to = {a.target.variable for a, _ in computed if a.target and a.distance < UNRELATED}
+        if written_to & logs and any(map(is_deferral, step.operations)):
             step = replace(step, silent=False)
         steps.append(replace(step, distance=flow.steps[n], distances=distances))
     return trace.with_steps(steps)
@@ -172,10 +174,8 @@ def _add_failure(
 ) -> AnyTrace:
     """Add the values that make an assertion false. A component's own test has no code to quote."""
     assert trace.execution is not None
-    system, failure = (
-        trace.execution.system,
-        branches.find_failure(outcomes.computed.get(trace.length, ()), prop.number),
-    )
+    system = trace.execution.system
+    failure = branches.find_failure(outcomes.computed.get(trace.length, ()), prop.number)
     conditions = [failure.expr] if failure else list_conditions(system, prop)
     if trace.diagnosis or not conditions or is_internal(system, conditions, prop.span):
         return trace
