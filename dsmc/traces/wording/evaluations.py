@@ -453,9 +453,11 @@ def _quote_block(block: ast.Block) -> str:
     text = write_span(block.items[0].span.to(block.items[-1].span)) if block.items else ""
     if len(text) <= _LONGEST_BLOCK:
         return quote(text)
-    sends = [one for one in block.items if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
-    effects = [one for one in block.items if not isinstance(one, ast.Let | ast.LocalVariable)]
-    chosen = (sends or effects or block.items)[0]  # a nested statement might not run
+    groups = (one.body.items if isinstance(one, ast.Atomic) else (one,) for one in block.items)
+    own = [one for group in groups for one in group]
+    sends = [one for one in own if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
+    effects = [one for one in own if not isinstance(one, ast.Let | ast.LocalVariable)]
+    chosen = (sends or effects or block.items)[0]  # one in a branch or loop might not run
     return Phrase("the block with ", quote(write_span(find_head(chosen.span))))
 
 
@@ -487,9 +489,7 @@ def _describe_switch(switch: Switch) -> str:
     elif isinstance(owner, x.Cond) and isinstance(find_expression(owner.span), ast.Conditional):
         branch = "then" if holds else "else"
         return fill("takes the `{}` branch of {}", branch, quote_code(owner.span))
-    elif (
-        isinstance(owner, s.For) and holds
-    ):  # a thread evaluates the domain before it runs the body
+    elif isinstance(owner, s.For) and holds:  # a thread evaluates the domain before the body
         return Phrase("lets the loop run ", quote_statements(owner.body, condition) or "its body")
     elif isinstance(body := getattr(owner, "body", None), tuple):
         return Phrase(
