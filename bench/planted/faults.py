@@ -462,7 +462,7 @@ _LEARNT, _CONFIRMATION = "search/test_invariants.py::", "search.invariants.confi
 INVARIANTS = {
     "invariants: no sequence exceeds its bound": Fault(
         f"{_LEARNT}test_the_bound_of_a_sequence_is_proved",
-        Edit("search.invariants.encoding", "bound is None and sc.less(longest, length)", "False"),
+        Edit("search.invariants.narrowing", "bound is None and sc.less(longest, length)", "False"),
     ),
     "invariants: no loop exceeds its bound": Fault(
         f"{_LEARNT}test_the_bound_of_a_loop_is_proved",
@@ -474,7 +474,7 @@ INVARIANTS = {
     ),
     "invariants: every role is symmetric": Fault(
         f"{_LEARNT}test_a_node_that_the_steps_single_out_is_not_renamed",
-        Edit("search.invariants.preparation", "symmetry(steps).group", "steps.roles"),
+        Edit("search.invariants.preparation", "find_step_symmetry(system).group", "system.roles"),
     ),
     "invariants: a stored name is not renamed": Fault(
         f"{_LEARNT}test_renamed_lemmas_hold",
