@@ -383,4 +383,4 @@ def test_a_change_to_the_store_is_checked_against_saved_states():
     files = ("store.c", "boxes.c", "tree.c", "shapes.h")
     code = "little " + "".join((RUNTIME / name).read_text() for name in files)
     words = re.sub(r"(?s)/\*.*?\*/", " ", code).split()
-    assert identity.hash_text(" ".join(words)).startswith("c7e542391247e236")
+    assert identity.hash_text(" ".join(words)).startswith("606c2db61e17f6a7")

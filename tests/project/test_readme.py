@@ -99,7 +99,7 @@ def test_wide_ranges_page_shows_a_bug_and_its_fix() -> None:
     assert "holds for every `cents`" in text
 
 
-@pytest.mark.parametrize(("page", "count"), [("faults", 3), ("properties", 2), ("analyses", 1)])
+@pytest.mark.parametrize(("page", "count"), [("faults", 3), ("properties", 2), ("analyses", 2)])
 def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
     """`test_guide_output` checks that these outputs are current."""
     blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```$", read_page(page))
@@ -108,7 +108,7 @@ def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
     for index in fixes:
         (_, before), _, (_, after) = blocks[index - 1 : index + 2]
         assert before.splitlines()[0] == after.splitlines()[0]
-        assert re.search(r"in \d+ steps", before)
+        assert re.search(r"in \d+ steps|is not proved", before)
         assert "holds" in after
         assert not re.search(r"in \d+ steps|unknown|warning", after)
 

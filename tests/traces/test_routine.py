@@ -48,7 +48,11 @@ def test_a_rare_event_within_the_routine_is_explained(monkeypatch):
     assert "(255 + 1) mod 256 = 0" in render_for_terminal(find_result(WRAPS).trace)
 
 
-def test_ctrl_c_ends_the_recording_of_a_long_run_and_keeps_the_verdict(monkeypatch):
+def test_ctrl_c_ends_the_recording_of_a_long_run_and_keeps_the_verdict(monkeypatch, request):
+    handler = signal.signal(
+        signal.SIGINT, signal.default_int_handler
+    )  # a background job ignores it
+    request.addfinalizer(lambda: signal.signal(signal.SIGINT, handler))
     record = explaining.record
 
     def interrupt(*args, **named):
