@@ -121,8 +121,9 @@ def test_prove_lists_a_tolerance_that_it_cannot_decide_as_unused(spec):
     assert result.exit_code == 0
 
 
-def test_prove_lists_a_length_that_it_cannot_decide_as_unused(spec):
-    """Only the audit finds this counterexample, so it need not be the shortest."""
+def test_prove_lists_a_length_that_it_cannot_decide_as_unused(spec, monkeypatch):
+    """Only a random run finds this counterexample, so it need not be the shortest."""
+    monkeypatch.setattr("dsmc.analyses.learning._STATES", 2)
     text = """var x: 0..999 = 0
 action up when x < 9 { x += 1 }
 invariant low { x < 8 }

@@ -197,6 +197,8 @@ def list_results(data, path=""):
     if not isinstance(data, dict | list):
         yield f"{path} = {data}".replace("imported.", "")
         return
+    if path.endswith("/lemmas"):  # their order depends on the length of names
+        data = sorted(data, key=lambda lemma: lemma["text"].replace("imported.", ""))
     for key, value in data.items() if isinstance(data, dict) else enumerate(data):
         if key not in VARYING:
             yield from list_results(value, f"{path}/{key}")
