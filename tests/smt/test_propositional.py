@@ -64,7 +64,7 @@ def test_a_hard_query_can_be_stopped():
         is_solving, solver = False, SatSolver((), spend)
         solver.add_clauses(pigeons)
         for hole in zip(*pigeons, strict=True):
-            solver.add_clauses((-a, -b) for a, b in itertools.combinations(hole, 2))
+            solver.add_clauses([(-a, -b) for a, b in itertools.combinations(hole, 2)])
         is_solving, spent = True, []
         with pytest.raises(KeyboardInterrupt):
             solver.solve([])
