@@ -16,7 +16,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow test-all test-ci test-changed test-map check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
+.PHONY: help demo test test-slow test-all test-ci test-changed test-map check format golden bench bench-release bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
@@ -34,7 +34,8 @@ help:
 	@echo "make test-many       run every test, with many random examples (hours)"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
-	@echo "make bench           run the benchmarks and update bench/RESULTS.md (several hours)"
+	@echo "make bench           run the benchmarks and update their pages (several hours)"
+	@echo "make bench-release   measure only what bench/RESULTS.md has (half an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
@@ -120,6 +121,11 @@ bench: $(DEV)
 	$(BIN)/python -m bench.baseline
 	$(BIN)/python -m bench.audit
 	$(BIN)/python -m bench.planted
+
+bench-release: $(DEV)
+	$(BIN)/python -m bench.ladder --budget 150 --only '^(protocol|larger|production)'
+	$(BIN)/python -m bench.ladder --budget 60 --only '^spin'
+	$(BIN)/python -m bench.peers --limit 60
 
 bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2

@@ -89,7 +89,7 @@ def find_bugs(program: str, bugs: list[str], seed: int) -> dict[str, int]:
 
 
 @click.command()
-@click.option("--output", type=Path, default=FOLDER.parent / "RESULTS.md")
+@click.option("--output", type=Path, default=FOLDER / "RESULTS.md")
 def main(output: Path) -> None:
     """Update the results page, and fail if a seed finds too few bugs."""
     if not shutil.which("node"):

@@ -14,15 +14,16 @@ from bench.ladder.cases import Case, list_spin_cases, list_throughput_cases, lis
 from bench.peers.asked import is_there, page_parser
 from bench.peers.dsmc_check import prepare
 from bench.peers.machine import Others, heading
-from bench.peers.page import put
+from bench.peers.page import MAIN_PAGE, locate_page, put
 from bench.peers.tools import Verdict
 
 
 class Ladder:
-    """One run of the benchmark. It updates the results page after each row."""
+    """One run of the benchmark. After each row it updates `output`, or else that row's own page."""
 
-    def __init__(self, output: Path, budget: float, origin: str) -> None:
-        self.output, self.budget = output, budget
+    def __init__(self, output: Path | None, budget: float, origin: str) -> None:
+        self.budget = budget
+        self._main_page, self._own_page = output or MAIN_PAGE, output or locate_page("bench.ladder")
         self._limits = (
             f"limits per run: {budget:.0f} s ({origin}) and {measure.MEMORY_MIB >> 10} GiB"
         )
@@ -35,7 +36,11 @@ class Ladder:
         results = self._results
         for case in cases:
             results.append(self._check(case, prepared))
-            put(self.output, tables.render_verdicts(self._describe(), results))
+            section = [r for r in results if r.case.is_headline == case.is_headline]
+            if case.is_headline:
+                put(self._main_page, tables.render_verdicts(self._describe(), section))
+            else:
+                put(self._own_page, tables.render_further_verdicts(self._describe(), section))
             yield from tables.find_failures(results[-1], self.budget)
 
     def try_flags(self, prepared: Path) -> Iterator[str]:
@@ -56,7 +61,7 @@ class Ladder:
                 best = min(best, result.seconds)
                 if result.outcome in (measure.Outcome.WRONG, measure.Outcome.FAILED):
                     yield f"{case.name} {flags}: {result.outcome}"
-            put(self.output, tables.render_flags(self._describe(), runs))
+            put(self._own_page, tables.render_flags(self._describe(), runs))
 
     def compare(self, cases: Sequence[Case], prepared: Path) -> Iterator[str]:
         """Check each case with both tools, and yield the failures."""
@@ -65,7 +70,7 @@ class Ladder:
             ours, spin = self._check(case, prepared), measure.run_spin(case, self.budget)
             print(f"{case.name:48} SPIN: {spin.verdict.value}, {spin.whole:.2f} s", flush=True)
             pairs.append((ours, spin))
-            put(self.output, tables.render_spin(self._describe(), pairs))
+            put(self._main_page, tables.render_spin(self._describe(), pairs))
             yield from tables.find_failures(ours, self.budget)
             if spin.verdict not in (Verdict.HOLDS, Verdict.CUT_OFF):
                 yield f"{case.name}: SPIN: {spin.verdict.value}"
@@ -76,7 +81,7 @@ class Ladder:
         for case in (measure.CORE_PAXOS, *cases):
             s = searches[case.name] = measure.search_unreduced(case, states, self.budget / 2)
             print(f"{case.name:48} {s.transitions:,} transitions, {s.seconds:.2f} s", flush=True)
-            put(self.output, tables.render_throughput(self._describe(), searches))
+            put(self._own_page, tables.render_throughput(self._describe(), searches))
 
     def _check(self, case: Case, prepared: Path) -> measure.Result:
         result = measure.run_dsmc(case, prepared, self.budget)
@@ -113,10 +118,10 @@ def main() -> None:
         if decided or compared:
             prepare(Path(folder), 600)
         failures = [*ladder.decide(decided, Path(folder)), *ladder.compare(compared, Path(folder))]
-        failures += ladder.try_flags(Path(folder))
+        if args.only.search("flags"):
+            failures += ladder.try_flags(Path(folder))
     if searched:  # last, because it grows this process and a child inherits its peak memory
         ladder.measure_throughput(searched, 50_000 if args.quick else 3_000_000)
-    print(f"wrote {args.output}")
     sys.exit("\n".join(failures) or 0)
 
 
@@ -125,8 +130,11 @@ def _parse_arguments() -> argparse.Namespace:
         "bench.ladder",
         "Measure role-level protocols at realistic sizes.",
         "Row names begin with protocol, design, study, larger, production, bug, style, liveness, "
-        "untuned, core, spin or throughput, as in --only 'protocol (raft|paxos)'.",
+        "untuned, core, spin or throughput, as in --only 'protocol (raft|paxos)'. If --only also "
+        "matches the word flags, long checks are repeated with hand-picked flags. The groups protocol, "
+        "larger, production and spin go to bench/RESULTS.md, and the rest to bench/ladder/RESULTS.md.",
     )
+    parser.set_defaults(output=None)
     add = parser.add_argument
     add("--budget", type=float, metavar="SECONDS", help="use this budget instead of timing SPIN")
     add("--quick", action="store_true", help="run small sizes only, with a budget of 60 seconds")

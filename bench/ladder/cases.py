@@ -55,6 +55,11 @@ class Case:
     #: The only property to check, if any.
     selected: str = ""
 
+    @property
+    def is_headline(self) -> bool:
+        """Whether its verdict belongs on the main page of results."""
+        return self.name.startswith(("protocol", "larger", "production"))
+
     def write(self, folder: Path) -> Path:
         """Write the spec to check into a folder, and return its path."""
         text = self.spec.read_text(encoding="utf-8").replace(self.removed, "")

@@ -1,4 +1,4 @@
-"""The ladder's sections of the results page, and its pass criteria."""
+"""The ladder's sections of the results pages, and its pass criteria."""
 
 from __future__ import annotations
 
@@ -19,9 +19,14 @@ _VERDICT_NOTES = """\
 * The first word of a row is its group:
   * *protocol*, *larger*: the core of a well-known protocol. In *figure 8*, a Raft leader also commits
     entries of earlier terms by counting replicas.
+  * *production*: a whole protocol, with its recovery."""
+
+_FURTHER_NOTES = """\
+* The method and the columns are those of the [main table](../RESULTS.md#role-level-protocols).
+* The first word of a row is its group:
   * *design*, *study*: a real system's design with a known bug, and its fix. The designs are in
     `bench/ladder/designs/`; the studies are separate specs of the same systems in `specs/`.
-  * *production*: a whole protocol, with its recovery. *bug*: the same with a mistake.
+  * *bug*: a *production* row with a mistake.
   * *style*: a *protocol* row written in another way, or with other faults.
   * *liveness*: a protocol with a liveness property.
   * *untuned*: written from its paper, without regard to the reductions.
@@ -59,7 +64,22 @@ def find_failures(result: Result, budget: float) -> Iterator[str]:
 
 
 def render_verdicts(heading: Sequence[str], results: Sequence[Result]) -> str:
-    """Render the checks with default options."""
+    """Render the checks with default options for the main page."""
+    return render_section("Role-level protocols", heading, _tabulate(results), _VERDICT_NOTES)
+
+
+def render_further_verdicts(heading: Sequence[str], results: Sequence[Result]) -> str:
+    """Render the other checks with default options, and their time in attempts at a proof."""
+    tried, total = [r for r in results if r.proving], sum(r.seconds for r in results)
+    proofs = (
+        f"The rows take {total:,.0f} s in all. Attempts at a [proof](../invariants/RESULTS.md) take"
+        f" {sum(r.proving for r in tried):.0f} s of that, in {len(tried)} of the {len(results)} rows."
+    )
+    body = [*_tabulate(results), "", proofs]
+    return render_section("Further role-level protocols", heading, body, _FURTHER_NOTES)
+
+
+def _tabulate(results: Sequence[Result]) -> list[str]:
     columns = ["model", "size", "verdict", "states", "seconds", "searching", "peak MiB"]
     rows = [
         [
@@ -73,13 +93,7 @@ def render_verdicts(heading: Sequence[str], results: Sequence[Result]) -> str:
         ]
         for r in results
     ]
-    tried, total = [r for r in results if r.proving], sum(r.seconds for r in results)
-    proofs = (
-        f"The rows take {total:,.0f} s in all. Attempts at a [proof](#learnt-invariants) take"
-        f" {sum(r.proving for r in tried):.0f} s of that, in {len(tried)} of the {len(results)} rows."
-    )
-    body = [*table(columns, rows, 3), "", proofs]
-    return render_section("Role-level protocols", heading, body, _VERDICT_NOTES)
+    return table(columns, rows, 3)
 
 
 def render_flags(heading: Sequence[str], runs: Sequence[Sequence[Result]]) -> str:

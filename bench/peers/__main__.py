@@ -13,7 +13,7 @@ from bench.peers.by_hand import ByHand
 from bench.peers.dsmc_check import Dsmc, offers
 from bench.peers.machine import Others, heading
 from bench.peers.measuring import filled
-from bench.peers.page import put
+from bench.peers.page import MAIN_PAGE, put
 from bench.peers.rumur import Rumur
 from bench.peers.spin import Spin
 from bench.peers.table import Row, is_wrong, render
@@ -38,13 +38,15 @@ def main() -> None:
 
 
 def _arguments() -> argparse.Namespace:
-    return parser(
+    options = parser(
         "bench.peers",
         "Compare dsmc with SPIN, Rumur, TLC and a special-purpose C program.",
         "TLC needs the variables TLC_JAR (tla2tools.jar) and EXAMPLES (a checkout of the "
         "TLA+ Examples); the other tools are found on PATH. With --all, Rumur and TLC also run "
         "with two threads.",
-    ).parse_args()
+    )
+    options.set_defaults(output=MAIN_PAGE)
+    return options.parse_args()
 
 
 # ---------------------------------------------------------------- which tools

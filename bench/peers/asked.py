@@ -7,14 +7,15 @@ import re
 import shutil
 from pathlib import Path
 
-from bench.peers.workloads import ROOT, Tier
+from bench.peers.page import locate_page
+from bench.peers.workloads import Tier
 
 
 def page_parser(prog: str, description: str, epilog: str = "") -> argparse.ArgumentParser:
     """The options of every part of the page."""
     made = argparse.ArgumentParser(prog=f"python -m {prog}", description=description, epilog=epilog)
     add = made.add_argument
-    add("--output", type=Path, default=ROOT / "bench" / "RESULTS.md", help="the file to update")
+    add("--output", type=Path, default=locate_page(prog), help="the file to update")
     add("--only", type=_pattern, default="", help="select rows by a regular expression")
     return made
 

@@ -6,19 +6,20 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
-#: The heading of the section that lists the hardware and tools once for the whole page.
-SHARED = "# Benchmark results"
+#: The figures that users compare, which are measured again for each release.
+MAIN_PAGE = Path(__file__).parents[1] / "RESULTS.md"
+
+
+def locate_page(module: str) -> Path:
+    """Return the page in the folder of a benchmark, such as `bench.reductions.ablation`."""
+    return MAIN_PAGE.parent / module.split(".")[1] / MAIN_PAGE.name
 
 
 def put(path: Path, part: str) -> None:
-    """Write a part of the page in the place of the one with the same heading, or after all others.
-
-    List items that the `SHARED` section already has are omitted, so only a different machine is named again.
-    """
+    """Write a part of the page in the place of the one with the same heading, or after all others."""
     path.parent.mkdir(parents=True, exist_ok=True)
     parts = _parts(path.read_text(encoding="utf-8")) if path.exists() else {}
-    shared = {row for row in parts.get(SHARED, "").splitlines() if row.startswith("* ")}
-    parts[_heading(part)] = "\n".join(row for row in part.splitlines() if row not in shared)
+    parts[_heading(part)] = part
     path.write_text("\n".join(each.strip("\n") + "\n" for each in parts.values()), encoding="utf-8")
 
 

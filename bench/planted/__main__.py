@@ -73,7 +73,7 @@ def render_results(
     rows = []
     for name in names:
         path, _, test = FAULTS[name].test.partition("::")
-        link = f"[`{test}`](../{path})"
+        link = f"[`{test}`](../../{path})"
         if catch := catches.get(name):
             rows.append([name, catch.kind, link, f"{catch.specs:,}"])
         else:

@@ -1,6 +1,6 @@
 """A meter of the work that a thread has done: like its CPU time, but the same in every run.
 
-One unit of work takes about a second on the machine of `bench/RESULTS.md`.
+One unit of work takes about a second on an AMD EPYC, the faster of the benchmark machines.
 """
 
 from __future__ import annotations

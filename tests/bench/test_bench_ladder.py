@@ -1,10 +1,12 @@
 """The ladder's cases, pass criteria and Promela models."""
 
+import re
 import shutil
 from dataclasses import replace
 
 import pytest
 
+from bench.ladder.__main__ import main
 from bench.ladder.cases import DESIGNS, list_spin_cases, list_verdict_cases
 from bench.ladder.measure import Outcome, Result, read_outcome
 from bench.ladder.tables import find_failures, render_spin, render_verdicts
@@ -76,6 +78,24 @@ def test_failures(change, fails):
 def test_a_row_gives_the_size_the_verdict_and_the_share_of_searches():
     row = "| SERVERS=3, TERMS=3, ENTRIES=2 | holds | 1,000 | 10 | 40% |"
     assert row in render_verdicts([], [RAFT])
+
+
+@pytest.mark.parametrize(
+    ("only", "own_rows"),
+    [("", []), ("|core echo", ["core echo"]), ("|flags", ["protocol raft"])],
+)
+def test_each_row_goes_to_its_page(only, own_rows, tmp_path, monkeypatch):
+    pages = main_page, own_page = tmp_path / "main.md", tmp_path / "own.md"
+    own_page.touch()
+    monkeypatch.setattr("bench.ladder.__main__.MAIN_PAGE", main_page)
+    monkeypatch.setattr("bench.ladder.__main__.locate_page", lambda _: own_page)
+    monkeypatch.setattr("bench.ladder.__main__.prepare", lambda *_: None)
+    monkeypatch.setattr("bench.ladder.measure.run_dsmc", lambda case, *_: replace(RAFT, case=case))
+    monkeypatch.setattr("sys.argv", ["bench", "--budget", "60", "--only", f"protocol raft{only}"])
+    with pytest.raises(SystemExit, match=r"^0$"):
+        main()
+    rows = [re.findall(r"(?m)^\| (\w+ \w+) \|", page.read_text("utf-8")) for page in pages]
+    assert rows == [["protocol raft"], own_rows]
 
 
 def test_largest_size_that_spin_finishes_is_bold():

@@ -14,9 +14,11 @@ import dsmc
 from bench.peers.asked import is_wanted, parser
 from bench.peers.machine import heading
 from bench.peers.measuring import filled
-from bench.peers.page import SHARED, digits, put, table
+from bench.peers.page import MAIN_PAGE, digits, put, table
 from bench.peers.tools import Measured, Verdict
-from bench.peers.workloads import ROOT, Tier
+from bench.peers.workloads import Tier
+
+PAGES = sorted(MAIN_PAGE.parent.glob("*/RESULTS.md"))
 
 
 def test_each_table_has_its_place(tmp_path: Path) -> None:
@@ -33,18 +35,17 @@ def test_a_page_that_is_not_new_stays_as_it_is(tmp_path: Path) -> None:
     assert page.read_text() == "# One\n\nmeasured\n"
 
 
-def test_a_section_names_only_the_hardware_that_differs(tmp_path: Path) -> None:
-    page = tmp_path / "page.md"
-    page.write_text(f"{SHARED}\n\n* 2 cores\n* gcc 12\n")
-    put(page, "# One\n\n* 8 cores\n* gcc 12\n")
-    assert page.read_text() == f"{SHARED}\n\n* 2 cores\n* gcc 12\n\n# One\n\n* 8 cores\n"
+def test_the_index_lists_every_page() -> None:
+    links = re.findall(r"\]\((\w+/RESULTS.md)\)", MAIN_PAGE.read_text(encoding="utf-8"))
+    assert sorted(MAIN_PAGE.parent / link for link in links) == PAGES
 
 
-def test_the_index_lists_every_section() -> None:
-    page = (ROOT / "bench/RESULTS.md").read_text(encoding="utf-8")
-    _, *sections = re.findall(r"(?m)^# (.*)", page)
-    index = page.partition("\n# ")[0]
-    assert sorted(re.findall(r"\[([^]]*)\]\(#", index)) == sorted(sections)
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.parent.name)
+def test_each_section_is_beside_its_benchmark_and_says_how_it_was_measured(page: Path) -> None:
+    text = page.read_text(encoding="utf-8")
+    method = r"\* `python -m ([\w.]+).*\n\* [\d-]+\n\* .* of memory\n\* dsmc "
+    outputs = [parser(module, "").get_default("output") for module in re.findall(method, text)]
+    assert outputs == [page] * len(re.findall(r"(?m)^# ", text))
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
@@ -80,7 +81,7 @@ def test_digits() -> None:
 
 def asked(*options: str, monkeypatch: pytest.MonkeyPatch) -> argparse.Namespace:
     monkeypatch.setattr("sys.argv", ["bench", *options])
-    return parser("bench", "").parse_args()
+    return parser("bench.peers", "").parse_args()
 
 
 @pytest.mark.parametrize(

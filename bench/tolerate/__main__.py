@@ -13,7 +13,7 @@ from bench.peers.asked import page_parser
 from bench.peers.machine import Others, heading
 from bench.peers.page import put, render_section, table
 
-SPECS = Path(__file__).parent.parent / "specs"
+SPECS = Path(__file__).parents[2] / "specs"
 CASES = (
     ("two_phase_commit", "restart Coordinator at most 2; lose at most 2"),
     (

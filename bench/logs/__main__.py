@@ -18,7 +18,7 @@ from bench.peers.asked import page_parser
 from bench.peers.machine import Others, heading
 from bench.peers.page import digits, put, render_section, table
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 RECORDING = ROOT / "tests/data/logs/long"
 #: A tenth of a ladder budget, and what ten times the events may cost.
 MAX_SECONDS, MAX_RATIO = 8, 15

@@ -18,7 +18,7 @@ from bench.peers.machine import Others, heading
 from bench.peers.page import put, render_section, table
 from tests.support.manual import find_blocks
 
-ROOT = Path(__file__).parent.parent
+ROOT = Path(__file__).parents[2]
 SPEC = "specs/guide/atomic_commit.dsm"
 PROGRAMS = ROOT / "specs/drivers/atomic_commit"
 MOST_RATIO = 3

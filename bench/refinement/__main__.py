@@ -15,7 +15,7 @@ import click
 from bench.peers.machine import Others, heading
 from bench.peers.page import put, render_section, table
 
-SPECS = Path(__file__).parent.parent / "specs"
+SPECS = Path(__file__).parents[2] / "specs"
 #: The actions of specs/voting.dsm as a relation on the variables of specs/paxos.dsm.
 BY_HAND = """import "paxos.dsm"
 fun silent(c: 0..PROPOSERS, b: Ballot): set<Acceptor> =
