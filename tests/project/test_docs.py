@@ -6,6 +6,7 @@ import re
 import pytest
 
 import dsmc
+from dsmc.cli import main
 from dsmc.cli.docgen import faults_page, replace_generated
 from dsmc.frontend.lower import PASSES
 from dsmc.frontend.syntax.parser import reserved_words
@@ -45,6 +46,18 @@ def test_architecture_lists_the_passes_in_order() -> None:
     section = page.split("\n## Lowering passes")[1].split("\n## ")[0]
     column = " ".join(re.findall(r"^\|([^|]*)", section, re.MULTILINE))
     assert re.findall(r"`(\w+)`", column) == [each.__name__ for each in PASSES]
+
+
+def test_architecture_locates_every_command() -> None:
+    page = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
+    section = page.split("\n## Commands")[1].split("\n## ")[0]
+    rows = re.findall(r"^\| `(\w+)` \|(.*)", section, re.MULTILINE)
+    assert sorted(name for name, _ in rows) == sorted(main.commands)
+    for name, code in rows:
+        paths = re.findall(r"`(\w+/[\w./]*)`", code)
+        assert paths, name
+        paths.append(f"cli/commands/{name}.py")
+        assert [path for path in paths if not (ROOT / "dsmc" / path).exists()] == []
 
 
 def test_python_examples(monkeypatch: pytest.MonkeyPatch) -> None:
