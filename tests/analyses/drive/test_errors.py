@@ -1,5 +1,6 @@
 """Specs that cannot be driven, and programs that misbehave."""
 
+import errno
 import os
 import signal
 import subprocess
@@ -7,7 +8,7 @@ import sys
 
 import pytest
 
-from dsmc.analyses.testgen.external.process import resolve_launcher
+from dsmc.analyses.testgen.external.process import resolve_launcher, start_on_windows
 from tests.analyses.drive.conftest import run
 from tests.support.processes import find_worker, heed_interrupts, lives, until
 
@@ -148,6 +149,22 @@ def test_a_batch_file_is_found_but_gets_no_command_as_an_argument(tmp_path, monk
     assert resolve_launcher(["other", "a&b"]) == ["other", "a&b"]
     with pytest.raises(ValueError, match="batch file"):
         resolve_launcher(["npx", "a&b"])
+
+
+def test_a_batch_file_replaces_a_missing_program_or_a_shell_script(tmp_path, monkeypatch):
+    def launch(number):
+        def start(command):
+            if command[0] == "./gradlew":
+                raise OSError(number, "cannot start")
+            return command
+
+        return start_on_windows(start, ["./gradlew", "run"])
+
+    monkeypatch.chdir(tmp_path)
+    (launcher := tmp_path / "gradlew.bat").touch(0o755)
+    assert launch(errno.ENOENT) == launch(errno.ENOEXEC) == [str(launcher), "run"]
+    with pytest.raises(PermissionError):
+        launch(errno.EACCES)
 
 
 EARLY = "message M synchronous\nrole A { start { send M to B } }\nrole B { on M { skip } }"

@@ -5,6 +5,7 @@ Threads do the reading and writing, because Windows cannot wait for a pipe with 
 
 from __future__ import annotations
 
+import errno
 import os
 import queue
 import shutil
@@ -12,9 +13,10 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
+from pathlib import Path
 from typing import IO, Self
 
 import psutil
@@ -121,10 +123,7 @@ class Process:
             start = partial(
                 subprocess.Popen, stdin=pipe, stdout=pipe, stderr=pipe, creationflags=flags
             )
-            try:
-                return start(command)
-            except FileNotFoundError:
-                return start(resolve_launcher(command))
+            return start_on_windows(start, command)
         reader, writer = os.pipe()
         stack.callback(os.close, writer)
         try:
@@ -200,6 +199,18 @@ class Process:
             thread.join(_GRACE)
 
 
+def start_on_windows(
+    start: Callable[[Sequence[str]], subprocess.Popen[bytes]], command: Sequence[str]
+) -> subprocess.Popen[bytes]:
+    """Start a command, or its batch file if the name is missing or is a shell script, as `gradlew` is."""
+    try:
+        return start(command)
+    except OSError as error:
+        if error.errno not in (errno.ENOENT, errno.ENOEXEC):  # the latter is error 193 of Windows
+            raise
+        return start(resolve_launcher(command))
+
+
 def resolve_launcher(command: Sequence[str]) -> list[str]:
     """Replace a name such as `npx` by its batch file, which Windows does not find by itself.
 
@@ -211,7 +222,8 @@ def resolve_launcher(command: Sequence[str]) -> list[str]:
         raise ValueError(
             'it is a batch file, whose arguments cannot contain any of " % ! ^ & | < >'
         )
-    return [found or name, *arguments]
+    # That interpreter would take the slash in `./gradlew.bat` for an option.
+    return [str(Path(found).absolute()) if found else name, *arguments]
 
 
 def _start_guard(stack: ExitStack, reader: int, group: int) -> None:
