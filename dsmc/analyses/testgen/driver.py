@@ -30,6 +30,8 @@ class CodeReport(Frozen):
     uncovered: tuple[str, ...]
     #: The components and guards that were not compared.
     not_compared: tuple[str, ...] = ()
+    #: The conditions that were skipped in the other guards.
+    skipped_conditions: tuple[str, ...] = ()
 
 
 class CodeMismatch(AssertionError):
@@ -109,7 +111,8 @@ def check_code(
     if require_coverage and (uncovered or untested):
         lines = (f"nothing was compared for `{one}`" for one in untested)
         raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *lines]))
-    return CodeReport(tester.runs, tester.calls, uncovered, tuple(omissions.describe()))
+    skipped = tuple(map(str, omissions.conditions))
+    return CodeReport(tester.runs, tester.calls, uncovered, tuple(omissions.describe()), skipped)
 
 
 def _report_failure(

@@ -20,6 +20,7 @@ from dsmc.frontend.compile import compile_program
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir import text
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
@@ -40,6 +41,17 @@ class Refusal(NamedTuple):
     name: str
     step: TracedStep
     is_message: bool
+
+
+class SkippedCondition(NamedTuple):
+    """A condition that is never tested, as the spec writes it in the guard of a role's message or action."""
+
+    role: str
+    name: str
+    text: str
+
+    def __str__(self) -> str:
+        return f"`{self.text}` in the guard of {self.role}.{self.name}"
 
 
 def list_guards(names: Vocabulary) -> list[tuple[str, str]]:
@@ -71,6 +83,7 @@ class Guards:
         }
         #: For each timeout, the others of its role that may be the same timer in the code.
         self._rivals: dict[tuple[str, str], set[str]] = {}
+        self.skipped: list[SkippedCondition] = []
         codes = tuple(map(self._add_shadows, program.codes))
         actions = (*program.actions, *self._shadow_top_level())
         self._machine: PythonMachine | None = None
@@ -134,6 +147,8 @@ class Guards:
             senders = pattern.senders if self._is_own(role, pattern.senders) else x.TRUE
             when = conj(*self._list_conditions(role, handler.when, handler.body))
             relaxed = replace(pattern, equal=equal, tests=tests, senders=senders)
+            written = (*pattern.expressions, handler.when)
+            self._note_skipped(role, kind, written, (*relaxed.expressions, when))
             yield Handler(relaxed, when, _mark(_ACCEPTS, kind))
             fields = (None,) * len(self._program.message(kind).kind.fields)
             anything = s.Pattern(kind, fields, fields, pattern.sender, pattern.sender_type)
@@ -169,7 +184,19 @@ class Guards:
             return None
         conditions = self._list_conditions(role, guard, body)
         on_state = [one for one in conditions if looked_at([one], self._functions)]
+        self._note_skipped(role, name, [guard], on_state)
         return x.negation(conj(*on_state)) if on_state else None
+
+    def _note_skipped(
+        self, role: str, name: str, written: Iterable[x.Expr], tested: Iterable[x.Expr]
+    ) -> None:
+        kept = [part for e in tested for part in x.conjuncts(e)]
+        for part in (part for e in written for part in x.conjuncts(e) if part not in kept):
+            condition = SkippedCondition(
+                role, name, " ".join(part.span.text.split()) or text.expr(part)
+            )
+            if condition not in self.skipped:
+                self.skipped.append(condition)
 
     def _list_conditions(self, role: str, guard: x.Expr, body: s.Block) -> list[x.Expr]:
         """Return the conjuncts of a guard that the code can test, and that are no bounds."""

@@ -6,7 +6,7 @@ from collections.abc import Collection, Container
 from typing import NamedTuple
 
 from dsmc.analyses.testgen.activations import Driven
-from dsmc.analyses.testgen.guards import list_guards
+from dsmc.analyses.testgen.guards import Guards, SkippedCondition, list_guards
 from dsmc.analyses.testgen.vocabulary import Vocabulary
 
 
@@ -16,15 +16,21 @@ class Omissions(NamedTuple):
     components: tuple[str, ...] = ()
     cancellations: tuple[str, ...] = ()
     guards: tuple[str, ...] = ()
+    #: What was skipped in the other guards.
+    conditions: tuple[SkippedCondition, ...] = ()
 
     def describe(self) -> list[str]:
-        """Return a phrase for each of them."""
+        """Return a phrase for each of them, except the conditions."""
         cancellations = (f"the cancellations of {one}" for one in self.cancellations)
         return [*self.components, *cancellations, *(f"the guard of {one}" for one in self.guards)]
 
 
 def list_omissions(
-    names: Vocabulary, driven: Driven, tested: Container[object], cancelling: Collection[str]
+    names: Vocabulary,
+    driven: Driven,
+    tested: Container[object],
+    cancelling: Collection[str],
+    guards: Guards | None = None,
 ) -> Omissions:
     """Return what a test has left out, given each role and instance or step that it has `tested`."""
     ports = [port for port in names.ports if port in driven.played]
@@ -36,5 +42,8 @@ def list_omissions(
         for instance in one.instances
     }
     components = {port[1] for port in ports if port not in tested or port in skipped}
-    guards = (f"{role}.{name}" for role, name in list_guards(names) if (role, name) not in tested)
-    return Omissions(tuple(sorted(components)), tuple(sorted(cancelling)), tuple(guards))
+    untested = (f"{role}.{name}" for role, name in list_guards(names) if (role, name) not in tested)
+    conditions = [one for one in guards.skipped if (one.role, one.name) in tested] if guards else []
+    return Omissions(
+        tuple(sorted(components)), tuple(sorted(cancelling)), tuple(untested), tuple(conditions)
+    )

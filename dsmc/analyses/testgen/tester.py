@@ -162,7 +162,9 @@ class Tester:
 
     def list_omissions(self) -> Omissions:
         """Return the components and guards that were not compared."""
-        return list_omissions(self.names, self._driven, self._tested, self._cancelling)
+        return list_omissions(
+            self.names, self._driven, self._tested, self._cancelling, self._guards
+        )
 
     def list_uncovered(self) -> tuple[Point, ...]:
         """Return the code and the faults of the spec that no run has covered. A replay aims at none."""

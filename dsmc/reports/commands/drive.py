@@ -94,7 +94,12 @@ def build_data(report: DriveReport) -> dict[str, Any]:
             for one in report.uncovered
         ],
         "untested": list(report.untested),
-        "not_compared": {key: list(names) for key, names in report.omissions._asdict().items()},
+        "not_compared": {
+            "components": list(report.omissions.components),
+            "cancellations": list(report.omissions.cancellations),
+            "guards": list(report.omissions.guards),
+        },
+        "skipped_conditions": [one._asdict() for one in report.omissions.conditions],
         "seconds": report.seconds,
         "trace": report.trace and trace_data(report.trace),
     }
@@ -127,6 +132,6 @@ def _qualify_verdict(report: DriveReport) -> str:
         return f" in step {report.trace.length}{note}"
     if report.stopped:
         return f" ({report.stopped})"
-    omitted = ", ".join(report.omissions.describe())
+    omitted = ", ".join([*report.omissions.describe(), *map(str, report.omissions.conditions)])
     note = omitted and f" (not compared: {omitted})"
     return f", but the required coverage is not reached{note}" if report.lacks_coverage else note

@@ -1,5 +1,7 @@
 """Messages and actions that the spec refuses."""
 
+import json
+
 import pytest
 
 from dsmc import CodeMismatch, check_code
@@ -36,8 +38,35 @@ def step(r):
 
 def test_code_that_refuses_conforms_although_it_has_no_bound(drive):
     result = drive(WRITER, CODE, "--role", "Writer", "--runs", 20)
-    assert (result.exit_code, "conforms\n" in result.stdout) == (0, True), result.output
+    verdict = "conforms (not compared: `round < 2` in the guard of Writer.write)"
+    assert (result.exit_code, verdict in result.stdout) == (0, True), result.output
     assert " refusals" in result.stdout
+
+
+def test_each_skipped_condition_is_reported(drive, tmp_path):
+    text = "var is_up: bool = true\naction cut { is_up := false }\n" + WRITER.replace(
+        "Ack(round)", "Ack(round) when is_up"
+    ).replace("round < 2", "round in 0..1")
+    options = "--role", "Writer", "--runs", 40, "--require-coverage", "--json"
+    result = drive(text, CODE, *options, "--junit", tmp_path / "junit.xml")
+    (report,) = json.loads(result.stdout)
+    assert (result.exit_code, report["not_compared"]["guards"]) == (0, [])
+    assert report["skipped_conditions"] == [
+        {"role": "Writer", "name": "Ack", "text": "is_up"},
+        {"role": "Writer", "name": "write", "text": "round in 0..1"},
+    ]
+    assert "`is_up` in the guard of Writer.Ack" in (tmp_path / "junit.xml").read_text("utf-8")
+
+
+def test_the_report_on_objects_has_the_skipped_conditions(spec):
+    path = spec("""role Card {
+  var frozen: bool = false
+  action pay(cents in 1..3) when not frozen and cents < 3 { frozen := true }
+}""")
+    steps = {"pay": lambda card, cents: None}
+    report = check_code(path, {"Card": id}, steps=steps, compare=["guards"], runs=2)
+    assert report.not_compared == ()
+    assert report.skipped_conditions == ("`cents < 3` in the guard of Card.pay",)
 
 
 @pytest.mark.parametrize(
