@@ -44,6 +44,10 @@ from dsmc.traces.record.values import HashableDict, decode_value
 Member: TypeAlias = str | Callable[..., Any]
 #: Runs a coroutine, and returns its result.
 Wait: TypeAlias = Callable[[Coroutine[Any, Any, Any]], object]
+#: The turns of the event loop that an `async` operation takes. A parallel one begins in these.
+_TURNS = 5
+#: What a method may raise. A `TaskGroup` wraps `Abandoned` in a group.
+_FAILURES = (Abandoned, BaseExceptionGroup, Exception)
 
 
 class Node:
@@ -81,7 +85,8 @@ class Node:
         `errors` gives the class of the exception for an error such as `"duplicate_key"`.
         """
         self._adapter.check_stub(instance)
-        return Stub(instance, self._adapter.operate, is_async, errors or {})
+        operate = self._adapter.operate_async if is_async else self._adapter.operate
+        return Stub(instance, operate, errors or {})
 
 
 class ObjectAdapter:
@@ -109,6 +114,8 @@ class ObjectAdapter:
         self._tasks: dict[Hashable, Task] = {}
         self._script: Script | None = None
         self._task: Task | None = None
+        #: The `async` operation in progress.
+        self._pending = ""
         self.begin_run()
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
@@ -139,7 +146,7 @@ class ObjectAdapter:
         """End the methods that still wait. A crash must not, since it runs no `finally` block."""
         self._script = None
         for task in (one for one in self._tasks.values() if one.is_waiting):
-            with suppress(Abandoned, Exception):
+            with suppress(*_FAILURES):
                 task.resume(None)
         self._tasks = {}
 
@@ -155,14 +162,14 @@ class ObjectAdapter:
             self._tasks.get(call.handler),
         )
         if call.script and call.script.pauses:
-            self._choices = [dict(one) for one in call.choices]
+            self._choices = []
         try:
             result = self._run(call)
-        except (Abandoned, Exception):
+        except _FAILURES:
             if not isinstance(self._mismatch, OperationMismatch):
                 raise
         finally:
-            self._choices, self._script = choices, None
+            self._choices, self._script, self._pending = choices, None, ""
         if isinstance(self._mismatch, OperationMismatch):
             raise self._mismatch
         return None if call.returns is None else _normalise(result)
@@ -173,6 +180,7 @@ class ObjectAdapter:
         self._nodes[node].timeouts = call.timeouts
         if self._task and call.script:
             self.calls += 1
+            self._task.choices += call.choices if call.script.pauses else ()
             return self._task.resume(call.script.awaited)
         if op in (Op.CREATE, Op.RESTART):
             self._nodes[node].variables = dict(call.variables)
@@ -183,14 +191,28 @@ class ObjectAdapter:
         if method := self._find_method(op, node, name):
             self.calls += not op.is_lifecycle
             if call.script and call.script.pauses:
-                self._task = Task(partial(_invoke, method, call, asyncio.run))
+                self._task = Task(partial(self._invoke, method, call, asyncio.run))
+                self._task.choices += call.choices
                 self._tasks[call.handler] = self._task
-            result = self._task.start() if self._task else _invoke(method, call, self._wait)
+            result = self._task.start() if self._task else self._invoke(method, call, self._wait)
         elif not call.is_optional:
             raise _report_missing(node, name, _list_method_names(op, name)[0])
         if op is Op.CRASH:
             del self._objects[node]
         return result
+
+    def _invoke(self, method: Callable[..., Any], call: Call, wait: Wait) -> Any:
+        result = _call_method(method, call)
+        return wait(self._complete(result)) if inspect.iscoroutine(result) else result
+
+    async def _complete(self, method: Coroutine[Any, Any, Any]) -> Any:
+        """Await a method, and the operations that its tasks have begun."""
+        try:
+            return await method
+        finally:
+            await asyncio.sleep(0)
+            while self._pending:  # noqa: ASYNC110 - it takes a few turns, and no time
+                await asyncio.sleep(0)
 
     def duplicate(self, message: Effect) -> None:
         """Do nothing: a message of an object has only the fields that the spec keeps."""
@@ -236,16 +258,39 @@ class ObjectAdapter:
 
     def operate(self, name: str, values: Sequence[Any], named: Mapping[str, Any]) -> Outcome:
         """Compare an operation of the code, and return its outcome once the spec has one."""
+        return self._end_operation(self._begin_operation(name, values, named))
+
+    async def operate_async(
+        self, name: str, values: Sequence[Any], named: Mapping[str, Any]
+    ) -> Outcome:
+        """Like `operate`, but other tasks run between the operation and its outcome."""
+        outcome, self._pending = self._begin_operation(name, values, named), name
+        try:
+            for _ in range(_TURNS):
+                await asyncio.sleep(0)
+        finally:
+            self._pending = ""
+        return self._end_operation(outcome)
+
+    def _begin_operation(
+        self, name: str, values: Sequence[Any], named: Mapping[str, Any]
+    ) -> Outcome | None:
         if self._script is None or isinstance(self._mismatch, OperationMismatch):
             raise Abandoned
         given = ", ".join(filter(None, (*map(repr, values), render_arguments(named, repr))))
         try:
-            outcome = self._script.take(
+            if self._pending:
+                raise self._script.report_hasty(self._pending, name)
+            return self._script.take(
                 name, lambda one: _normalise(name_arguments(one, values, named)), given
             )
         except OperationMismatch as error:
             self._mismatch = error
             raise Abandoned from None
+
+    def _end_operation(self, outcome: Outcome | None) -> Outcome:
+        if isinstance(self._mismatch, OperationMismatch):
+            raise Abandoned
         if outcome is None and self._task:
             outcome = self._task.wait()
         if outcome is None:
@@ -253,10 +298,11 @@ class ObjectAdapter:
         return outcome
 
     def take_choice(self, name: str) -> Any:
-        """Return the next choice of a name in the current step."""
-        for number, choice in enumerate(self._choices):
-            if choice["name"] == name:
-                return self._choices.pop(number)["value"]
+        """Return the next choice of a name in the current method or step."""
+        for choices in (self._task.choices if self._task else [], self._choices):
+            for number, choice in enumerate(choices):
+                if choice["name"] == name:
+                    return choices.pop(number)["value"]
         raise self._keep_mismatch(f"the code chooses `{name}`, and the spec does not")
 
     def _keep_mismatch(self, reason: str) -> Mismatch:
@@ -283,13 +329,12 @@ class ObjectAdapter:
         return None
 
 
-def _invoke(method: Callable[..., Any], call: Call, wait: Wait) -> Any:
+def _call_method(method: Callable[..., Any], call: Call) -> Any:
     """Call a method. Parameters beyond the arguments get the sender or the locals of their names."""
     arguments = call.arguments.values()
     scope = {"sender": call.sender} if call.sender else call.scope
     further = list(inspect.signature(method).parameters)[len(arguments) :] if scope else ()
-    result = method(*arguments, **{name: scope[name] for name in further if name in scope})
-    return wait(result) if inspect.iscoroutine(result) else result
+    return method(*arguments, **{name: scope[name] for name in further if name in scope})
 
 
 @contextmanager

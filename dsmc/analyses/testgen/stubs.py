@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from inspect import iscoroutinefunction
 from queue import SimpleQueue
 from threading import Thread
 from typing import Any, TypeAlias
@@ -10,8 +11,8 @@ from typing import Any, TypeAlias
 from dsmc.analyses.testgen.operations import Operation, Outcome
 from dsmc.analyses.testgen.ports import CONNECTION_LOST, TIMEOUT
 
-#: Makes the operation of a name with some positional and named arguments.
-Operate: TypeAlias = Callable[[str, Sequence[Any], Mapping[str, Any]], Outcome]
+#: Makes the operation of a name with some positional and named arguments, and gives its `Outcome`.
+Operate: TypeAlias = Callable[[str, Sequence[Any], Mapping[str, Any]], Any]
 #: Builds the exception for the error of each name.
 Errors: TypeAlias = Mapping[str, Callable[[str], BaseException]]
 _ERRORS: Errors = {TIMEOUT: TimeoutError, CONNECTION_LOST: ConnectionError}
@@ -22,26 +23,32 @@ class Abandoned(BaseException):
 
 
 class Stub:
-    """Has a method for each operation of an instance, which returns or raises as in the spec's run."""
+    """Has a method for each operation of an instance, which returns or raises as in the spec's run.
 
-    def __init__(self, instance: str, operate: Operate, is_async: bool, errors: Errors) -> None:
-        self._instance, self._operate, self._is_async = instance, operate, is_async
+    The methods are `async` if `operate` is.
+    """
+
+    def __init__(self, instance: str, operate: Operate, errors: Errors) -> None:
+        self._instance, self._operate = instance, operate
         self._errors = {**_ERRORS, **errors}
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
         if name.startswith("_"):
             raise AttributeError(name)
+        operation = f"{self._instance}.{name}"
 
         def call(*values: Any, **named: Any) -> Any:
-            outcome = self._operate(f"{self._instance}.{name}", values, named)
-            if outcome.error:
-                raise self._errors.get(outcome.error, RuntimeError)(outcome.error)
-            return outcome.result
+            return self._unwrap(self._operate(operation, values, named))
 
         async def call_async(*values: Any, **named: Any) -> Any:
-            return call(*values, **named)
+            return self._unwrap(await self._operate(operation, values, named))
 
-        return call_async if self._is_async else call
+        return call_async if iscoroutinefunction(self._operate) else call
+
+    def _unwrap(self, outcome: Outcome) -> Any:
+        if outcome.error:
+            raise self._errors.get(outcome.error, RuntimeError)(outcome.error)
+        return outcome.result
 
 
 def name_arguments(
@@ -63,6 +70,8 @@ class Task:
         self._stops: SimpleQueue[tuple[Any, BaseException | None]] = SimpleQueue()
         self._thread = Thread(target=self._run, args=(method,), daemon=True)
         self.is_waiting = False
+        #: The choices that the spec made before the method's last wait, and that it has not asked for.
+        self.choices: list[dict[str, Any]] = []
 
     def start(self) -> Any:
         """Run the method until it waits or ends. Return its result, or raise its exception."""
