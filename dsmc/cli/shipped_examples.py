@@ -98,5 +98,5 @@ def _list_files(name: str) -> list[Path]:
     specs = sorted(path for path in sources if path.is_relative_to(SHIPPED))
     rules = (path.with_suffix(".toml") for path in specs)
     folders = (SHIPPED / "specs" / kind / name for kind in ("recordings", "drivers"))
-    extras = sorted(path for folder in folders for path in folder.glob("*"))
+    extras = sorted(path for folder in folders for path in folder.glob("*") if path.is_file())
     return [*specs, *filter(Path.exists, rules), *extras, models]

@@ -1,9 +1,10 @@
-"""The shipped programs in Go and JavaScript, as real processes, and the manual's exchange."""
+"""The shipped programs in Go, JavaScript and Python, as real processes, and the manual's exchange."""
 
 import json
 import os
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -37,6 +38,8 @@ def build(source, folder, *edits):
     path.write_text(text, encoding="utf-8")
     if path.suffix == ".js":
         return ["node", path]
+    if path.suffix == ".py":
+        return [sys.executable, path]
     settings = {**os.environ, "GO111MODULE": "off", "GOPATH": str(GOPATH)}
     subprocess.run(["go", "build", "-o", "program", path], cwd=folder, env=settings, check=True)
     return [folder / "program"]
@@ -102,15 +105,26 @@ def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
 
 
 @pytest.mark.slow
-@needs_node
-def test_the_order_service_conforms_and_needs_its_lock(tmp_path):
-    folder = shutil.copytree(DRIVERS / "order_service", tmp_path / "service")
+@pytest.mark.parametrize(
+    ("language", "read"),
+    [("py", "db.read_for_update"), pytest.param("js", "db.readForUpdate", marks=needs_node)],
+)
+def test_the_order_service_conforms_and_needs_its_lock(language, read, tmp_path):
+    copy_examples(["order_service"], tmp_path)
+    folder = tmp_path / "specs/drivers/order_service"
     command = find_blocks("services", "sh")[0].split()
     options = command[command.index("--role") : command.index("--")]
-    words = [ORDERS, *options, "--runs", 10, "--", "node", folder / "adapter.js"]
+    words = [
+        ORDERS,
+        *options,
+        "--runs",
+        10,
+        "--",
+        *build(f"order_service/adapter.{language}", folder),
+    ]
     code, found = report(*words)
     assert (code, found["not_compared"]["components"]) == (0, [])
-    build("order_service/service.js", folder, ("this.db.readForUpdate", "this.db.read"))
+    build(f"order_service/service.{language}", folder, (read, "db.read"))
     reasons = "\n".join(report(*words)[1]["trace"]["reasons"])
     assert reasons == find_blocks("services", "text")[0].strip()
 
