@@ -1,19 +1,29 @@
 """The guide quotes the shipped specs, and its commands work outside a checkout."""
 
+import re
 import shlex
 
 import pytest
 from click.testing import CliRunner
 
 from dsmc.cli import main
+from dsmc.cli.shipped_examples import read_groups
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks, read_page
 
 
+def test_the_guide_copies_and_explains_the_first_group_of_examples_in_order():
+    first, *_ = read_groups().values()
+    assert find_blocks("guide", "sh")[0].replace("dsmc examples", "").split() == first
+    linked = re.findall(r"\[(\w+)\]\(\.\./specs/", read_page("guide"))
+    assert [name for name in linked if name in first] == first
+    assert set(re.findall(r"(?m)^In \[(\w+)\]", read_page("guide"))) <= set(first)
+    assert f"Start with [{first[0]}]" in (ROOT / "models/README.md").read_text(encoding="utf-8")
+
+
 def test_excerpts_come_from_the_specs():
     files = [*ROOT.glob("specs/guide/*.dsm"), *ROOT.glob("models/guide/*.dsm")]
-    others = ("synchronous_backup", "read_replica", "refund_rounding")
-    files += [ROOT / f"specs/{name}.dsm" for name in others]
+    files.append(ROOT / "specs/refund_rounding.dsm")
     known = {line.strip() for path in files for line in path.read_text().splitlines()}
     excerpts = [block for block in read_page("guide").split("```")[1::2] if block.startswith("\n")]
     assert excerpts
@@ -25,7 +35,7 @@ def test_commands_end_as_their_comments_say(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for line in "".join(find_blocks("guide", "sh")).splitlines():
         # Each model of the folder is a test of its own.
-        line = line.replace("test models/guide ", "test models/guide/write_skew.dsm ")
+        line = line.replace("test models ", "test models/guide/write_skew.dsm ")
         command, _, comment = line.partition("# ")
         result = CliRunner().invoke(main, shlex.split(command)[1:])
         assert result.exit_code == (comment == "exit code 1"), line

@@ -35,6 +35,7 @@ GALLERY = {
     "write_skew/bug/serializable": "Two doctors go off call at once.",
     "outbox/bug/shipped_once": "A crash separates a commit from its publication.",
     "fenced_lock/bug/no_stale_write": "A paused worker writes after its lease has expired.",
+    "rolling_upgrade/bug/readable": "An old server gets an entry in the new format.",
     "refund_rounding/bug/within_charge": "Two rounded refunds exceed the charge by one cent.",
     "approval_threshold/bug/large_payouts_approved": "An approval releases an amended payout.",
     "commit_wait_ms/bug/external_consistency": "A commit waits out only one clock's error.",
@@ -145,7 +146,7 @@ Each command finds its run again from the root of the repository. Add `--out out
 
 _TABLE_HEADER = """## All counterexamples
 
-Start with the first nine, which come from the [guide](../docs/guide.md). The text traces of all other
+Start with the first ten, which come from the [guide](../docs/guide.md). The text traces of all other
 violations are test data in [tests/golden/](../tests/golden).
 
 The traces and this page are generated, and the tests compare them with the checker's current output.

@@ -21,7 +21,7 @@ DEMO = 'check specs/forgetful_voter.dsm --faults "restart Voter at most 1"'
 #: The pages whose `console` blocks are generated.
 GUIDES = [
     ROOT / f"docs/{name}.md"
-    for name in ("analyses", "brief", "faults", "guide", "properties", "tutorial", "wide-ranges")
+    for name in ("analyses", "brief", "faults", "properties", "tutorial", "wide-ranges")
 ]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
