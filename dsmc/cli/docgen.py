@@ -25,6 +25,8 @@ _SHOWN = {
     Form.METHOD: "x.{}(…)",
     Form.INDEXED: "x[…]",
 }
+#: What these faults require after their argument.
+_AFTER_ARGUMENT = {"cascade": ", then `over N`", "misconfigure": ", then `in VALUES`"}
 
 
 def operators_page() -> str:
@@ -52,7 +54,9 @@ def faults_page() -> str:
     rows: dict[str, list[str]] = {}
     for name, form in FAULTS.items():
         words = ", ".join(f"`{word}`" for word in form.words)
-        rows.setdefault(f"{form.takes.value} | {words}", []).append(f"`{name}`")
+        argument = "optional groups of nodes" if form.groups else form.takes.value
+        argument += _AFTER_ARGUMENT.get(name, "")
+        rows.setdefault(f"{argument} | {words}", []).append(f"`{name}`")
     lines = ["| Fault | Argument | Modifiers |", "|---|---|---|"]
     for syntax, names in rows.items():
         lines.append(f"| {', '.join(names)} | {syntax} |")

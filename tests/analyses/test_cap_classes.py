@@ -13,10 +13,9 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 from dsmc.reports.commands.cap import as_data
 from tests.support.common import ROOT
-from tests.support.manual import read_page
 
-ROWS = r"^\| \[(\w+)\]\(\.\./specs/\1\.dsm\) \| [^|]+ \| (CP|AP|neither) \|([^|]*)\|"
-DESIGNS = re.findall(ROWS, read_page("analyses"), re.MULTILINE)
+ROWS = r"^\| \[(\w+)\]\(\1\.dsm\) \| [^|]+ \| (CP|AP|neither) \|([^|]*)\|"
+DESIGNS = re.findall(ROWS, (ROOT / "specs/README.md").read_text(encoding="utf-8"), re.MULTILINE)
 
 
 def read_spec(name):
@@ -27,7 +26,7 @@ def classify(path, faults=None):
     return as_data(cap(*load(path, Overrides(faults=faults)), Options()))
 
 
-def test_the_manual_has_twelve_asynchronous_designs_of_which_five_are_ap():
+def test_the_catalogue_has_twelve_asynchronous_designs_of_which_five_are_ap():
     assert len(DESIGNS) == 12
     assert [known for _, known, _ in DESIGNS].count("AP") == 5
     for name, known, _ in DESIGNS:

@@ -95,11 +95,11 @@ def test_tutorial() -> None:
 
 def test_wide_ranges_page_shows_a_bug_and_its_fix() -> None:
     text = read_page("wide-ranges")
-    assert "no_money_created  violated" in text
-    assert "holds for every `cents`" in text
+    assert "in_order  violated" in text
+    assert "holds for every `now`" in text
 
 
-@pytest.mark.parametrize(("page", "count"), [("faults", 3), ("properties", 2), ("analyses", 2)])
+@pytest.mark.parametrize(("page", "count"), [("faults", 1), ("properties", 1), ("analyses", 1)])
 def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
     """`test_guide_output` checks that these outputs are current."""
     blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```$", read_page(page))
@@ -108,7 +108,7 @@ def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
     for index in fixes:
         (_, before), _, (_, after) = blocks[index - 1 : index + 2]
         assert before.splitlines()[0] == after.splitlines()[0]
-        assert re.search(r"in \d+ steps|is not proved", before)
+        assert re.search(r"in \d+ steps|not proved", before)
         assert "holds" in after
         assert not re.search(r"in \d+ steps|unknown|warning", after)
 
@@ -157,7 +157,7 @@ def test_guide_output(path: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "number"),
     [
-        ("(wide-ranges.md#which-properties-are-decided) |", MAX_DENSE),
+        ("(design/symbolic.md#tables) |", MAX_DENSE),
         ("a `pick` or parameter that is not symbolic |", MAX_DOMAIN),
         ("alternatives in one pattern |", MAX_COMBINATIONS),
         ("Iterations of a `while` in one step |", MAX_ROUNDS),
