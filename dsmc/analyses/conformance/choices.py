@@ -3,19 +3,23 @@
 A choice among many values is limited to those that the logs have, and to a few next to each constant that
 they are compared with. A run with these values is a run of the spec. If the spec only copies wide values and
 compares them with constants, then a value that no line has behaves like its neighbour in that list, so the
-limit loses no run either.
+limit loses no run either. A choice of a record or another variant limits each wide field in this way.
 """
 
 from __future__ import annotations
 
 import functools
+import math
 from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from typing import TypeVar
+from itertools import product
+from typing import NamedTuple, TypeVar
 
 from dsmc.backends.choices import MAX_CHOICES
+from dsmc.backends.codec import Register, encode
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -27,31 +31,48 @@ from dsmc.ir.ops import Op
 _Choice = TypeVar("_Choice", y.Param, s.Pick)
 #: A type with more values than this is wide.
 _WIDE = 100
+#: A variant with at most so many values is limited only if that loses no run.
+_FEW_VARIANTS = 10_000
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 #: The operators that move the elements of a collection without looking at them.
 _COPYING = (Op.BAG_ADD, Op.BAG_LEN, Op.LEN, Op.FIRST, Op.LAST, Op.CONCAT)
+
+
+class _Domain(NamedTuple):
+    """The type of a choice, and the part of that type which it ranges over."""
+
+    type: t.Type
+    values: t.Type
+
+    @property
+    def size(self) -> int:
+        return t.size(self.values) or 0
+
+    @property
+    def is_small_variant(self) -> bool:
+        return isinstance(self.values, t.VARIANTS) and self.size <= _FEW_VARIANTS
 
 
 class Choices:
     """The wide choices of a spec. Each has a function that returns the values on offer."""
 
     def __init__(self) -> None:
-        self._domains: dict[str, tuple[t.Type, range]] = {}
-        self._offered: dict[str, tuple[int, ...]] = {}
+        self._domains: dict[str, _Domain] = {}
+        #: The numbers on offer, or None for all, and the registers that they give each choice.
+        self._numbers: Sequence[int] | None = ()
+        self._registers: dict[str, tuple[Register, ...]] = {}
         self._constants: set[int] = set()
         self._is_copied_only = True
 
     @property
     def is_exact(self) -> bool:
         """Do the logged values and their stand-ins give every run?"""
-        return self._is_copied_only or not self._domains
+        return self._is_copied_only or all(one.is_small_variant for one in self._domains.values())
 
     @property
     def can_offer_all(self) -> bool:
         """Are the values of each choice few enough to try them all?"""
-        return all(
-            values.stop - values.start <= MAX_CHOICES for _, values in self._domains.values()
-        )
+        return all(one.size <= MAX_CHOICES for one in self._domains.values())
 
     def narrow(self, system: y.System) -> y.System:
         """Return the system whose wide choices call the functions. Its machine needs `attach`."""
@@ -68,7 +89,7 @@ class Choices:
         """Return a narrowed system whose functions return what is on offer now."""
         kept = (function for function in system.functions if function.name not in self._domains)
         made = (
-            y.Function(name, (), t.Seq(of), x.Lit(self._offered.get(name, ()), t.Seq(of)))
+            y.Function(name, (), t.Seq(of), x.Lit(tuple(self._list_offered(name)), t.Seq(of)))
             for name, (of, _) in self._domains.items()
         )
         return replace(system, functions=(*kept, *made))
@@ -76,14 +97,13 @@ class Choices:
     def attach(self, machine: PythonMachine) -> None:
         """Make the machine of a narrowed system choose among what is on offer."""
         for name in self._domains:
-            machine.redefine(name, functools.partial(self._offered.__getitem__, name))
+            machine.redefine(name, functools.partial(self._encode_offered, name))
 
     def offer(self, logged: Iterable[t.Value]) -> None:
         """Offer the numbers in some logged values, and the stand-ins for the others."""
         numbers = dict.fromkeys(_list_numbers(logged)) if self._domains else {}
         numbers |= {edge + step: None for edge in sorted(self._constants) for step in (-1, 0, 1)}
-        for name, (_, values) in self._domains.items():
-            self._offered[name] = tuple(number for number in numbers if number in values)
+        self._numbers, self._registers = tuple(numbers), {}
 
     def rename(
         self, system: y.System, events: Sequence[tuple[str, tuple[t.Value, ...]]]
@@ -105,27 +125,38 @@ class Choices:
 
     def offer_all(self) -> None:
         """Lift the limit."""
-        self._offered.update({name: tuple(values) for name, (_, values) in self._domains.items()})
+        self._numbers, self._registers = None, {}
+
+    def _list_offered(self, name: str) -> Iterator[t.Value]:
+        domain = self._domains[name]
+        if self._numbers is None or (domain.is_small_variant and not self._is_copied_only):
+            return polled(t.values(domain.values))
+        return _list_values(domain.values, self._numbers)
+
+    def _encode_offered(self, name: str) -> tuple[Register, ...]:
+        if name not in self._registers:
+            of = self._domains[name].type
+            self._registers[name] = tuple(encode(of, one) for one in self._list_offered(name))
+        return self._registers[name]
 
     def _narrow_block(self, block: s.Block) -> s.Block:
         narrowed = (self._narrow(st) if isinstance(st, s.Pick) else st for st in block)
         return tuple(s.map_parts(st, lambda e: e, self._narrow_block) for st in narrowed)
 
     def _narrow(self, choice: _Choice) -> _Choice:
-        match choice.domain, choice.type:
-            case x.Apply(Op.RANGE, (x.Lit(low), x.Lit(high))), _:
-                values = range(low, high + 1)
-            case x.Apply(Op.ALL), t.Int(low, high):
-                values = range(low, high + 1)
-            case x.Apply(Op.ALL), t.Symbols(_, size):
-                values = range(size)
+        match choice.domain:
+            case x.Apply(Op.RANGE, (x.Lit(low), x.Lit(high))):
+                values: t.Type = t.Int(low, high)
+            case x.Apply(Op.ALL):
+                values = choice.type
             case _:
                 return choice
-        if values.stop - values.start <= _WIDE:
+        if not _has_wide(values) or _count_shapes(values) > t.MAX_DOMAIN:
             return choice
-        name = own(f"logged {t.show(choice.type)} {values.start} {values.stop}")
-        self._domains[name] = choice.type, values
-        self._constants |= {values.start, values.stop - 1}
+        name = own(f"logged {t.show(choice.type)} {t.show(values)}")
+        self._domains[name] = _Domain(choice.type, values)
+        for numbers in map(_make_range, filter(is_wide, t.inside(values))):
+            self._constants |= {numbers.start, numbers.stop - 1}
         return replace(choice, domain=x.Call(name, (), t.Seq(choice.type)))
 
     def _inspect(self, system: y.System) -> None:
@@ -198,6 +229,32 @@ def _has_wide(of: t.Type) -> bool:
 def is_wide(of: t.Type) -> bool:
     """Is it a scalar type with too many values to try?"""
     return isinstance(of, t.Int | t.Symbols) and (t.size(of) or 0) > _WIDE
+
+
+def _make_range(of: t.Type) -> range:
+    return range(of.low, of.high + 1) if isinstance(of, t.Int) else range(t.size(of) or 0)
+
+
+def _count_shapes(of: t.Type) -> float:
+    """Count the values of a type if each wide field had one. A collection of wide values is not limited."""
+    if isinstance(of, t.VARIANTS):
+        return sum(math.prod(_count_shapes(one) for _, one in fields) for _, fields in t.cases(of))
+    if _has_wide(of):
+        return 1 if is_wide(of) else math.inf
+    return t.size(of) or math.inf
+
+
+def _list_values(of: t.Type, numbers: Sequence[int]) -> Iterator[t.Value]:
+    """Yield the values of a type in which each wide field has one of the numbers."""
+    if isinstance(of, t.VARIANTS):
+        for case in range(len(t.cases(of))):
+            fields = (_list_values(one, numbers) for one in t.field_types(of, case))
+            yield from polled(product([case], *fields))
+    elif is_wide(of):
+        allowed = _make_range(of)
+        yield from (number for number in numbers if number in allowed)
+    else:
+        yield from t.values(of)
 
 
 def _list_numbers(values: Iterable[t.Value]) -> Iterator[int]:

@@ -133,6 +133,12 @@ class Sharing:
         cases = [[part for _, part in fields if self.has_id(part)] for _, fields in t.cases(of)]
         return bool(cases) and all(parts and all(map(self._is_key, parts)) for parts in cases)
 
+    def _count_ids(self, of: t.Type) -> int:
+        """Return the most ids in one key."""
+        if not isinstance(of, t.VARIANTS):
+            return int(of == self._id)
+        return max(sum(self._count_ids(part) for _, part in fields) for _, fields in t.cases(of))
+
     def _is_table(self, of: t.Type) -> bool:
         match of:
             case t.Set(key) | t.Bag(key, None):
@@ -172,6 +178,9 @@ class Sharing:
             raise self._blame(choices[most], [choices[most].domain], "takes a second id")
         if choices and not self._is_table(choices[0].domain.type):
             raise self._blame(choices[0], [choices[0].domain], "chooses among them")
+        match choices[0].domain if choices else None:
+            case x.Apply(Op.ALL) as domain if self._count_ids(choices[0].type) > 1:
+                raise self._blame(choices[0], [domain], "takes a second id")
         if at and at.is_first and not choices:
             raise self._blame_variable(at.counter.name)
         if at:
