@@ -8,9 +8,10 @@ from __future__ import annotations
 import re
 
 from dsmc.base.source import Source
+from dsmc.histories.formats.files import list_lines
 from dsmc.histories.formats.mistakes import refuse, span_line
-from dsmc.histories.formats.numbers import number
-from dsmc.histories.model import Access, Read, Status, Transaction, Transactions, Write
+from dsmc.histories.formats.numbers import parse_accesses
+from dsmc.histories.model import Access, Status, Transaction, Transactions
 
 SEPARATOR = re.compile(r"-{3,}|={3,}")
 LINE = re.compile(r"(?P<f>[rw])\s+(?P<key>\S+)\s+(?P<value>\S+)")
@@ -19,19 +20,21 @@ LINE = re.compile(r"(?P<f>[rw])\s+(?P<key>\S+)\s+(?P<value>\S+)")
 def transactions(source: Source) -> Transactions:
     """The history of a text. Raises `Mistakes`."""
     found: list[Transaction] = []
-    session, accesses, at, last = 0, list[Access](), 0, 0
-    for line in [*source.text.splitlines(keepends=True), "====="]:
-        if SEPARATOR.fullmatch(line.strip()):
+    session, accesses, last = 0, list[Access](), 0
+    lines = list(list_lines(source))
+    rows = [_split(source, at, line) for at, line in lines if not SEPARATOR.fullmatch(line)]
+    parsed = iter(parse_accesses(rows))
+    for at, line in [*lines, (len(source.text), "=====")]:
+        if SEPARATOR.fullmatch(line):
             if accesses:
                 found.append(
                     _transaction(len(found), session, accesses).at(span_line(source, last))
                 )
             accesses = []
             session += "=" in line
-        elif line.strip():
-            accesses.append(_access(source, at, line))
+        else:
+            accesses.append(next(parsed))
             last = at
-        at += len(line)
     return Transactions(tuple(found))
 
 
@@ -39,8 +42,8 @@ def _transaction(number: int, session: int, accesses: list[Access]) -> Transacti
     return Transaction(f"T{number + 1}", session, tuple(accesses), Status.OK)
 
 
-def _access(source: Source, at: int, line: str) -> Access:
-    found = LINE.fullmatch(line.strip())
+def _split(source: Source, at: int, line: str) -> tuple[str, ...]:
+    found = LINE.fullmatch(line)
     if found is None:
         refuse(source, at, "expected a read or a write", "write `r KEY VALUE` or `w KEY VALUE`")
-    return (Read if found["f"] == "r" else Write)(number(found["key"]), number(found["value"]))
+    return found.groups()

@@ -19,6 +19,7 @@ from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse
+from dsmc.histories.formats.numbers import number
 from dsmc.histories.model import Truth
 
 
@@ -201,7 +202,8 @@ def _number(word: str) -> Any:
     for pattern, convert in _NUMBERS:
         if found := pattern.fullmatch(word):
             return convert(limit_digits(found[1]))
-    return Symbol(word)
+    value = number(word)
+    return value if isinstance(value, int) else Symbol(word)
 
 
 def _parse_char(name: str) -> str:

@@ -8,6 +8,7 @@ import os
 import sys
 import zlib
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
+from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import BinaryIO
@@ -81,3 +82,12 @@ def decode(path: Path, content: bytes) -> Source:
         refuse_all(f"`{path}` is not valid UTF-8", help, "D702")
     text = text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
     return Source(str(path), text)
+
+
+def list_lines(source: Source) -> Iterator[tuple[int, str]]:
+    """Yield the offset and the stripped text of each line that is not blank."""
+    at = 0
+    for line in source.text.splitlines(keepends=True):
+        if text := line.strip():
+            yield at, text
+        at += len(line)

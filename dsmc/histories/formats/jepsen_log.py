@@ -13,15 +13,16 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
 from dsmc.histories.formats.mistakes import refuse
-from dsmc.histories.formats.numbers import number
+from dsmc.histories.formats.numbers import is_hash, number
 from dsmc.histories.formats.skipped import Skip, discard
 
 _GAP = r"[^\S\n]"
 _TYPE = r"(?:invoke|ok|fail|info)"
+_NUMBER = r"[+-]?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?"
 _PREFIX = rf"(?:^{_GAP}*|\b(?:jepsen|maelstrom)\.[\w.-]+(?: -|:)?{_GAP}+)"
 LINE = re.compile(
     rf"(?:{_PREFIX}|{_GAP}(?=(?:\d+|:nemesis) *\t))"
-    r'(?P<process>-?\d+|(?!:type\b):?[a-zA-Z][\w.-]*|"[^"\n]*")'
+    rf'(?P<process>{_NUMBER}|(?!:type\b):?[a-zA-Z][\w.-]*|"[^"\n]*")'
     rf"{_GAP}+:(?P<type>{_TYPE}){_GAP}+:(?P<f>\S+){_GAP}*(?P<value>.*)",
     re.MULTILINE,
 )
@@ -32,6 +33,7 @@ _DAMAGED = re.compile(
     re.IGNORECASE,
 )
 _SECOND_EVENT = re.compile(rf"\d\s+:{_TYPE}\s+:[\w-]+\s")
+_SPLIT_NUMBER = re.compile(r"[+-]?(?:[\d.]+,\d[\d.,]*|[1-9]\d{0,2}(?:[^\S\t]\d{3}\b)+)")
 _COLOUR = re.compile(r"\x1b\[[0-9;]*[mK]")
 _TIME = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?")
 _SHAPE = "an event line ends in `PROCESS :TYPE :F VALUE`, separated by tabs or spaces"
@@ -63,14 +65,31 @@ def _parse_row(source: Source, at: int, line: re.Match[str]) -> edn.Map:
     prefix = line.string[: line.start()]
     if _SECOND_EVENT.search(line["value"]) or _DAMAGED.search(prefix):
         refuse(source, at, "this line contains more than one event", "is a line break missing?")
-    process = number(line["process"].removeprefix(":").strip('"'))
+    name = line["process"].removeprefix(":").strip('"')
+    process = name if line["process"][0] == '"' and is_hash(name) else number(name)
     row = edn.Map(process=process, type=line["type"], f=line["f"])
     row.at = at
     if time := _TIME.search(prefix):
         row["time"] = time[0]
     if process != jepsen.NEMESIS and (values := _parse_values(source, at, line["value"])):
-        row["value"] = values[0]
+        may_have_error = line["type"] in (
+            "fail",
+            "info",
+        )  # which follows a space, and may be a number
+        split = _SPLIT_NUMBER.match(
+            line["value"].split(" ")[0] if may_have_error else line["value"]
+        )
+        row["value"] = _join_number(source, at, split[0]) if split else values[0]
     return row
+
+
+def _join_number(source: Source, at: int, text: str) -> int:
+    """Return a number such as `1,000`, which EDN reads as several. Raises `Mistakes`."""
+    value = number(re.sub(r"\s", ",", text))
+    if not isinstance(value, int):
+        help = "write one number, without commas or spaces"
+        refuse(source, at, "the value of this event reads as several numbers", help)
+    return value
 
 
 def _parse_values(source: Source, at: int, text: str) -> tuple[Any, ...]:

@@ -11,10 +11,13 @@ from dsmc.base.interpreter import parse_integer
 from dsmc.base.source import Source
 from dsmc.histories.formats.edn import Map, describe_duplicate, join_surrogates
 from dsmc.histories.formats.mistakes import refuse
+from dsmc.histories.formats.numbers import parse_float
 from dsmc.histories.model import Truth
 
 _ACCESSES = (":r", ":w", ":read", ":write", ":append")
-_DECODER = json.JSONDecoder(object_pairs_hook=tuple, parse_int=parse_integer)
+_DECODER = json.JSONDecoder(
+    object_pairs_hook=tuple, parse_int=parse_integer, parse_float=parse_float
+)
 _BRACE = re.compile(r'"(?:[^"\\]+|\\.)*+"|\{')  # matches strings too, to pass over their braces
 _SPACE = re.compile(r"\s*")
 

@@ -1,14 +1,82 @@
-"""Words of text formats as values."""
+"""Reads the numbers of text formats, so that all spellings of a number are one value."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
+from fractions import Fraction
 
-from dsmc.histories.model import Value
+from dsmc.histories.model import Access, Read, Value, Write
 
-_NUMBER = re.compile(r"[+-]?[0-9]{1,4000}")
+_INTEGER = re.compile(r"[+-]?[0-9]{1,4000}")
+_GROUPED = re.compile(r"[+-]?[1-9]\d{0,2}([,_'])\d{3}(?:\1\d{3})*(?:\.\d*)?")
+_DECIMAL = re.compile(r"[+-]?(?:\d{1,999}(?:[.,]\d{0,999})?|\.\d{1,999})(?:[eE][+-]?\d{1,3})?")
+_HEXADECIMAL = re.compile(r"[+-]?0[xX][0-9a-fA-F]{1,999}")
+_HASH = re.compile(r"(?=.*[0-9])(?=.*[a-f])[0-9a-f]+", re.IGNORECASE)
 
 
 def number(word: str) -> Value:
-    """A number, or else the word itself: `1_0` is not 10."""
-    return int(word) if _NUMBER.fullmatch(word) else word
+    """Return the integer that a word spells, such as `7.0` or `1,000`; or else the word."""
+    if _INTEGER.fullmatch(word):
+        return int(word)
+    exact = _parse_exact(word)
+    return word if exact is None or exact.denominator != 1 else exact.numerator
+
+
+def parse_float(word: str) -> float | int:
+    """Return a float, or the integer that the word spells if a float would round it."""
+    rounded = float(word)
+    exact = number(word) if abs(rounded) >= 2**53 else None
+    return exact if isinstance(exact, int) and exact != rounded else rounded
+
+
+def is_hash(word: str) -> bool:
+    """Return whether a word may be a name of hexadecimal digits, such as `1ef` or `1e2`."""
+    return _HASH.fullmatch(word) is not None
+
+
+def parse_column(words: Sequence[str]) -> list[Value]:
+    """Return the values of one field of all lines. Among names such as `1ef`, `1e2` is a name too."""
+    values = {word: number(word) for word in set(words)}
+    hashes = {word: word for word in values if is_hash(word)}
+    if any(values[word] == word for word in hashes):
+        values.update(hashes)
+    return [values[word] for word in words]
+
+
+def parse_accesses(lines: Sequence[Sequence[str]]) -> list[Access]:
+    """Return an access for each line, whose first fields are `r` or `w`, a key and a value.
+
+    Fractions stay words, since `1.1` and `1.10` may name two versions. A read of a spelling that
+    nobody wrote to its key gets that of a write of the same number.
+    """
+    keys, values = (parse_column([line[field] for line in lines]) for field in (1, 2))
+    accesses = [
+        (Read if line[0] == "r" else Write)(key, value)
+        for line, key, value in zip(lines, keys, values, strict=True)
+    ]
+    written: dict[tuple[Value, Fraction], list[str]] = {}
+    for one in accesses:
+        if isinstance(one, Write) and (fraction := _parse_fraction(one.value)):
+            written.setdefault((one.key, fraction), []).append(str(one.value))
+
+    def respell(one: Read | Write) -> Access:
+        fraction = _parse_fraction(one.value)
+        spellings = written.get((one.key, fraction)) if fraction else None
+        return Read(one.key, spellings[0]) if spellings and one.value not in spellings else one
+
+    return list(map(respell, accesses))
+
+
+def _parse_fraction(value: Value) -> Fraction | None:
+    exact = _parse_exact(value) if isinstance(value, str) else None
+    return exact if exact and exact.denominator != 1 else None
+
+
+def _parse_exact(word: str) -> Fraction | None:
+    word = word.replace("\N{MINUS SIGN}", "-")
+    if _HEXADECIMAL.fullmatch(word):
+        return Fraction(int(word, 16))
+    if grouped := _GROUPED.fullmatch(word):
+        word = word.replace(grouped[1], "")
+    return Fraction(word.replace(",", ".")) if _DECIMAL.fullmatch(word) else None

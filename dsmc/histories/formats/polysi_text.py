@@ -9,10 +9,11 @@ from __future__ import annotations
 import re
 
 from dsmc.base.source import Source
+from dsmc.histories.formats.files import list_lines
 from dsmc.histories.formats.mistakes import refuse, span_line
-from dsmc.histories.formats.numbers import number
+from dsmc.histories.formats.numbers import parse_accesses, parse_column
 from dsmc.histories.formats.registers import with_initial, without_initial
-from dsmc.histories.model import Access, Read, Status, Transaction, Transactions, Value, Write
+from dsmc.histories.model import Access, Status, Transaction, Transactions, Value
 
 LINE = re.compile(r"(?P<f>[rw])\(([^,()]+),([^,()]+),([^,()]+),([^,()]+)\)")
 ABORTED = -1
@@ -31,16 +32,16 @@ def parse(source: Source) -> Transactions:
     found: dict[_Name, list[Access]] = {}
     ends: dict[_Name, int] = {}
     last: _Name | None = None
-    aborted = at = 0
-    for line in source.text.splitlines(keepends=True):
-        if line.strip():
-            session, transaction, access = _access(source, at, line)
-            if transaction == ABORTED and (last is None or last[:2] != (session, ABORTED)):
-                aborted += 1
-            last = session, transaction, aborted if transaction == ABORTED else 0
-            found.setdefault(last, []).append(access)
-            ends[last] = at
-        at += len(line)
+    aborted = 0
+    lines = {at: _split(source, at, line) for at, line in list_lines(source)}
+    rows = list(lines.values())
+    sessions, ids = (parse_column([row[field] for row in rows]) for field in (3, 4))
+    for at, session, id, access in zip(lines, sessions, ids, parse_accesses(rows), strict=True):
+        if id == ABORTED and (last is None or last[:2] != (session, ABORTED)):
+            aborted += 1
+        last = session, id, aborted if id == ABORTED else 0
+        found.setdefault(last, []).append(access)
+        ends[last] = at
     everything = [
         _transaction(name, accesses).at(span_line(source, ends[name]))
         for name, accesses in found.items()
@@ -48,15 +49,14 @@ def parse(source: Source) -> Transactions:
     return Transactions(tuple(everything))
 
 
-def _access(source: Source, at: int, line: str) -> tuple[Value, Value, Access]:
+def _split(source: Source, at: int, line: str) -> tuple[str, ...]:
     found = LINE.fullmatch(re.sub(r"\s+", "", line))
     if found is None:
         refuse(
             source, at, "expected a read or a write",
             "write `r(KEY,VALUE,SESSION,TRANSACTION)` or `w(KEY,VALUE,SESSION,TRANSACTION)`",
         )  # fmt: skip
-    key, value, session, transaction = map(number, found.groups()[1:])
-    return session, transaction, (Read if found["f"] == "r" else Write)(key, value)
+    return found.groups()
 
 
 def _transaction(name: _Name, accesses: list[Access]) -> Transaction:

@@ -81,14 +81,16 @@ def _lines(head: bytes) -> list[str]:
     return [line.strip() for line in whole if line.strip()]
 
 
-def _is_awdit(_: Path, head: bytes) -> bool:
+def _is_awdit(path: Path, head: bytes) -> bool:
     lines = [line for line in _lines(head) if not line.startswith(("---", "==="))]
-    return bool(lines) and all(awdit.LINE.fullmatch(line) for line in lines)
+    # Extra fields are left to the reader, which names their line.
+    fits = awdit.LINE.fullmatch if _is_polysi(path, head) else awdit.LINE.match
+    return bool(lines) and all(map(fits, lines))
 
 
 def _is_polysi(_: Path, head: bytes) -> bool:
     lines = _lines(head)
-    return bool(lines) and polysi_text.LINE.fullmatch(lines[0].replace(" ", "")) is not None
+    return bool(lines) and re.fullmatch(r"[rw]\s*\(.*,.*\)", lines[0]) is not None
 
 
 def _is_edn(_: Path, head: bytes) -> bool:
