@@ -100,6 +100,7 @@ def test_a_failed_proof_shows_one_small_step(spec):
     inside, grant, _ = trace.steps[0].said
     assert inside.endswith(".inside = true")
     assert grant == "in flight: Server → Client.1: Grant"
+    assert "sends" not in trace.render() + trace.render("svg")
     assert notes(proof)["few"] == "not proved: it holds if `exclusive` can be proved"
 
 
@@ -201,3 +202,10 @@ def test_a_breaking_step_names_the_invariants_that_its_state_violates(spec):
     text = LOCK + "invariant idle { forall c in Client: not c.inside }"
     start = prove(*load(spec(text)), tuning=HASTY).results[0].trace.steps[0]
     assert start.title == "a state that satisfies the lemmas so far, but not `idle`"
+
+
+def test_a_proof_without_lemmas_claims_no_learnt_invariant(spec):
+    text = "var n: 0..1 = 0\nrole A { timeout t when n == 0 { n := 1 } }\nquiescent q { n == 1 }\n"
+    output = run(str(spec(text)), "--lemmas").output
+    assert "and induction without lemmas" in output
+    assert "no lemmas" in output

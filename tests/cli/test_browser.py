@@ -273,3 +273,14 @@ def test_the_server_answers_only_its_own_page():
         assert status("/api/view", "[", Origin=origin) == 400
         for path in ("/pyproject.toml", "/../pyproject.toml", f"/{COMMIT.name}"):
             assert status(path) == 404
+
+
+def test_a_byzantine_node_is_not_called_down(page, show, spec):
+    text = """message M(lie: bool)
+    role A { on start { send M(false) to B } }
+    role B { var fooled: bool = false; on M(lie) { fooled := lie } }
+    faults { byzantine A at most 1 }
+    invariant safe { not B.1.fooled }"""
+    show("check", spec(text))
+    page.keyboard.press("End")
+    expect(page.locator(".card h3 .fault")).to_have_text(["Byzantine"])

@@ -20,7 +20,7 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.names import is_within
 from dsmc.ir.show import show
-from dsmc.traces.model import Need, Step, Trace
+from dsmc.traces.model import Message, Need, Step, Trace
 from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
 from dsmc.traces.wording.titles import throws
 
@@ -89,16 +89,25 @@ def describe_failures(trace: Trace) -> list[Need]:
 
 
 def _follows_loss(trace: Trace, step: Step, instance: str) -> bool:
-    """Has a fault destroyed a message of the operation that fails in a step?"""
+    """Has a fault destroyed or held back a message of the operation that fails in a step?"""
     earlier = trace.steps[: step.number]
     own = (one for one in earlier if (one.lane, one.thread) == (step.lane, step.thread))
     begun = max((one.number for one in own if one.sent), default=step.number)
     sent = (
         m for m in trace.messages if begun <= m.sent < step.number and is_within(m.kind, instance)
     )
-    lost = (m for m in sent if m.fate in ("lost", "dropped") and (m.ended or 0) < step.number)
+    lost = (m for m in sent if _is_kept_away(m, earlier))
     has_fault = any(one.fault for one in earlier)
     return has_fault and any(step.lane in (m.sender, m.receiver) for m in lost)
+
+
+def _is_kept_away(message: Message, steps: Sequence[Step]) -> bool:
+    """Is a message destroyed in the first steps of a run, or still in flight after meeting a partition?"""
+    if message.ended is not None and message.ended < len(steps):
+        return message.fate in ("lost", "dropped")
+    before = [step.cut for step in steps[: message.sent] if step.cut]
+    since = [step.cut for step in steps[message.sent :] if step.cut]
+    return any((message.source, message.receiver) in cut.pairs for cut in before[-1:] + since)
 
 
 def describe_faultless(trace: Trace, reported: Trace, steps: int) -> tuple[Need, ...]:

@@ -212,7 +212,8 @@ def build_proof_document(proof: Proof, *, with_lemmas: bool = False) -> Document
     unproved = [r.trace for r in proof.results if r.trace and r.verdict is Verdict.UNKNOWN]
     left_out = f" ({proof.left_out:,} more were not tried)" if proof.left_out else ""
     methods = [f"k-induction up to k = {proof.k}"] * bool(proof.k)
-    methods += ["a learnt invariant"] * (proof.lemmas is not None)
+    if proof.lemmas is not None:
+        methods.append("a learnt invariant" if proof.lemmas else "induction without lemmas")
     covered = [
         f"{' and '.join(methods) or 'no proof'}, in {proof.seconds:.2f} s",
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"

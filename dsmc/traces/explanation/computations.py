@@ -264,7 +264,7 @@ class Computation:
         """Return the code and the value of the largest operands that are not constants, sums or tests."""
         inputs, waiting = [], self._place_operands()[::-1]
         while waiting:
-            part = waiting.pop()
+            part = waiting.pop()._restore_whole()
             varies = any(isinstance(one, x.Local | x.Global) for one in x.walk(part.expr))
             is_sum = isinstance(part.syntax, ast.Binary) and part.syntax.op in ("+", "-")
             is_body = isinstance(self.expr, x.Fold) and part.expr is self.expr.body
@@ -275,6 +275,15 @@ class Computation:
             elif not isinstance(part.syntax, ast.OwnNode):
                 inputs.append((part.span, part.value))
         return inputs
+
+    def _restore_whole(self) -> Computation:
+        """Return the tuple or map that the code names, if lowering took a field or the keys of it."""
+        match e := self.strip_conversion().expr:
+            case x.Field(whole) if isinstance(whole.type, t.Tuple) and whole.span == e.span:
+                return self.select(whole)._restore_whole()
+            case x.Fold(x.Quantifier.SET, (x.Binder(where=x.IsCase(x.Apply(Op.GET, (whole, _)))),)):
+                return self.select(whole) if whole.span == e.span else self
+        return self
 
     def _place_operands(self) -> list[Computation]:
         """Return the operands. One of an infix operator gets its span back, if inlining has replaced it."""

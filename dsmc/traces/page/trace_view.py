@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import types as t
+from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.show import show
 from dsmc.ir.system import Purpose, System, Variable
 from dsmc.ir.types import Type, Value
@@ -119,6 +120,7 @@ def view_step(trace: TraceData, step: Step) -> Data:
         "fault": bool(step.fault or step.error),
         "effects": [effect for effect in effects if effect not in step.stated],
         "crashed": step.crashed,
+        "byzantine": step.crashed if step.fault == BYZANTINE else (),
         "restarted": step.restarted,
         "partition": step.cut and step.cut.text,
     }

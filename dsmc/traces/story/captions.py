@@ -308,7 +308,7 @@ def describe_traffic(
 
     omitted = {*hidden, *texts.held, *_list_operations(trace, step)}
     every = [texts.messages[n] for n in step.sent if trace.message(n).copy_of is None]
-    sent = [texts.messages[n] for n in step.sent if n not in omitted]
+    sent = [texts.messages[n] for n in words.list_sent(trace, step) if n not in omitted]
     shown = [m for m in sent if m.forger is None and (m.copy_of is None or m.ended == step.number)]
     is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
     is_plain &= not words.is_faulty(trace, step)

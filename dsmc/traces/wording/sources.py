@@ -85,10 +85,6 @@ def _write_value(one: Computation, statement: Span) -> str:
         text = fill("{} = {} = {}", write_span(body.span), write_formula(body), value)
     else:
         own = syntax.target.span.text if isinstance(syntax, ast.Assign) else ""
-        inputs = {
-            equate(write_span(at), v): at.text for at, v in one.list_inputs() if at.text != own
-        }
-        # Lowering gives the fields of a tuple, and the keys of a map, the code of the whole.
-        is_ambiguous = len({*inputs.values()}) < len(inputs)
-        text = "" if is_ambiguous else join(", ", inputs)
+        inputs = (equate(write_span(span), v) for span, v in one.list_inputs() if span.text != own)
+        text = join(", ", dict.fromkeys(inputs))
     return "" if is_long(text) else text

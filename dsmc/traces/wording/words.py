@@ -60,10 +60,15 @@ def is_relevant(trace: TraceData, change: Change) -> bool:
     return place is not None and any(one.place == place._replace(keys=()) for one in trace.relevant)
 
 
+def list_sent(trace: TraceData, step: Step) -> tuple[int, ...]:
+    """Return what a step sends. A counterexample to induction starts with messages already in flight."""
+    return () if step.number == 0 and trace.verdict == "not proved" else step.sent
+
+
 def sends(trace: TraceData, step: Step) -> list[str]:
     """What is sent in a step: each text once for each sender, with all its receivers."""
     found: dict[tuple[int, str], list[str]] = {}
-    for number in step.sent:
+    for number in list_sent(trace, step):
         message = trace.message(number)
         if message.copy_of is None:
             receivers = found.setdefault((message.source, message.label), [])

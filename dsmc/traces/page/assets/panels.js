@@ -36,7 +36,7 @@ function showState({ view, step, hiddenLanes }) {
     const isStrip = width > WIDE_CARD && entries.length <= 3;
     const style = classes("card", key === view.steps[step].lane && "acting", isStrip && "wide");
     return html("div", { class: style, style: `--width: ${width > WIDE_CARD ? "100%" : `${width}ch`}` },
-      html("h3", {}, view.lanes[key] ?? key, state.down.includes(key) && html("span", { class: "fault" }, "down")),
+      html("h3", {}, view.lanes[key] ?? key, state.down.includes(key) && html("span", { class: "fault" }, state.byzantine.includes(key) ? "Byzantine" : "down")),
       html("dl", {}, entries.map(({ name, storage, value }) =>
         [html("dt", { class: storage, title: storage }, name), html("dd", {}, value)])));
   });

@@ -5,9 +5,9 @@ const ADDRESS_INTERVAL_MS = 350;
 
 /** Adds the full state after each step and the widest value of each variable. */
 function prepareView(view) {
-  let state = { values: [], down: [], partition: "" };
+  let state = { values: [], down: [], byzantine: [], partition: "" };
   view.widths = new Map();
-  view.states = view.steps.map(({ values = {}, crashed = [], restarted = [], partition }) => {
+  view.states = view.steps.map(({ values = {}, crashed = [], byzantine = [], restarted = [], partition }) => {
     for (const [index, text] of Object.entries(values)) {
       const { name } = view.entries[index];
       view.widths.set(name, Math.max(view.widths.get(name) ?? 0, text.length));
@@ -15,6 +15,7 @@ function prepareView(view) {
     state = {
       values: Object.assign([...state.values], values),
       down: [...state.down.filter((lane) => !restarted.includes(lane)), ...crashed],
+      byzantine: [...state.byzantine, ...byzantine],
       partition: partition ?? state.partition,
     };
     return state;
