@@ -184,6 +184,11 @@ class Names:
             members = next(filter(None, (self._imports.list_members(s.node) for s in named)), [])
         return members
 
+    def list_inside(self, node: Node) -> list[Symbol]:
+        """Return the members of a declaration, an instance or a named import."""
+        own = [member for one in self.declared if one.node is node for member in one.members]
+        return own or self._imports.list_members(node)
+
     def list_visible(self, at: Span) -> list[Symbol]:
         """Return the names in scope, innermost first. After `emit` these are the events."""
         if re.search(r"(^|[{;:])\s*emit\s+$", self._document.read_line_before(at.start)):

@@ -11,8 +11,10 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.checker.expectations import PropertyNode
 from dsmc.cli.lsp.document import Document, Names
+from dsmc.cli.lsp.members import find_members, select_public
 from dsmc.cli.lsp.symbols import Symbol
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import keywords
 from dsmc.frontend.typecheck.models import COUNTS, OUTCOMES
@@ -87,9 +89,9 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
     if names.is_abstract:
         return _suggest_abstract(names, document.read_line_before(word.start))
     if members := names.list_qualified():
-        return map(describe, members)
+        return map(describe, select_public(names, members))
     if names.is_qualified:
-        return [*map(describe, names.list_members()), *_list_operators(names)]
+        return _suggest_members(document, names, word)
     visible = [describe(symbol) for symbol in names.list_visible(word) if symbol.place != word]
     around = {type(node) for node in names.enclosing}
 
@@ -125,6 +127,18 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
             visible = [*select("Event"), *visible]
     words = ("bool", "enabled", "partial_map", "punctual", "signed", "sleep", "suspects", *BUILT_IN)
     return [*visible, *_list_operators(names), *map(Suggestion, (*words, *sorted(keywords())))]
+
+
+def _suggest_members(document: Document, names: Names, word: Span) -> list[Suggestion]:
+    """Return what can follow a value and a dot: the members of its type, or else of any in the spec."""
+    operators = _list_operators(names)
+    members = find_members(document, names, word)
+    if members is None:
+        own = (one for one in names.list_members() if not is_prelude(one.place.source))
+        return [*map(describe, own), *operators]
+    known = {one.name: one for one in reversed(operators)}
+    built_in = (known.get(name, Suggestion(name, "Function")) for name in members.built_in)
+    return [*map(describe, members.declared), *built_in]
 
 
 def _suggest_abstract(names: Names, line: str) -> list[Suggestion]:

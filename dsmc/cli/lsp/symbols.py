@@ -58,7 +58,8 @@ def list_declarations(parsed: Parsed) -> tuple[Symbol, ...]:
     roles = {item.name.text for item in parsed.file.items if isinstance(item, ast.Role)}
 
     def declare(nodes: tuple[Node, ...], scope: Span | None, owner: str) -> Iterator[Symbol]:
-        for node in nodes:
+        for item in nodes:
+            node = item.member if isinstance(item, ast.Shared) else item
             if isinstance(node, ast.Broken):
                 continue
             ident = getattr(node, "name", node)
@@ -72,7 +73,7 @@ def list_declarations(parsed: Parsed) -> tuple[Symbol, ...]:
             visible = NOWHERE if is_apart else scope
             if isinstance(node, ast.Formula | ast.Use) and owner in roles:
                 visible = None  # faults and models name it even if it stands in a role
-            yield Symbol(name, place, node, visible, parsed.doc(node), owner, members)
+            yield Symbol(name, place, node, visible, parsed.doc(item), owner, members)
 
     return tuple(declare(parsed.file.items, None, ""))
 
