@@ -24,6 +24,7 @@ from typing import Any
 from unittest.mock import patch
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.extras import suggest_extra
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import Interrupts, poll
 from dsmc.base.resources import cores
@@ -147,8 +148,7 @@ def _hold_connection(address: str, workers: int) -> Iterator[Cluster]:
     if address == LOCAL and os.name == "nt":  # it could neither lock its folder nor end Ray
         raise _make_error("D760", "--cluster local does not work on Windows", "use --jobs, or WSL")
     if importlib.util.find_spec("ray") is None:
-        help = "run pip install '.[ray]' in a checkout of dsmc"
-        raise _make_error("D732", "--cluster needs Ray", help)
+        raise _make_error("D732", "--cluster needs Ray", suggest_extra("ray"))
     stack, cluster = ExitStack(), Cluster(address)
     try:
         if "ray" not in sys.modules or not sys.modules["ray"].is_initialized():

@@ -77,7 +77,10 @@ PropertyNode = (
 
 def _no_property(e: ExpectProperty | ExpectTolerance, known: list[str]) -> Diagnostic:
     message = f"the spec has no property `{e.name}`"
-    return Diagnostic("D407", message, e.span, "", did_you_mean(e.name, known))
+    help = did_you_mean(e.name, known)
+    if e.name.lower() in ("all", "every", "everything", "properties", "invariants"):
+        help = "write `expect all hold`, or name one property in each `expect`"
+    return Diagnostic("D407", message, e.span, "", help)
 
 
 def surprises_in(

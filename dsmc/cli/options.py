@@ -351,7 +351,7 @@ def known_answers() -> Cache | None:
 
 def chosen(file: Path, names: Sequence[str], overrides: Overrides) -> tuple[Job, ...]:
     """Return the jobs of the named models, or all jobs of the file. Raises `Mistakes`."""
-    from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
+    from dsmc.base.diagnostics import Diagnostic, Mistakes
     from dsmc.base.source import NOWHERE
     from dsmc.frontend.compile import load
 
@@ -361,8 +361,9 @@ def chosen(file: Path, names: Sequence[str], overrides: Overrides) -> tuple[Job,
     known = [job.name for job in jobs if job.name]
     for name in names:
         if name not in known:
-            listed = f"its models are {', '.join(known)}" if known else ""
-            message, help = f"`{file}` has no model `{name}`", did_you_mean(name, known) or listed
+            from dsmc.cli.guesses import suggest_model
+
+            message, help = f"`{file}` has no model `{name}`", suggest_model(file, name, known)
             raise Mistakes((Diagnostic("D705", message, NOWHERE, "", help),))
     return tuple(job for job in jobs if not names or job.name in names)
 

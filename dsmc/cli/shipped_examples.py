@@ -14,6 +14,7 @@ from pathlib import Path
 from dsmc.base.diagnostics import Mistakes, Problems, did_you_mean
 from dsmc.base.files import write_file
 from dsmc.base.source import NOWHERE
+from dsmc.cli.topics import find_topic
 from dsmc.frontend.prelude.library import SHIPPED
 
 _NAMED_MODELS = 5
@@ -63,7 +64,7 @@ def copy_examples(names: Iterable[str], folder: Path) -> dict[Path, bool]:
         if name in known:
             copies |= {folder / f.relative_to(SHIPPED): f.read_bytes() for f in _list_files(name)}
         else:
-            help = did_you_mean(name, known) or "`dsmc examples` lists them"
+            help = _suggest_examples(name)
             problems.add("D730", NOWHERE, f"there is no example `{name}`", help=help)
     new = [path for path in copies if not os.path.lexists(path)]
     for path, data in copies.items():
@@ -76,6 +77,18 @@ def copy_examples(names: Iterable[str], folder: Path) -> dict[Path, bool]:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_file(path, copies[path])
     return {path: path in new for path in copies}
+
+
+def _suggest_examples(topic: str) -> str:
+    """Name the examples on a topic, or else the one with a similar name."""
+    names = list_names()
+    titles = {name: name for name in sorted(names, key=len)}
+    summaries = {name: summarise(name) for name in names}
+    groups = {name: heading for heading, group in read_groups().items() for name in group}
+    texts = {name: find_file("specs", name).read_text(encoding="utf-8") for name in names}
+    if found := find_topic(topic, titles, summaries, groups, texts):
+        return f"try {' or '.join(f'`{name}`' for name in found)}; `dsmc examples` lists all"
+    return did_you_mean(topic, names) or "`dsmc examples` lists them"
 
 
 def list_commands(files: Iterable[Path], folder: Path) -> list[str]:

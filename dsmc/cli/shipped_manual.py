@@ -7,11 +7,13 @@ import re
 import shutil
 import textwrap
 from collections.abc import Iterable
+from itertools import zip_longest
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes, Problems, did_you_mean
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.base.source import NOWHERE
+from dsmc.cli.topics import find_topic
 from dsmc.frontend.prelude.library import SHIPPED
 
 _DOCS = SHIPPED / "docs"
@@ -118,7 +120,7 @@ def _cut_section(name: str, markdown: str, anchor: str) -> str:
 
 
 def _suggest_page(name: str, pages: dict[str, str]) -> str:
-    """Point to the diagnostic or the sections of this name, or else to a page with a similar one."""
+    """Point to the diagnostic or the sections on a topic, or else to a page with a similar name."""
     if name.upper() in CODES:
         return f"try `dsmc explain {name.upper()}`"
     anchors = _make_anchor(name), _make_anchor(f"dsmc {name}")
@@ -128,9 +130,26 @@ def _suggest_page(name: str, pages: dict[str, str]) -> str:
         for heading in list_headings(markdown)
         if heading.anchor in anchors and "/" not in page
     ]
+    manual = {
+        page: text for page, text in pages.items() if "/" not in page and page != _CHANGELOG_PAGE
+    }
+    if not (commands or find_topic(name, {page: page for page in manual})):
+        commands = _search_sections(name, manual)
     if commands:
         return f"try {_quote_all(dict.fromkeys(commands), ' or ')}"
     return did_you_mean(name, pages) or "`dsmc manual` lists the pages"
+
+
+def _search_sections(topic: str, pages: dict[str, str]) -> list[str]:
+    """Return the commands that print the sections with a topic in their heading, or else in their text."""
+    titles: dict[str, str] = {}
+    texts: dict[str, str] = {}
+    for page, markdown in pages.items():
+        headings = list_headings(markdown)
+        for heading, end in zip_longest(headings, (one.start for one in headings[1:])):
+            command = f"dsmc manual {page}" + f" {heading.anchor}" * (heading.level > 1)
+            titles[command], texts[command] = heading.anchor, markdown[heading.start : end]
+    return find_topic(topic, titles, texts)
 
 
 def _quote_all(words: Iterable[str], separator: str) -> str:

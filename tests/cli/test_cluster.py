@@ -236,7 +236,7 @@ def test_missing_ray_is_a_coded_error(spec, monkeypatch):
     result = invoke("test", spec(COUNTER), "--cluster", "local")
     assert result.exit_code == 2
     assert "D732" in result.stderr
-    assert ".[ray]" in result.stderr
+    assert 'pip install "ray>=' in result.stderr
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1:{}", "127.0.0.1", "127.0.0.1:99999"])

@@ -79,4 +79,4 @@ def test_explore_rejects_bad_arguments(spec, monkeypatch):
     assert "D705" in run("explore", spec(FLAG), "-m", "missing").output
     monkeypatch.delitem(sys.modules, "dsmc.cli.viewer.server")
     monkeypatch.setitem(sys.modules, "uvicorn", None)
-    assert "pip install '.[explore]'" in run("explore", spec(FLAG)).output
+    assert '"uvicorn>=' in run("explore", spec(FLAG)).output

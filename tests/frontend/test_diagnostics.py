@@ -191,7 +191,7 @@ PLACES = [
     ("a block after then", VAR + "action a { if x == 0 then { x := 1 } }", "D102 2:22 then",
      "a block needs no `then`: `if c { … }`"),
     ("a block after a colon", VAR + "action a { if x == 0: x := 1 }", "D102 2:21 :",
-     "did you mean `{`?"),
+     "put the block in braces, without a colon: `{ … }`"),
     ("conditions on lines", VAR + "invariant a {\n  x < 4\n  x >= 0\n}\ninvariant b { x < 4 }",
      "D102 3:8 ", "did you mean `and`?"),
     ("a fold that does not say of what", VAR + "invariant i { count(y in S where y) > 1 }",

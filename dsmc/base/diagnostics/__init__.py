@@ -103,5 +103,11 @@ def did_you_mean(name: str, known: Iterable[str]) -> str:
     """A suggestion naming the nearest known name, or an empty string."""
     candidates = sorted(set(known) - {name})
     folded = [c for c in candidates if c.lower() == name.lower()]
-    near = folded or difflib.get_close_matches(name, candidates, n=1, cutoff=0.6)
+    swapped = [c for c in candidates if _swaps_two_letters(c, name)]
+    near = folded or swapped or difflib.get_close_matches(name, candidates, n=1, cutoff=0.6)
     return f"did you mean `{near[0]}`?" if near else ""
+
+
+def _swaps_two_letters(one: str, other: str) -> bool:
+    different = [(a, b) for a, b in zip(one, other, strict=False) if a != b]
+    return len(one) == len(other) and len(different) == 2 and different[0] == different[1][::-1]

@@ -46,15 +46,14 @@ def explore(
     is false. The page reloads when the spec is saved. Needs the `explore` extra.
     """
     from dsmc.base.diagnostics import Mistakes
+    from dsmc.base.extras import suggest_extra
     from dsmc.cli.viewer.workspace import Workspace
     from dsmc.frontend.project import Overrides
 
     try:
         from dsmc.cli.viewer.server import serve
     except ModuleNotFoundError as error:
-        message = (
-            f"the explorer needs {error.name}; run pip install '.[explore]' in a checkout of dsmc"
-        )
+        message = f"the explorer needs {error.name}; {suggest_extra('explore')}"
         raise click.UsageError(message) from None
     overrides = Overrides(define, faults)
 

@@ -25,10 +25,11 @@ def serve_lsp() -> None:
 
 def _require_pygls() -> None:
     from dsmc.base.diagnostics import Diagnostic, Mistakes
+    from dsmc.base.extras import suggest_extra
     from dsmc.base.source import NOWHERE
 
     try:
         import pygls.lsp.server  # noqa: F401 - absent from pygls 1
     except ImportError:
-        message, help = "`dsmc lsp` needs pygls 2 or later", "pip install 'pygls>=2'"
+        message, help = "`dsmc lsp` needs pygls 2 or later", suggest_extra("lsp")
         raise Mistakes((Diagnostic("D732", message, NOWHERE, help=help),)) from None

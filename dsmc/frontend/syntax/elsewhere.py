@@ -44,6 +44,7 @@ _KINDS = {
 }
 #: After this, `<>` stands before a formula, and not between two values.
 _BEFORE_A_FORMULA = re.compile(r"([{(]|\[\]|\b(and|or|not|implies|until|always))$")
+_AFTER_A_PERCENTAGE = re.compile(r" *(?:$|[\r\n#;,)}\]*]|of\b)")
 
 #: What begins with one of these has a name.
 _NAMED = (
@@ -188,6 +189,9 @@ def meant(sign: Token, before: str, after: str) -> tuple[Token | None, str]:
     """The token that a sign means between two texts, and what to say of it; nothing if nobody knows."""
     if sign == "&" and (arithmetic := suggest_arithmetic(before, after)):
         return Token.new_borrow_pos("BROKEN", "&", sign), arithmetic
+    if sign == "%" and before[-1:].isdigit() and _AFTER_A_PERCENTAGE.match(after):
+        help = "there are no percentages; for 10% of `x`, write `x * 10 div 100`"
+        return Token.new_borrow_pos("BROKEN", "%", sign), help
     is_formula = sign == "<>" and _BEFORE_A_FORMULA.search(before.rstrip())
     word = "eventually" if is_formula else _SIGNS.get(str(sign), "")
     if not word:

@@ -12,6 +12,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.elsewhere import DECLARE_TYPE, INSTEAD_OF_BAR, LEADS_TO
 from dsmc.frontend.syntax.literals import NUMBER
+from dsmc.ir.faults import FAULTS
 
 _SYNTAX_ERRORS = ("D101", "D102", "D105")
 #: Where a statement or declaration begins.
@@ -22,10 +23,24 @@ _VARIABLE = "write `var x: 0..9 = 0`, or `let x = e` in a block"
 _IMPORT = 'write `import "other.dsm"`; sets, sequences and numbers need no import'
 #: The argument of a method, from an anonymous function to the end of the line.
 _LAMBDA = r" *[({] *(?:\(?[\w, ]+\)? *(?:=>|->)|\|\w+\||lambda\b).*"
+_BRACES = "put the block in braces, without a colon: `{ … }`"
+#: The head of a block up to a colon, unless that belongs to a parameter, a quantifier or a `let`.
+_PYTHON_HEAD = (
+    r"(?:(?:strong|fair|atomic|punctual|shared) +)*"
+    r"(?:role|component|enum|record|model|scenario|faults|init|start|on|action|timeout|process|proc"
+    r"|if|elif|else|while|for|loop|match|either|or|receive|atomic|lock|try|catch|finally)\b"
+    r"(?:(?!\b(?:forall|exists|choose|the|let)\b)[^:{}()]|\((?:[^()]|\([^()]*\))*\))*(:)(?!=)"
+)
+_ANY_FAULT = "|".join(sorted({name.split()[0] for name in FAULTS}))
 
 #: The first pattern that matches at an error gives the hint, and its first group the place.
 _HABITS = (
     (r"^(?:\s*(?:\w+ +)?\w+ *\{|(?!\w+ *:)\w).*\b(leads to)\b", LEADS_TO),
+    (
+        rf"{_START}(?:{_ANY_FAULT})\b(?:(?!\bwhen\b)[^;:{{}}])*?"
+        r"\b([\d.]+ *(?:%(?! *[\d(A-Z])|percent\b)|0\.\d+)[^;}]*",
+        "faults have no probabilities, because every case is checked; give a budget: `at most 1`",
+    ),
     # TLA+ and PlusCal
     (r"^\s*(-{4,}\s*MODULE\b.*)", "write `spec NAME`"),
     (r"^\s*(={4,}|-{4,})\s*$", "remove this line"),
@@ -247,9 +262,14 @@ def explain_habits(errors: Iterable[Diagnostic], text: str) -> Iterator[Diagnost
     `text` is the source as it was parsed.
     """
     lines, explained = text.split("\n"), set[int]()
+    heads = _find_python_blocks(lines)
     for error in errors:
         if error.code not in _SYNTAX_ERRORS:
             yield error
+        elif colon := _find_python_colon(error.span, lines, heads):
+            if colon.line not in explained:
+                explained.add(colon.line)
+                yield Diagnostic("D102", "`:` does not begin a block", colon, help=_BRACES)
         elif error.span.line not in explained:
             habit = _find_habit(error, lines[error.span.line - 1].partition("#")[0])
             is_unknown_sign = error.code == "D101" and not re.fullmatch(
@@ -258,6 +278,31 @@ def explain_habits(errors: Iterable[Diagnostic], text: str) -> Iterator[Diagnost
             if habit or is_unknown_sign:  # the other errors of the line only follow from it
                 explained.add(error.span.line)
             yield habit or error
+
+
+def _find_python_blocks(lines: list[str]) -> dict[int, int]:
+    """Return, for each line of a block in Python's style, the offset of the outermost block's colon."""
+    heads, offset = {}, 0
+    colon = depth = 0
+    for number, line in enumerate(lines, 1):
+        code = line.partition("#")[0].rstrip()
+        indent = len(code) - len(code.lstrip())
+        if code and not (colon and indent > depth):
+            head = re.fullmatch(rf"\s*{_PYTHON_HEAD}", code)
+            colon, depth = offset + head.start(1) if head else 0, indent
+        if colon:
+            heads[number] = colon
+        offset += len(line) + 1
+    return heads
+
+
+def _find_python_colon(error: Span, lines: list[str], heads: dict[int, int]) -> Span | None:
+    """Return the colon of the indented block around an error, or of a block on one line."""
+    if colon := heads.get(error.line):
+        return Span(error.source, colon, colon + 1)
+    before = lines[error.line - 1][: error.source.position(error.start)[1]]
+    is_head = error.text == ":" and re.search(rf"{_START}(?!for +\w+ *:){_PYTHON_HEAD}$", before)
+    return error if is_head else None
 
 
 def _find_habit(error: Diagnostic, line: str) -> Diagnostic | None:

@@ -22,6 +22,7 @@ from dsmc.frontend.typecheck import (
     procedures,
     types,
 )
+from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
 from dsmc.frontend.typecheck.scope import NO_FIELDS, Env, Fields, Scope
@@ -119,8 +120,7 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
         return enabled.check_enabled(scope, e, env)
     if name == "network":
         return in_flight.select(scope, e.arguments, env, e.span)
-    known = scope.known(env) | {w for form, w in WRITTEN if form is Form.FUNCTION}
-    known |= {*scope.functions_named, "enabled", "some", "signed", "suspects"}
+    known = list_callables(scope, env, hint)
     help = _as_function(scope, name, e, env) or a_function(name)
     scope.unknown(name, ident.span, "function", known, help=help)
     return POISON

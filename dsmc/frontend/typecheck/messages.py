@@ -57,7 +57,8 @@ def sending(
                 return ()
             return (s.Send(message, env.me, frame.sender),)
         case ast.Send(_, to):
-            node = as_only_node(expressions.infer(scope, to, env))
+            hint = scope.node_type() if isinstance(to, ast.Name) else None
+            node = as_only_node(expressions.infer(scope, to, env, hint))
             _expect(scope, node, (t.Role, t.NodeId), to.span, "a node", _one_of(node.type))
             return (s.Send(message, env.me, node),)
         case ast.Broadcast(_, to):

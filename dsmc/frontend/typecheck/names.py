@@ -6,6 +6,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import can_see, is_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, variables
+from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
@@ -27,7 +28,7 @@ def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) 
     roles = [role for role, members in scope.role_members.items() if ident.text in members]
     if env.mode is Mode.PROPERTY and roles:
         return no_single(scope, roles[0], ident)
-    known = [*scope.known(env), "true", "false", "none"]
+    known = list_values(scope, env, hint)
     own = f"write `self.{ident.text}`" if env.me and ident.text in ("index", "up") else ""
     scope.unknown(ident.text, ident.span, "name", known, help=own or a_value(ident.text))
     return POISON

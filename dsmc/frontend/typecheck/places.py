@@ -6,6 +6,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, partial_maps, variables
+from dsmc.frontend.typecheck.candidates import list_assignable
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.elsewhere import a_value
 from dsmc.frontend.typecheck.scope import Env, Scope
@@ -56,11 +57,8 @@ def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
             variable = variables.shared(scope, ident.text)
             return x.Global(variable.name, variable.type).at(ident.span)
         case None if ident.text not in scope.members:
-            known = {n for n, d in scope.declared.items() if isinstance(d.node, ast.Variable)}
-            own = scope.role_members.get(env.role.name, {}) if env.role else {}
-            scope.unknown(
-                ident.text, ident.span, "variable", known | set(own), help=a_value(ident.text)
-            )
+            known = list_assignable(scope, env)
+            scope.unknown(ident.text, ident.span, "variable", known, help=a_value(ident.text))
         case ast.Role():
             help = (
                 "a node assigns only its own variables, by their bare names; send others a message"

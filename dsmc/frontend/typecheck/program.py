@@ -31,7 +31,7 @@ from dsmc.frontend.typecheck import (
     variables,
 )
 from dsmc.frontend.typecheck.declare import declare
-from dsmc.frontend.typecheck.expansion import annotate, expand, list_instances
+from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.roles import role_env
@@ -102,6 +102,8 @@ def scope_of(
         problems.extend(parsed.problems)
     forgiven = frozenset(name for parsed in files for name in parsed.broken_names)
     scope = Scope(problems, forgiven)
+    for parsed in files:
+        scope.internals |= parsed.internals if isinstance(parsed, Expanded) else {}
     written = [(item, parsed) for parsed in files for item in parsed.file.items]
     items = [(item, parsed) for item, parsed in written if declare(scope, item)]
     _instantiate(scope, instance)

@@ -101,6 +101,8 @@ class Scope:
         self.problems = problems
         self.forgiven = forgiven  # names of which a mistake was reported: never "unknown"
         self.declared: dict[str, Declared] = {}
+        #: The names that only a component's own code should use, with the place of that code.
+        self.internals: dict[str, Span] = {}
         self.members: dict[str, list[tuple[str, int]]] = {}  # enum member -> enums that have it
         self.role_members: dict[str, dict[str, Declared]] = {}
         self.constants: dict[str, x.Lit] = {}
@@ -217,14 +219,14 @@ class Scope:
         finally:
             self.generics = outer
 
-    def known(self, env: Env | None = None) -> set[str]:
-        """Every name that means something here."""
-        names = set(self.declared) | set(self.members)
-        if env is not None:
-            names |= set(env.names)
-            if env.role is not None:
-                names |= set(self.role_members.get(env.role.name, {}))
-        return names
+    def _may_suggest(self, name: str, at: Span) -> bool:
+        """Generated names are never suggested, and a component's internals only in its own code."""
+        home = self.internals.get(name, at)
+        return (
+            written(name) == name
+            and home.source is at.source
+            and home.start <= at.start <= home.end
+        )
 
     def suggest_variables(self, member: str) -> str:
         """Return the end of a hint: the visible shared variables of the instance that has a member."""
@@ -249,7 +251,7 @@ class Scope:
         """
         if name in self.forgiven:
             return
-        candidates = list(known)
+        candidates = [one for one in known if self._may_suggest(one, span)]
         if written(name) != name:  # expansion hid another declaration from it
             name = written(name)
             help = f"the user's `{name}` is not visible here; pass it as a constant or a parameter"

@@ -44,6 +44,8 @@ class Expanded(Parsed):
     uses: tuple[tuple[Span, ast.Ident], ...] = ()
     #: The places of the instances of standard components that cannot call the user's code.
     closed: frozenset[Span] = frozenset()
+    #: See `Project.internals`.
+    internals: dict[str, Span] = {}  # noqa: RUF012 - never changed
 
     def doc(self, node: Node) -> str:
         """Return the doc comment of a declaration in any of the files."""
@@ -101,6 +103,7 @@ def expand(
         files=files,
         uses=common.uses,
         closed=common.closed,
+        internals=common.project.internals,
     )
     return (expanded,), instance, problems.sorted()
 

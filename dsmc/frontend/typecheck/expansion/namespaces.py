@@ -8,7 +8,8 @@ from typing import Any
 
 from dsmc.base.diagnostics import Note, Problems, did_you_mean
 from dsmc.base.frozen import Node
-from dsmc.base.source import Source
+from dsmc.base.source import Source, Span
+from dsmc.frontend.prelude.interfaces import is_public
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
@@ -183,6 +184,8 @@ class Project:
         self.items: dict[Namespace, list[ast.Declaration]] = {}
         #: The expanded names of what instances add to their nodes.
         self.node_members: set[str] = set()
+        #: The expanded names that only a component's own code should use, with the place of that code.
+        self.internals: dict[str, Span] = {}
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
 
     def _declare_files(self, space: Namespace, files: list[Parsed]) -> None:
@@ -250,6 +253,9 @@ class Project:
             inner.add(parameter.text, parameter)
         members = list(flatten_sides(component.members))
         self._declare(inner, members)
+        for text, entries in inner.entries.items():
+            if is_prelude(use.span.source) or not is_public(component, text):
+                self.internals |= {entry.name: component.span for entry in entries}
         self._join(space, use, inner)
         self.node_members |= {inner.member_prefix + n for n in inner.list_names(kinds(PER_NODE))}
         for member in members:

@@ -13,6 +13,7 @@ from typing import Any
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.interfaces import is_public
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import (
@@ -269,7 +270,10 @@ class Renamer:
             if last in inner.entries:
                 return inner.entries[last][0].name  # the type checker says what is wrong with it
             known = inner.list_names(_HANDLED) if accepts is _MESSAGES else inner.entries
-            help = did_you_mean(last, known).replace("`", f"`{qualifier}.", 1)
+            public = (
+                one for one in known if not inner.component or is_public(inner.component, one)
+            )
+            help = did_you_mean(last, public).replace("`", f"`{qualifier}.", 1)
             self._project.problems.add("D212", span, f"`{qualifier}` has no `{last}`", help=help)
         return name
 
