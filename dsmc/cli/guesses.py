@@ -39,7 +39,7 @@ def suggest_command(args: Sequence[str], commands: Collection[str]) -> str:
             return command
     if re.fullmatch(r"d\d{3}", word):
         return f"explain {word.upper()}"
-    if command := _COMMANDS_BY_SUFFIX.get(Path(word).suffix):
+    if command := _COMMANDS_BY_SUFFIX.get(Path(word).suffix, ""):
         command = next((name for name in args[1:2] if name in commands), command)
         return f"{command} {shlex.quote(args[0])}"
     return ""

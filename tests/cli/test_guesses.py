@@ -121,3 +121,10 @@ def test_a_habit_gets_one_hint(spec, text, hint):
     output = fail("check", spec(text + "\n"))
     assert hint in output
     assert output.endswith("1 error.\n"), output
+
+
+@pytest.mark.parametrize(
+    "head", ["forall b in bool where b\n  or b:", "let b = if true then 1\n  else 2:"]
+)
+def test_a_valid_colon_is_not_blamed_for_a_later_error(spec, head):
+    assert "write `and`" in fail("check", spec(f"invariant i {{ {head}\n    true && true }}"))

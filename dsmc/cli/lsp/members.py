@@ -10,8 +10,8 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.symbols import Symbol, contains
-from dsmc.frontend.prelude.interfaces import is_public
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.interfaces import is_public
 
 _READABLE = ast.Variable | ast.Clock | ast.Function | ast.Use
 _BUILT_IN = {

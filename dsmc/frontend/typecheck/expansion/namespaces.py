@@ -9,10 +9,10 @@ from typing import Any
 from dsmc.base.diagnostics import Note, Problems, did_you_mean
 from dsmc.base.frozen import Node
 from dsmc.base.source import Source, Span
-from dsmc.frontend.prelude.interfaces import is_public
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.expansion.interfaces import is_public
 from dsmc.frontend.typecheck.expansion.precedence import drop_overridden, list_overridden
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.names import numbered

@@ -13,9 +13,9 @@ from typing import Any
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.interfaces import is_public
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.interfaces import is_public
 from dsmc.frontend.typecheck.expansion.namespaces import (
     NAMESPACES,
     PER_NODE,
