@@ -28,7 +28,8 @@ _BRACES = "put the block in braces, without a colon: `{ … }`"
 _PYTHON_HEAD = (
     r"(?:(?:strong|fair|atomic|punctual|shared) +)*"
     r"(?:role|component|enum|record|model|scenario|faults|init|start|on|action|timeout|process|proc"
-    r"|if|elif|else(?= *:| +if)|while|for|loop|match|either|or(?= *:)|receive|atomic|lock|try|catch|finally)\b"
+    r"|if|elif|else(?= *:| +if)|while|for|loop|match|either|or(?= *:)"
+    r"|receive|atomic|lock|try|catch|finally)\b"
     r"(?:(?!\b(?:forall|exists|choose|the|let|then)\b)[^:{}()]|\((?:[^()]|\([^()]*\))*\))*(:)(?!=)"
 )
 _ANY_FAULT = "|".join(sorted({name.split()[0] for name in FAULTS}))

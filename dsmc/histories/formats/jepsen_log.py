@@ -72,13 +72,9 @@ def _parse_row(source: Source, at: int, line: re.Match[str]) -> edn.Map:
     if time := _TIME.search(prefix):
         row["time"] = time[0]
     if process != jepsen.NEMESIS and (values := _parse_values(source, at, line["value"])):
-        may_have_error = line["type"] in (
-            "fail",
-            "info",
-        )  # which follows a space, and may be a number
-        split = _SPLIT_NUMBER.match(
-            line["value"].split(" ")[0] if may_have_error else line["value"]
-        )
+        # After a failure, a space may separate the value from an error code.
+        text = line["value"].split(" ")[0] if line["type"] in ("fail", "info") else line["value"]
+        split = _SPLIT_NUMBER.match(text)
         row["value"] = _join_number(source, at, split[0]) if split else values[0]
     return row
 
