@@ -81,7 +81,7 @@ def main(output: Path) -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         shutil.copytree(ROOT / "specs/guide", folder / "specs/guide")
-        *_, code, test = find_blocks("logs", "python")
+        code, test = find_blocks("drive", "python")
         (folder / "commit.py").write_text(code, encoding="utf-8")
         (folder / "test_commit.py").write_text(test, encoding="utf-8")
         for participants in (2, 5):

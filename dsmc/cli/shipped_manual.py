@@ -28,6 +28,15 @@ _LINK = re.compile(
     re.MULTILINE,
 )
 _MARKER = re.compile(r"^<!-- .* -->\n\n?", re.MULTILINE)
+#: The page and anchor that a section had in an earlier release, and those that it has now.
+_MOVED_SECTIONS = {
+    ("drive", "a-complete-exchange"): ("design/drive", "a-complete-exchange"),
+    ("drive", "testing-code-in-any-language"): ("drive", "testing-code"),
+    ("logs", "generated-tests"): ("drive", "python-objects"),
+    ("logs", "other-languages"): ("drive", "testing-code"),
+    ("logs", "testing-real-code-against-a-spec"): ("logs", "checking-logs"),
+    ("logs", "the-driver"): ("drive", "python-objects"),
+}
 
 
 class Heading(NamedTuple):
@@ -95,7 +104,9 @@ def render_page(name: str, section: str = "") -> str:
         raise _report_unknown(f"the manual has no page `{name}`", _suggest_page(name, pages))
     markdown = pages[name]
     if section or anchor:
-        markdown = _cut_section(name, markdown, _make_anchor(section or anchor))
+        place = name, _make_anchor(section or anchor)
+        name, anchor = _MOVED_SECTIONS.get(place, place)
+        markdown = _cut_section(name, pages[name], anchor)
     text = _LINK.sub(lambda link: _render_link(name, link), _MARKER.sub("", markdown))
     return text.rstrip() + "\n"
 

@@ -105,9 +105,9 @@ def test_the_example_in_the_manual_catches_its_planted_bug(tmp_path, monkeypatch
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    for line in find_blocks("logs", "sh")[-1].splitlines():
-        assert CliRunner().invoke(main, shlex.split(line)[1:]).exit_code == 0
-    implementation, test = find_blocks("logs", "python")[-2:]
+    line = find_blocks("drive", "sh")[0].splitlines()[0]
+    assert CliRunner().invoke(main, shlex.split(line)[1:]).exit_code == 0
+    implementation, test = find_blocks("drive", "python")
     Path("test_commit.py").write_text(test)
     assert run_pytest(implementation).returncode == 0
     failed = run_pytest(implementation.replace('self.disk["commit"] = commit', ""))

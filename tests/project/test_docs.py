@@ -26,7 +26,7 @@ def test_every_fault_is_described() -> None:
 
 
 def test_every_public_name_is_described() -> None:
-    text = read_page("integration") + read_page("logs")
+    text = read_page("integration") + read_page("logs") + read_page("drive")
     assert [name for name in dsmc.__all__ if not re.search(rf"\b{name}\b", text)] == []
 
 

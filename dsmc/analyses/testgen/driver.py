@@ -1,4 +1,4 @@
-"""`check_code`: tests Python objects against the runs of a spec. docs/logs.md describes its use."""
+"""`check_code`: tests Python objects against the runs of a spec. docs/drive.md describes its use."""
 
 from __future__ import annotations
 
