@@ -16,6 +16,8 @@ from dsmc.checker.run import runner
 from dsmc.checker.run.searching import Searcher
 from dsmc.cli import main
 from dsmc.cli.process import progress
+from dsmc.cli.process.progress_line import join_fields, list_figures
+from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, Stop
 from dsmc.reports.commands.check import report_text
 from tests.cli.test_supervisor import TWO
@@ -73,6 +75,19 @@ def test_nothing_holds_early_if_a_range_error_may_follow(spec, monkeypatch):
     events, report = list_events(path, monkeypatch, reductions=dsmc.Reductions(after=0))
     assert report.result("deep").word == "unknown"
     assert "deep holds" not in events
+
+
+def test_a_narrow_line_drops_whole_fields():
+    fields = list_figures(Progress(1_234_567, 0, 12, 45_678, 100.0), 125, 1 << 30)
+    fields |= {"phase": "searching", "model": "模型"}
+    assert join_fields(fields, 79) == (
+        "1,234,567 states, depth 12, frontier 45,678, 2 min 5 s, 1,024 MiB, searching"
+    )
+    for width in range(16, 110):
+        line = join_fields(fields, width)
+        assert len(line.replace("模型", "wide")) <= width
+        assert line.startswith("1,234,567 states")
+        assert set(line.split(", ")) <= set(fields.values())
 
 
 @pytest.mark.parametrize("options", [[], ["--json"]])

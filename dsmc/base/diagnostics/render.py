@@ -47,8 +47,8 @@ def _excerpt(span: Span, label: str) -> list[str]:
     if not text:
         return here + ([f"       {label}"] if label else [])
     text, at, width = _window(text, column - 1, _on_this_line(span))
-    before = _columns(text[:at])
-    carets = " " * (len(gutter) + before) + "^" * max(1, _columns(text[at : at + width]))
+    before = count_columns(text[:at])
+    carets = " " * (len(gutter) + before) + "^" * max(1, count_columns(text[at : at + width]))
     return [*here, gutter + text.expandtabs(4), f"{carets} {label}".rstrip()]
 
 
@@ -67,7 +67,7 @@ def _on_this_line(span: Span) -> int:
     return len(span.text.split("\n", 1)[0].rstrip()) or 1
 
 
-def _columns(text: str) -> int:
+def count_columns(text: str) -> int:
     """How many columns of a terminal a text takes."""
     wide = sum(1 for c in text if unicodedata.east_asian_width(c) in "WF")
     return len(text.expandtabs(4)) + wide

@@ -293,7 +293,11 @@ def _try_to_explain(
     runner = check.runner
     if runner.stopped:
         return found, f"{name} stopped: {runner.stopped}"
-    with catch_stop(runner.notice) as caught, phase(name), overtime(SHORT_OVERTIME):
+    with (
+        catch_stop(runner.notice) as caught,
+        phase("simplifying a trace"),
+        overtime(SHORT_OVERTIME),
+    ):
         return improve(found, *arguments), ""
     return found, f"{name} stopped: {caught.reason}"
 
@@ -408,7 +412,7 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
         watcher.announce_proofs(searched)
         watcher.announce_runs()
     searched = side.finish(searched)
-    with phase("laws and scenarios"):
+    with phase("checking laws and scenarios"):
         found = Apart(target.machine, options.limits.states, runner.seconds_left).check(searched)
     runner.notice(*found.outcome.list_stops())
     cut_short = ""

@@ -22,6 +22,7 @@ from dsmc.base.limits import make_interrupter
 from dsmc.base.phases import get_phases
 from dsmc.base.resources import resident_bytes
 from dsmc.cli.process.facts import forget_verdicts, keep
+from dsmc.cli.process.progress_line import join_fields, list_figures
 
 if TYPE_CHECKING:
     from dsmc.checker.cache.store import Cache
@@ -41,7 +42,7 @@ _QUIET_ON_TERMINAL, _QUIET = 1.0, 5.0
 #: Without a terminal: seconds before the first progress line. The gaps then double up to the second.
 _FIRST_LINE, _LONGEST_GAP = 10.0, 60.0
 #: For a terminal that does not know its width.
-_WIDTH = 120
+_WIDTH = 80
 _CLEAR = "\r\x1b[K"
 _SHOWN = "dsmc.shown_traces"
 
@@ -109,28 +110,22 @@ class Display:
             click.echo(f"{self._name}: {line}", err=True)
 
     def _draw(self, elapsed: float) -> None:
-        text = f"{self._name}: {self._describe(elapsed)}"
+        fields = self._list_fields(elapsed)
         if self._is_terminal:
             width = os.get_terminal_size(sys.stderr.fileno()).columns or _WIDTH
-            click.echo(_CLEAR + text[: width - 1], err=True, nl=False)
+            text = join_fields(fields | {"model": self._name}, width - 1)
+            click.echo(_CLEAR + text, err=True, nl=False)
             self._is_drawn = True
         else:
-            click.echo(text, err=True)
+            click.echo(f"{self._name}: {join_fields(fields, math.inf)}", err=True)
             self._next_line = elapsed + min(elapsed, _LONGEST_GAP)
 
-    def _describe(self, elapsed: float) -> str:
-        phases, last = list(self._phases), self._last
-        minutes, seconds = divmod(math.floor(elapsed), 60)
-        clock = f"{minutes} min {seconds} s" if minutes else f"{seconds} s"
-        text = f"{phases[-1] if phases else 'running'}, {clock}, {resident_bytes() >> 20:,} MiB"
-        if last is None:
-            return text
-        now = last[1]
-        if last[0] == phases and now.states:
-            rate = now.states / now.seconds if now.seconds else 0
-            text += f", {now.states:,} states ({rate:,.0f}/s), depth {now.depth}"
-            text += f", frontier {now.frontier:,}"
-        return f"{text}; {now.note}" if now.note else text
+    def _list_fields(self, elapsed: float) -> dict[str, str]:
+        phases = list(self._phases)
+        reported_in, now = self._last or (None, None)
+        figures = list_figures(now if reported_in == phases else None, elapsed, resident_bytes())
+        note = now.note if now else ""
+        return figures | {"phase": phases[-1] if phases else "running", "note": note}
 
     def _erase(self) -> None:
         if self._is_drawn:

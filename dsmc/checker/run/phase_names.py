@@ -1,0 +1,41 @@
+"""What the progress line calls each request of the search plan."""
+
+from __future__ import annotations
+
+from dsmc.checker.plan.requests import (
+    Approximation,
+    Attempt,
+    Auditing,
+    Hunt,
+    Incident,
+    Preparation,
+    Proving,
+    Reason,
+)
+
+_PROVING, _HUNTING, _LIVENESS = "trying a proof", "hunting for bugs", "checking liveness"
+_SEARCHES = {
+    Reason.SATURATION: _PROVING,
+    Reason.COARSE: _PROVING,
+    Reason.FEW_ZONES: _HUNTING,
+    Reason.LIVENESS: _LIVENESS,
+    Reason.QUIESCENCE: _LIVENESS,
+    Reason.SHORTEST_TRACE: "shortening a trace",
+    Reason.RANGE_ERROR: "confirming a range error",
+}
+
+
+def name_phase(
+    request: Attempt | Preparation | Hunt | Approximation | Proving | Auditing | Incident,
+) -> str:
+    """Return the purpose of a request. Its method is named only by `--explain-reductions`."""
+    match request:
+        case Preparation():
+            return "analysing the spec"
+        case Hunt():
+            return _HUNTING
+        case Proving():
+            return _PROVING
+        case Auditing() | Incident():
+            return "double-checking the result"
+    return _SEARCHES.get(request.reason, "searching")
