@@ -7,9 +7,11 @@ import pytest
 from dsmc import Options, Verdict, check, load
 from dsmc.backends.handles.interface import Question
 from dsmc.base.frozen import replace
+from dsmc.checker import ledger
 from dsmc.checker.api import compile_job
 from dsmc.checker.ledger import record_search
 from dsmc.checker.plan.schedule import Funding, Kind, Start
+from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.outcome import Precision
 from dsmc.reduce.delays.step import add_delays
 from dsmc.reduce.plan import Reductions
@@ -242,6 +244,26 @@ def test_a_failed_audit_gives_a_warning_and_no_proof(monkeypatch):
     report, _ = check_with(Kind.COARSE, WIDE, monkeypatch)
     assert "D825" in [warning.code for warning in report.warnings]
     assert not any(entry.decided for entry in report.attempts if entry.reason == "coarse")
+
+
+@pytest.mark.parametrize("is_noticed_in_time", [True, False])
+def test_a_run_that_the_coarse_search_has_missed_voids_its_proofs(is_noticed_in_time, monkeypatch):
+    record = ledger._record_end
+
+    def miss_hits(found, reductions):
+        is_coarse = found.precision is Precision.COARSE
+        return record(replace(found, hit=found.hit - {1, 2}) if is_coarse else found, reductions)
+
+    monkeypatch.setattr(ledger, "_record_end", miss_hits)
+    if not is_noticed_in_time:
+        monkeypatch.setattr(Scheduler, "_discard_refuted_proof", lambda *_: None)
+    text = f"""{WIDE.replace("9", "60")}invariant early {{ n < 20 }}
+    invariant late {{ n < 60 }}
+    reachable halfway {{ n == 30 }}\n"""
+    report, results = check_with(Kind.COARSE, text, monkeypatch)
+    assert [warning.code for warning in report.warnings] == ["D825"]
+    expected = ["holds", "violated"] if is_noticed_in_time else ["unknown", "unknown"]
+    assert [results[name].word for name in ("early", "near", "late")] == ["violated", *expected]
 
 
 ALARM = """history c: replicas<0..1, 0..1>

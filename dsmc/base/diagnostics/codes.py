@@ -1179,7 +1179,8 @@ CODES: dict[str, Page] = {
     "D825": Page(
         "a proof failed its audit",
         "Before dsmc reports a proof by induction, it takes random runs in the reference engine. One of them "
-        "contradicted the proof, or the SMT encoding behind it. This is a bug in dsmc, not in the spec. "
+        "contradicted the proof, or the SMT encoding behind it. Or a run contradicted a proof by the "
+        "symbolic engine's coarse search. This is a bug in dsmc, not in the spec. "
         "The proof is discarded, and `dsmc check` goes on with its search. Any counterexample shown is real.",
     ),
     "D826": Page(

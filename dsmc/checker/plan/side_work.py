@@ -138,6 +138,7 @@ class Scheduler:
         hit = now.decided if attempt.traces else frozenset()  # otherwise its hits give no runs
         waiting = attempt.properties.union(query.temporal if attempt.liveness else ())
         waiting -= hit | query.probes
+        self._discard_refuted_proof(now.decided)
         if not waiting:
             return False
         is_urgent = not query.stop_at_any.isdisjoint(waiting)
@@ -158,6 +159,11 @@ class Scheduler:
     @property
     def _gained(self) -> Ledger:
         return self.ledger + self._proof.ledger
+
+    def _discard_refuted_proof(self, hit: frozenset[int]) -> None:
+        """A coarse search that has missed a hit is faulty, so the exact one must decide the rest."""
+        if self._proof.ledger.proved & (hit | self.ledger.with_run):
+            self._proof = skip_search()
 
     def _list_unsure_probes(self) -> frozenset[int]:
         """Return the tests of vacuity that a coarse proof has left to the exact search."""
@@ -209,6 +215,7 @@ class Scheduler:
         self.given[task] += turn.work
         self.ledger += gain.ledger
         self._proof = gain.proof or self._proof
+        self._discard_refuted_proof(pause.hit)
         if task.kind not in (Kind.REPLAY, Kind.FEW_ZONES):
             self._hunted |= gain.ledger.with_run
         self._transferred = Ledger({**self._transferred.entries, **gain.transferred.entries})

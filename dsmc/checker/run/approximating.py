@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan.requests import Approximation, Attempt
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import Context
@@ -22,6 +23,8 @@ class Approximator:
         #: What the exact search explores, and for which properties.
         self._exact: object = None
         self._searches: dict[Precision, tuple[Attempt, ResumedSearch]] = {}
+        #: What each coarse search has proved.
+        self.proofs: list[Ledger] = []
 
     def run(self, request: Approximation) -> Outcome:
         """Take a turn. Its outcome is abandoned if the search can be resumed."""
@@ -54,6 +57,27 @@ class Approximator:
             self._searches.pop(precision)[1].close()
         if found.statistics.cause is Cause.FAILED_AUDIT:
             runner.warnings[warn_of_proof(found.statistics.stopped)] = None
+        if found.ledger.proved and not found.doubts:
+            self.proofs.append(found.ledger)
+        return found
+
+    def retract_refuted(self, found: Outcome) -> Outcome:
+        """Warn if a run contradicts a coarse search, and withdraw the proofs that may rest on that.
+
+        The scheduler has discarded them already if it saw the run while the exact search could go on.
+        """
+        for coarse in self.proofs:
+            if not (refuted := coarse.proved & found.ledger.with_run):
+                continue
+            name = self._context.query.names[min(refuted)]
+            detail = f"the coarse search has missed a run that decides `{name}`"
+            self._context.runner.warnings[warn_of_proof(detail)] = None
+            if any(found.ledger.entries.get(n) is proof for n, proof in coarse.proofs.items()):
+                stop = Stop(Cause.FAILED_AUDIT, detail=detail)
+                # With a `Stop` as their reason, the proofs that were announced would be restored.
+                ledger = found.ledger.retract() + record_stop(found.ledger.proved, str(stop))
+                statistics = replace(found.statistics, complete=False, stopped=stop)
+                found = replace(found, ledger=ledger, statistics=statistics)
         return found
 
     def close(self) -> None:
