@@ -86,6 +86,25 @@ def test_a_hunt_finds_what_the_engine_gives_up_on(run, text, value):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "values"),
+    [
+        ("action put(v in Wide) when n < 2 { n += 1; a := b; b := v }", (-1, -1)),
+        ("action put when n < 2 { n += 1; pick v in Wide; a := b; b := v }", (-1, -1)),
+        ("init { pick v in Wide; a := v; pick w in Wide; b := w }", (-1, -1)),
+        ("action put(v in Wide, w in Wide) when w < -5 { a := v; b := w }", (-1, -6)),
+    ],
+    ids=["argument", "pick", "initial value", "narrowed"],
+)
+def test_a_hunted_run_has_small_values(run, text, values):
+    head = "type Wide = -TOP..TOP\nvar a: Wide = 0\nvar b: Wide = 0\n"
+    prop = "\ninvariant p { a >= 0 or b > a or TOP mod (1 - b) == 1 - b }"
+    result = run(head + text + prop).result("p")
+    assert result.note == boundaries.FOUND
+    assert tuple(result.trace.states[-1][name] for name in "ab") == values
+
+
+@pytest.mark.slow
 def test_a_hunt_finds_witnesses_and_range_errors_and_proves_nothing(run):
     text = """action add when y > 0 and n < 2 { x += y; n += 1 }
         reachable full { x == TOP }

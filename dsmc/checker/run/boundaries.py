@@ -6,21 +6,27 @@ only because the values that move it were cut.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 
 from dsmc.backends.choices import TooManyChoices
-from dsmc.backends.python.machine import Event, PythonMachine
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
 from dsmc.checker.plan.requests import Attempt, Budget, Cut, Hunt, Query, Reason
 from dsmc.checker.plan.supervisors import Deadline
-from dsmc.checker.run.cutting import PICKED, choose_boundaries, cut_choices, measure_step
+from dsmc.checker.run.cutting import (
+    Boundaries,
+    choose_boundaries,
+    cut_choices,
+    list_picked,
+    measure_step,
+)
+from dsmc.checker.run.shrinking import shrink_choices
 from dsmc.engine.outcome import Run, SearchConfig
-from dsmc.ir.system import AT_REST
-from dsmc.ir.types import Type, Value
+from dsmc.ir.system import AT_REST, System
 from dsmc.ir.width import has_wide_integer
 from dsmc.traces.runs.steps import ReplayError, steps_of
 from dsmc.traces.runs.validate import validate
@@ -30,6 +36,8 @@ FOUND = "found by trying boundary values; may not be the shortest"
 _STATES, _CHOICES = 1_000_000, 100_000_000
 #: The work that is counted for a step of a random run covers so many choices.
 _CHOICES_PER_STEP = 64
+#: The values that may replace those of a run, if no step then has more than so many choices.
+_SMALL, _SHORT_STEP = (-1, 0, 1, 2), 1_000
 
 
 def hunt_boundaries(
@@ -53,14 +61,22 @@ def hunt_boundaries(
     hits = found.ledger.select(hunt.properties | {query.error}).runs
     ledger = hopeless if found.statistics.complete else hopeless.select(hits)
     with overtime():  # the runs would be lost
-        marked = PythonMachine(cut_choices(system, kept, marks_picks=True))
+        marked = _build_marked(system, kept)
         for number, run in hits.items():
-            _offer_choices(original, marked, number, run)
-        for number, run in hits.items():
-            with suppress(ReplayError):
-                validate(original, number, run)
-                ledger += record_runs({number: run}, FOUND)
+            for candidate in dict.fromkeys((shrink_choices(marked, number, run), run)):
+                _offer_choices(original, marked, number, candidate)
+                with suppress(ReplayError):
+                    validate(original, number, candidate)
+                    ledger += record_runs({number: candidate}, FOUND)
+                    break
     return Outcome(ledger, found.statistics)
+
+
+def _build_marked(system: System, kept: Boundaries) -> PythonMachine:
+    """Return a machine that marks its picks. If its steps stay short, they also try small values."""
+    wider = kept._replace(constants=(*kept.constants, *_SMALL))
+    values = wider if measure_step(system, wider) <= _SHORT_STEP else kept
+    return PythonMachine(cut_choices(system, values, marks_picks=True))
 
 
 def _plan_attempt(hunt: Hunt, step: int) -> Attempt:
@@ -79,12 +95,8 @@ def _offer_choices(original: PythonMachine, marked: PythonMachine, number: int, 
     """Let the original make the choices of a run. It cannot find those that need an unsupported operation."""
     steps = steps_of(marked, marked.system.properties[number], run)
     start = marked.starts[run.states[0]] if run.states else ()
-    original.offer(_list_picked(start))
+    original.offer(list_picked(start))
     for step in steps:
         wide = {param.name for param in step.action.params if has_wide_integer(param.type)}
         arguments = (label for label in step.labels if label[0] in wide)
-        original.offer((*arguments, *_list_picked(step.events)))
-
-
-def _list_picked(events: Sequence[Event]) -> list[tuple[str, Value, Type]]:
-    return [(one.text, one.values[0], one.types[0]) for one in events if one.kind == PICKED]
+        original.offer((*arguments, *list_picked(step.events)))

@@ -7,10 +7,11 @@ of the original. But it may come to rest where the original can still move, and 
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.narrow import narrow, staged
+from dsmc.backends.python.machine import Event
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -115,6 +116,11 @@ def cut_choices(system: System, kept: Boundaries, *, marks_picks: bool = False) 
         return x.Cond(has_values, values, x.Lit((), of), of)
 
     return restrict_system(_replace_domains(system, cut, marks_picks=marks_picks))
+
+
+def list_picked(events: Sequence[Event]) -> list[tuple[str, t.Value, t.Type]]:
+    """Return the name, value and type of each pick that a cut system has marked."""
+    return [(one.text, one.values[0], one.types[0]) for one in events if one.kind == PICKED]
 
 
 def _replace_domains(

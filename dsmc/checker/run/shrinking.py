@@ -1,0 +1,133 @@
+"""Replaces the large boundary values of a hunted run by smaller ones that decide the same property.
+
+Minimisation cannot: it changes only the arguments of actions, and only to values that it samples.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import NamedTuple, TypeAlias
+
+from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
+from dsmc.base.limits import LimitReached, no_overtime, poll
+from dsmc.checker.run.cutting import list_picked
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir.system import Action
+from dsmc.ir.types import Value
+from dsmc.ir.width import has_wide_integer
+from dsmc.traces.minimal.acts import Label
+from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.runs.steps import ReplayError, steps_of
+from dsmc.traces.runs.validate import validate
+
+_Numbers: TypeAlias = tuple[int, ...]
+#: How many steps are compared before the smallest run so far is kept.
+_COMPARISONS = 50_000
+
+
+class _Move(NamedTuple):
+    """A step, or without an action the initialisation, and the numbers in its wide choices."""
+
+    action: Action | None
+    narrow: tuple[Value, ...]
+    numbers: _Numbers
+    target: State
+
+
+def shrink_choices(machine: PythonMachine, number: int, run: Run) -> Run:
+    """Return a run with the same actions and smaller values, in a cut system that marks its picks."""
+    if not run.states:
+        return run
+    shrinker = _Shrinker(machine, number, run)
+    with suppress(Spent, LimitReached), no_overtime():
+        while any(map(shrinker.try_numbers, shrinker.list_proposals())):
+            pass
+    return shrinker.run
+
+
+class _Shrinker:
+    def __init__(self, machine: PythonMachine, number: int, run: Run) -> None:
+        self._machine, self._number, self.run = machine, number, run
+        self._left = _COMPARISONS
+        steps = steps_of(machine, machine.system.properties[number], run)
+        self._moves = [self._read_start(run.states[0]), *_read_steps(steps[: len(run.path) - 1])]
+
+    def list_proposals(self) -> Iterator[list[_Numbers]]:
+        """Yield the run's numbers with one made smaller: wherever it occurs, or in one place."""
+        chosen = [move.numbers for move in self._moves]
+        for step, (source, move) in enumerate(
+            zip((None, *self.run.path), self._moves, strict=False)
+        ):
+            for place, large in enumerate(move.numbers):
+                others = self._list_alternatives(source, move) if abs(large) > 1 else ()
+                values = {n for one in others for n in one.numbers[place : place + 1]}
+                for small in sorted((n for n in values if abs(n) < abs(large)), key=abs):
+                    yield [tuple(small if n == large else n for n in one) for one in chosen]
+                    changed = (*move.numbers[:place], small, *move.numbers[place + 1 :])
+                    yield [*chosen[:step], changed, *chosen[step + 1 :]]
+
+    def try_numbers(self, wanted: Sequence[_Numbers]) -> bool:
+        """Take the steps that come closest to these numbers. Keep the run if it is smaller and valid."""
+        moves: list[_Move] = []
+        for old, numbers in zip(self._moves, wanted, strict=True):
+            options = self._list_alternatives(moves[-1].target if moves else None, old)
+            if not options:
+                return False
+            moves.append(self._find_closest(options, numbers, old.target))
+        if _measure(moves) >= _measure(self._moves):
+            return False
+        run = self.run.with_path(move.target for move in moves)
+        try:
+            validate(self._machine, self._number, run)
+        except ReplayError:
+            return False
+        self.run, self._moves = run, moves
+        return True
+
+    def _list_alternatives(self, source: State | None, move: _Move) -> list[_Move]:
+        """Return the moves from a state that have the action and the narrow arguments of another."""
+        poll()
+        if self._left < 0:
+            raise Spent
+        if source is None or move.action is None:
+            found = list(map(self._read_start, self._machine.starts))
+        else:
+            found = list(_read_steps(self._machine.steps_from(source, [move.action])))
+        self._left -= len(found)
+        return [one for one in found if one.narrow == move.narrow]
+
+    def _find_closest(self, options: Sequence[_Move], numbers: _Numbers, target: State) -> _Move:
+        """Narrow picks are not marked, so a tie goes to the move that ends most like the `target`."""
+        decode = self._machine.decode
+
+        def measure_distance(move: _Move) -> int:
+            return sum(abs(a - b) for a, b in zip(move.numbers, numbers, strict=False))
+
+        least, values = min(map(measure_distance, options)), decode(target).items()
+        closest = (move for move in options if measure_distance(move) == least)
+        return max(closest, key=lambda move: len(decode(move.target).items() & values))
+
+    def _read_start(self, state: State) -> _Move:
+        return _Move(None, (), _list_numbers((), self._machine.starts[state]), state)
+
+
+def _read_steps(steps: Iterable[TracedStep]) -> Iterator[_Move]:
+    for step in steps:
+        if step.target is not None:
+            narrow = tuple(value for _, value, of in step.labels if not has_wide_integer(of))
+            yield _Move(step.action, narrow, _list_numbers(step.labels, step.events), step.target)
+
+
+def _list_numbers(labels: Iterable[Label], events: Sequence[Event]) -> _Numbers:
+    chosen = (*labels, *list_picked(events))
+    return _flatten(tuple(value for _, value, of in chosen if has_wide_integer(of)))
+
+
+def _flatten(value: Value) -> _Numbers:
+    return (value,) if isinstance(value, int) else tuple(n for v in value for n in _flatten(v))
+
+
+def _measure(moves: Iterable[_Move]) -> int:
+    return sum(abs(number) for move in moves for number in move.numbers)
