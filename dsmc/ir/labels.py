@@ -27,7 +27,11 @@ def label_variable(variable: Variable) -> str:
     if variable.storage is Storage.CONTROL:
         return f"quorums and control state of {head}"
     if variable.storage is Storage.INTERNAL:
-        return f"faults of {head}" if name != names.shown(name) else f"the history `{name}`"
+        if name == names.shown(name):
+            return f"the history `{name}`"
+        if variable.purpose is Purpose.STATUS:
+            return f"faults of {head}"
+        return f"the internal state of {head}" if variable.owner else f"the internal state `{head}`"
     if variable.storage is Storage.LOCAL and not variable.shown_at:  # a component declares it
         return f"the internal locals of {head}"
     return names.written(name)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Iterator
 from importlib import resources
 from itertools import product
@@ -85,6 +86,17 @@ def write_as(value: object, release: Generation) -> str:
     return write_out(value, select)
 
 
+def describe_as_released(part: Reduced) -> ReductionList:
+    """Return the reductions in the words of the releases, which called all internal state faults."""
+
+    def reword(phrase: str) -> str:
+        phrase = re.sub(r"the internal state (?:of |`)([\w.]+)`?", r"faults of \1", phrase)
+        labels, end, _ = phrase.partition(" sliced away")
+        return ", ".join(dict.fromkeys(labels.split(", "))) + end if end else phrase
+
+    return ReductionList(tuple((head, reword(text)) for head, text in describe([part]).items))
+
+
 def list_ordered_requests(
     attempt: Attempt, part: Reduced | None, system: System
 ) -> Iterator[tuple[Attempt, Any]]:
@@ -97,7 +109,10 @@ def list_ordered_requests(
     proves = part.proves & {
         p.name for n, p in asked if n in attempt.properties or isinstance(p, NoError)
     }
-    request, items = replace(attempt, reason=Reason.SOLVER_REDUCTIONS), describe([part]).items
+    request, items = (
+        replace(attempt, reason=Reason.SOLVER_REDUCTIONS),
+        describe_as_released(part).items,
+    )
     for percent, place in product(range(101), range(len(items) + 1)):
         phrase = ("", f"partial order (about {percent}% of transitions explored)")
         listed = ReductionList((*items[:place], phrase, *items[place:]))

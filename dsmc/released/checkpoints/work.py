@@ -10,10 +10,15 @@ from pathlib import Path
 from dsmc.checker.checkpoints.journal import Summary, summarise_entry
 from dsmc.checker.plan.requests import Attempt, Hunt, Query
 from dsmc.ir import system as y
-from dsmc.reduce.interface import Reduced, describe
+from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import Generation
 from dsmc.released.checkpoints.corrections import Scope, list_corrections
-from dsmc.released.checkpoints.results import list_ordered_requests, upgrade_entry, write_as
+from dsmc.released.checkpoints.results import (
+    describe_as_released,
+    list_ordered_requests,
+    upgrade_entry,
+    write_as,
+)
 from dsmc.released.checkpoints.states import has_states_of
 from dsmc.released.checkpoints.writers import WRITERS
 from dsmc.search.native.checkpoint.checkpointer import Searched
@@ -106,7 +111,7 @@ class ReleasedWork:
     ) -> Iterator[Path]:
         """Yield the results that a release has stored for a request."""
         question = (query.exhaustive, query.fair, query.minimise, query.stop_at_any, query.probes)
-        claims = part and (describe([part]), part.names, part.proves, part.shortest)
+        claims = part and (describe_as_released(part), part.names, part.proves, part.shortest)
         by_key = {path.stem: path for path in self.results}
         is_ordered = any("partial_order" in one.switches for one in self.results.values())
         for writer, release in WRITERS.items():
