@@ -22,7 +22,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
     get_imported_network,
     resolve_network,
 )
-from dsmc.frontend.typecheck.expansion.threads import ThreadCount
+from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children
 from dsmc.ir.names import written
@@ -59,6 +59,10 @@ class Configuration(Frozen):
     #: The punctual threads, declared or inferred: pairs of a role and the name of a process.
     punctual: tuple[tuple[str, str], ...] = ()
     inferences: tuple[Inference, ...] = ()
+    #: The text omits the constants of standard components that the user has not set, and what these
+    #: components assume of the procedures that nothing calls.
+    defaults: frozenset[str] = frozenset()
+    uncalled: frozenset[str] = frozenset()
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -71,19 +75,37 @@ class Configuration(Frozen):
         """Return a line of text for each part that applies to the spec."""
         alike: dict[str, list[str]] = {}  # such as the tables of one database
         for instance, texts in self.group_assumptions().items():
-            alike.setdefault("; ".join(texts), []).append(instance)
+            relevant = (self._omit_uncalled(instance, text) for text in texts)
+            alike.setdefault("; ".join(relevant), []).append(instance)
+        constants = (pair for pair in self.constants if pair[0] not in self.defaults)
         parts = {
-            "constants": ", ".join(f"{name} = {value}" for name, value in self.constants),
+            "constants": ", ".join(f"{name} = {value}" for name, value in constants),
             "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
             **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
             **{one.property: one.nodes.describe() for one in self.majorities},
             **dict(line for one in self.inferences for line in _describe_inference(one)),
             "punctual": self._describe_punctual(),
-            "network": self.network,
+            "network": self._summarise_network(),
             "detector": self.detector,
             "fairness": "" if self.fair else "none",
         }
         return {name: text for name, text in parts.items() if text}
+
+    def _omit_uncalled(self, instance: str, assumption: str) -> str:
+        """Drop each further clause that ends with the name of a procedure which nothing calls."""
+        first, *clauses = assumption.split(", ")
+        kept = (c for c in clauses if f"{instance}.{c.rpartition(' ')[2]}" not in self.uncalled)
+        return ", ".join((first, *kept))
+
+    def _summarise_network(self) -> str:
+        """Return the network, and of the messages' options only those that differ from its kind."""
+        common, *exceptions = self.network.split("; ")
+        parts = [common]
+        for exception in exceptions:
+            options, _, messages = exception.rpartition(" for ")
+            if words := [word for word in options.split() if word != common.split()[0]]:
+                parts.append(f"{' '.join(words)} for {messages}")
+        return "; ".join(parts)
 
     def list_punctual(self) -> list[str]:
         """Return the name of each punctual thread. A process without a name has that of its role."""
@@ -116,7 +138,18 @@ def evaluate_configuration(job: Job) -> Configuration:
     if checked.program:
         inferences = list_inferences(checked.program, checked.program.promises)
         found = replace(found, inferences=inferences)
+    if checked.assumptions:
+        found = replace(found, uncalled=_list_uncalled(job))
     return replace(found, assumptions=checked.assumptions, majorities=majorities, punctual=punctual)
+
+
+def _list_uncalled(job: Job) -> frozenset[str]:
+    """Return the procedures that standard components add to roles, and that no code calls."""
+    items = list_items(job.files, job.instance)
+    members = (member for item in items if isinstance(item, ast.Role) for member in item.members)
+    names = (member.name for member in members if isinstance(member, ast.Procedure))
+    declared = frozenset(name.text for name in names if is_prelude(name.span.source))
+    return declared.difference(*map(list_callees, items))
 
 
 def evaluate_constants(job: Job) -> dict[str, str]:
@@ -179,6 +212,9 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
         "; ".join(_describe_network(job, items, {**constants, **(values or {})})),
         detectors[-1].kind if detectors else "",
         has_roles=any(isinstance(item, ast.Role) for item in items),
+        defaults=frozenset(
+            name for name, value in definitions.items() if value and is_prelude(value.span.source)
+        ),
     )
 
 

@@ -41,6 +41,8 @@ class Result(Frozen):
     artefacts: frozenset[Artefact] = frozenset()
     #: A counterexample without faults, if `trace` has faults that the violation does not need.
     faultless: Trace | None = None
+    #: What to change in the spec, if the violation looks like a mistake in a declaration.
+    hint: str = ""
 
     @property
     def shown(self) -> Trace | None:

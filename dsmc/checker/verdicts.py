@@ -13,7 +13,7 @@ from functools import partial
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
-from dsmc.base.limits import LimitReached
+from dsmc.base.limits import LimitReached, no_overtime
 from dsmc.checker.coverage.vacuity import Probed, Vacuity
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.ledger import (
@@ -338,6 +338,7 @@ class Evidence:
         # No lasso is promised to be the shortest, so the report does not single any out.
         shortest = entry.shortest or isinstance(prop, y.Temporal)
         from dsmc.checker.explaining import explain_run
+        from dsmc.checker.hints import find_hint
 
         explain = partial(
             explain_run, self._job, self._machine, number, tests_causes=self._options.minimise
@@ -363,6 +364,12 @@ class Evidence:
                 notes.append(found.note)
         note = "; ".join(filter(None, dict.fromkeys(notes)))
         result = Result(prop, verdict, steps, trace, note, shortest=shortest, artefacts=artefacts)
+        with suppress(LimitReached), no_overtime():
+            shown = other.run if other and faultless else run
+            hint = find_hint(
+                self._machine, prop, shown, faultless or trace, fair=self._options.fair
+            )
+            result = replace(result, hint=hint)
         return replace(result, faultless=faultless)
 
     def _replay_scenario(self, number: int, scenario: y.Scenario) -> Trace | None:

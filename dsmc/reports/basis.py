@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -11,7 +12,7 @@ import click
 from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
-from dsmc.base.limits import LimitReached
+from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.source import Span
 from dsmc.checker.configuration import (
     Configuration,
@@ -27,7 +28,9 @@ from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
 
-_WIDTH = 110
+_WIDTH, _INDENT = 110, "  "
+#: The spaces between clauses and between constants, and what stands for a space that must not break.
+_BETWEEN_ITEMS, _GLUE = re.compile(r"(?<=;) |(?<=,) (?=\S+ = )"), "\0"
 
 
 class Basis(Frozen):
@@ -41,17 +44,7 @@ class Basis(Frozen):
         parts = self.configuration.describe()
         if self.warnings:
             parts["warnings"] = ", ".join(dict.fromkeys(map(name_warning, self.warnings)))
-        return [
-            line
-            for name, text in parts.items()
-            for line in textwrap.wrap(
-                f"{name}: {text}",
-                _WIDTH,
-                subsequent_indent="  ",
-                break_long_words=False,
-                break_on_hyphens=False,
-            )
-        ]
+        return [line for name, text in parts.items() for line in _wrap(f"{name}: {text}")]
 
     def as_data(self) -> dict[str, Any]:
         """Return the keys that every JSON report has."""
@@ -68,6 +61,24 @@ class Basis(Frozen):
             "fairness": "declared" if configuration.fair else "none",
             "warnings": list(map(diagnostic_data, self.warnings)),
         }
+
+
+def _wrap(text: str) -> list[str]:
+    """Break a list between its items. Only an item that is too long for a line is broken itself."""
+    items = (
+        item.replace(" ", _GLUE)
+        if len(_INDENT + item) <= _WIDTH
+        else item.replace(" = ", f"{_GLUE}={_GLUE}")
+        for item in _BETWEEN_ITEMS.split(text)
+    )
+    lines = textwrap.wrap(
+        " ".join(items),
+        _WIDTH,
+        subsequent_indent=_INDENT,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+    return [line.replace(_GLUE, " ") for line in lines]
 
 
 def _describe_inference(inference: Inference) -> dict[str, list[dict[str, Any]]]:
@@ -96,20 +107,23 @@ def find_basis(
     """Return the basis of an analysis that has these `results`, or consists of these `reports`,
     the last of which has the most faults.
 
-    A limit must not lose the analysis, so it only leaves the constants as written.
+    A limit must not lose the analysis, so at worst it leaves the constants as written.
     """
     reports = tuple(reports)
     added = tuple(warning for report in reports for warning in report.warnings)
+    configuration = None
     try:
+        with overtime(SHORT_OVERTIME):
+            configuration = evaluate_configuration(job)
         results = (*results, *(result for report in reports for result in report.results))
         found = find_warnings(job, results, (report.system for report in reports[-1:]))
         found += tuple(list_own_warnings())
-        return Basis(evaluate_configuration(job), tuple(dict.fromkeys((*found, *added))))
+        return Basis(configuration, tuple(dict.fromkeys((*found, *added))))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
         with hurry():
             waits = list_unexamined_waits(job, stop_of(error))
-            return Basis(read_configuration(job), (*waits, *added))
+            return Basis(configuration or read_configuration(job), (*waits, *added))
 
 
 def name_warning(warning: Diagnostic) -> str:

@@ -51,11 +51,8 @@ def _list_rows(violations: Sequence[tuple[Result, SmallerInstance]]) -> list[tup
     ]
 
 
-def add_smaller_instances(
-    document: Document, report: Report, printed: Container[str] = ()
-) -> Document:
-    """Add their verdicts, the growth factors, and the counterexamples whose headlines are not `printed`."""
-    assert document.table is not None
+def describe_instances(report: Report) -> list[str]:
+    """Return the section with the verdicts of the smaller instances and the growth factors."""
     lines = [line for instance in report.smaller for line in describe_instance(instance)]
     factors = [
         f"{one.label} {one.step}{' multiplies the states' * (not n)} by {one.text}"
@@ -64,6 +61,14 @@ def add_smaller_instances(
     lines += textwrap.wrap(", ".join(factors), _WIDTH, subsequent_indent="  ")
     if report.unmeasured:
         lines.append(f"not measured: {', '.join(report.unmeasured)}")
+    return [_HEAD, *(f"  {line}" for line in lines)]
+
+
+def add_smaller_violations(
+    document: Document, report: Report, printed: Container[str] = ()
+) -> Document:
+    """Add the counterexamples of smaller instances, except those whose headlines are `printed`."""
+    assert document.table is not None
     violations = report.list_smaller_violations()
     traces = (r.shown for r, _ in violations if r.shown and r.shown.headline not in printed)
 
@@ -75,7 +80,6 @@ def add_smaller_instances(
 
     return replace(
         document,
-        notes=[*document.notes, "", _HEAD, *(f"  {line}" for line in lines)],
         traces=[*document.traces, *traces],
         page_table=replace(document.table, rows=[*document.table.rows, *_list_rows(violations)]),
         export=export,

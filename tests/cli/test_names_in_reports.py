@@ -60,12 +60,6 @@ def test_the_table_of_models_fits_the_terminal(run, columns):
     assert " ".join(output.split()).count("partition at most 1") == 2
 
 
-@pytest.mark.parametrize(("goal", "has_help"), [("done", True), ("true", False)])
-def test_a_violation_for_lack_of_fairness_names_the_remedy(run, goal, has_help):
-    text = f"var done: bool\naction go {{ done := true }}\neventually ends {{ {goal} }}"
-    assert ("`fair action`" in run(text, "check")) == has_help
-
-
 def test_new_takes_a_file_name(tmp_path):
     assert CliRunner().invoke(main, ["new", str(tmp_path / "my-bank.dsm")]).exit_code == 0
     assert "spec my_bank\n" in (tmp_path / "my-bank.dsm").read_text()

@@ -8,10 +8,10 @@ from contextlib import suppress
 from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import SHORT_OVERTIME, overtime
+from dsmc.base.limits import SHORT_OVERTIME, enforce, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
-from dsmc.checker.configuration import evaluate_configuration, read_configuration
+from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
@@ -23,13 +23,14 @@ from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
-from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoDeadlock, NoError, System, Temporal
+from dsmc.ir.system import NoDeadlock, NoError, System
+
+_EVALUATION_SECONDS = 1.0
 
 
 def find_warnings(
@@ -102,11 +103,13 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
     return tuple(sorted(first.values(), key=lambda one: one.order))
 
 
-def _has_assumptions(report: Report) -> bool:
-    """Does the result depend on which nodes are servers, or on punctual threads?"""
-    properties = report.system.properties
-    has_availability = any(isinstance(p, Temporal) and p.form == "available" for p in properties)
-    return has_availability or bool(list_punctual_threads(unchosen(report.job)))
+def _recover_configuration(report: Report, limits: Limits) -> Configuration:
+    """Evaluate the configuration after a limit or Ctrl-C if that is quick, and otherwise quote it."""
+    if report.is_compiled or report.interrupted:
+        with catch_stop(), enforce(_EVALUATION_SECONDS, limits.memory):
+            return evaluate_configuration(report.job)
+    with hurry():
+        return read_configuration(report.job)
 
 
 @phase("looking for warnings")
@@ -119,9 +122,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     with catch_stop() as caught:
         if not report.interrupted:
             with enforce_limits(options.limits):
-                configuration = read_configuration(report.job)
-                if configuration.constants or _has_assumptions(report):
-                    configuration = evaluate_configuration(report.job)
+                configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     waits = examine_waits(check, is_relied_on=is_relied_on)
                     found.extend(_generate(report.job, report.results, check))
@@ -133,9 +134,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     if caught.reason:
         notes = (*report.notes, f"not checked for warnings ({caught.reason})")
         report = replace(report, notes=notes, interrupted=caught.is_interrupt)
-    if configuration is None:
-        with hurry():
-            configuration = read_configuration(report.job)
+    configuration = configuration or _recover_configuration(report, options.limits)
     if waits is None and is_relied_on:
         with hurry():
             waits = list_unexamined_waits(report.job, caught.reason or INTERRUPTED)

@@ -51,7 +51,6 @@ _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME {
 _STRENGTHEN = (
     "add an invariant that excludes state 0 above, or try a larger --budget or another --seed"
 )
-_FAIRNESS = "help: a plain `action` never has to run; if it must, write `fair action` or `timeout`"
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
 #: A longer list of reductions gets several lines.
@@ -74,25 +73,33 @@ def build_check_document(
 
     The properties that the user has `selected` are listed even if they are inside a component.
     """
-    notes, used = _unused_handlers(report), report.statistics.reductions
-    for note in report.notes:
-        notes += _list_reductions(used) if note == used and len(note) > _WIDTH else [note]
-    notes += [
-        *describe_symbolic(report),
-        _rounds(report) or _covered(report),
-        *_other_searches(report, are_listed=lists_attempts),
-    ]
+    notes = _list_notes(report, lists_attempts=lists_attempts)
     document = _build_verdicts(report, notes, get_basis(report).render_lines(), selected)
     document = replace(document, traces=list(_traces(report, printed)), states_basis=True)
     if report.smaller:
-        from dsmc.reports.smaller import add_smaller_instances
+        from dsmc.reports.smaller import add_smaller_violations
 
-        document = add_smaller_instances(document, report, printed or ())
-    return replace(
-        document,
-        notes=[*document.notes, *_explosion(report)],
-        traces=document.traces if traces else (),
-    )
+        document = add_smaller_violations(document, report, printed or ())
+    return document if traces else replace(document, traces=())
+
+
+def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
+    """Return the lines about the search. After an unknown result, the reductions follow the advice."""
+    notes, used = _unused_handlers(report), report.statistics.reductions
+    is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
+    for note in sorted(filter(None, report.notes), key=lambda note: is_unknown and note == used):
+        notes += _list_reductions(used) if note == used and len(note) > _WIDTH else [note]
+    counts = [
+        *filter(None, describe_symbolic(report)),
+        _rounds(report) or _covered(report),
+        *_other_searches(report, are_listed=lists_attempts),
+    ]
+    advice = _explosion(report)
+    if report.smaller:
+        from dsmc.reports.smaller import describe_instances
+
+        advice = ["", *describe_instances(report), *advice]
+    return [*counts, *advice, "", *notes] if advice else [*notes, *counts]
 
 
 def report_text(
@@ -185,7 +192,7 @@ def build_simulation_document(simulation: Simulation) -> Document:
         f"{runs} ({plan.scheduler}, seed {plan.seed}): {found.steps:,} steps,"
         f" {found.states:,} distinct states{stopped}",
         f"in {found.seconds:.2f} s{_engine(found.engine, rate, 'steps')}",
-        found.engine.note,
+        *filter(None, [found.engine.note]),
         *(_describe_tests(simulation.tests) if simulation.tests else ()),
         *describe_unused(simulation.unused),
     ]
@@ -218,7 +225,7 @@ def build_proof_document(proof: Proof, *, with_lemmas: bool = False) -> Document
         f"{' and '.join(methods) or 'no proof'}, in {proof.seconds:.2f} s",
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"
         f" from {many(proof.sample, 'state')}",
-        *proof.notes,
+        *filter(None, proof.notes),
         *[_STRENGTHEN] * bool(unproved),
         *describe_unused(proof.unused),
     ]
@@ -320,16 +327,14 @@ def _build_verdicts(
     notes: list[str | Alert] = []
     if not rows and all(isinstance(p, NoError) or is_internal(p) for p in report.system.properties):
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
-    notes += filter(None, (*covered, _bounds(report.system), *basis))
+    notes += [*covered, *filter(None, [_bounds(report.system)]), *basis]
     unmet = (s for s in report.surprises if job.expectations or not s.property)
     notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]
     notes += _explain_accepted_violations(report)
     failing = {surprise.property for surprise in report.surprises}
-    traces = (r.shown for r in report.results if r.shown and r.name in failing)
-    if reasons := [reason for trace in traces for reason in trace.reasons]:
-        from dsmc.traces.wording.forever import UNFAIR
-
-        notes += [_FAIRNESS] * any(UNFAIR in reason for reason in reasons)
+    notes += dict.fromkeys(
+        f"help: {r.hint}" for r in report.results if r.hint and r.name in failing
+    )
 
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
@@ -454,10 +459,13 @@ def _covered(report: Report) -> str:
     why = statistics.stopped or "all properties are decided"
     if not statistics.states and statistics.stopped and any(r.steps for r in report.results):
         return f"stopped: {why}"  # the search that found the runs left no counts
-    depth = f"complete to depth {statistics.complete_depth}"
+    # The bound of each property counts steps, not levels, and may come from another search.
+    states_bounds = report.explosion and any(result.verified for result in report.results)
     if not statistics.depth:
-        depth = "initial states not fully enumerated"
-    return f"{counts}, {depth}; stopped{', cached' if cached else f' after {seconds}'}: {why}"
+        counts += ", initial states not fully enumerated"
+    elif statistics.complete_depth and not states_bounds:
+        counts += f", complete to depth {statistics.complete_depth}"
+    return f"{counts}; stopped{', cached' if cached else f' after {seconds}'}: {why}"
 
 
 def _engine(engine: Engine, rate: float, what: str) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from dsmc.analyses.solve import report, run
+from dsmc.base.frozen import replace
 from dsmc.checker.configuration import read_configuration
 from dsmc.checker.results import Result
 from dsmc.checker.unused import describe_unused
@@ -63,7 +64,10 @@ def find_solution_basis(table: run.Table) -> Basis:
     tried = {name: sorted({row.values[name] for row in table.rows}) for name in table.names}
     values = {name: " or ".join(map(str, numbers)) for name, numbers in tried.items()}
     warnings = (warning for row in table.rows if row.report for warning in row.report.warnings)
-    return Basis(read_configuration(table.job, values), tuple(dict.fromkeys(warnings)))
+    found = read_configuration(table.job, values)
+    return Basis(
+        replace(found, defaults=found.defaults.difference(values)), tuple(dict.fromkeys(warnings))
+    )
 
 
 def as_data(table: run.Table) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import unordered
 from dsmc.checker.plan.requests import BRIEF_SEARCH
 from dsmc.checker.plan.variants.approximations import approximate, with_copies, without_losses
-from dsmc.checker.plan.variants.cut_off import decide_cut_off
+from dsmc.checker.plan.variants.cut_off import blame_range_error, decide_cut_off
 from dsmc.checker.plan.variants.decisions import (
     MERGED_REMARK,
     Checked,
@@ -77,7 +77,7 @@ def _decide_fully(original: Variant, confirm: Confirm | None) -> Plan:
         decision = yield from _decide_on_queues(original, confirm)
     else:
         decision = yield from _decide(original)
-    return (yield from decide_cut_off(original, decision, _decide))
+    return blame_range_error((yield from decide_cut_off(original, decision, _decide)))
 
 
 def _take_shortcut(

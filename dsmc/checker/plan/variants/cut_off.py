@@ -11,10 +11,10 @@ from collections import deque
 from collections.abc import Callable
 
 from dsmc.base.frozen import replace
-from dsmc.checker.ledger import Relation
+from dsmc.checker.ledger import Relation, record_stop
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants.decisions import Decision, Plan, Variant
-from dsmc.engine.stop import Cause, cause_of
+from dsmc.engine.stop import CUT_OFF, Cause, cause_of
 from dsmc.frontend.lower import lower
 from dsmc.ir.system import NoError
 
@@ -53,6 +53,19 @@ def decide_cut_off(
         if other.reported.evidence.statistics.cause is Cause.ABANDONED:
             return decision.remark("--property may decide more, because it leaves out observers")
     return decision
+
+
+def blame_range_error(decision: Decision) -> Decision:
+    """Name a real range error, not an unbounded channel, where it has kept an abstraction from a proof."""
+    properties, entries = decision.evidence.system.properties, decision.ledger.open.items()
+    unbounded = [n for n, entry in entries if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL]
+    cut_off = [n for n in unbounded if properties[n].name in decision.cut_off]
+    if not (cut_off and _has_range_error(decision)):
+        return decision
+    if cut_off == unbounded:  # bounding the channel would decide nothing
+        notes = tuple(note for note in decision.notes if note != decision.reported.growth)
+        decision = replace(decision, notes=notes)
+    return replace(decision, ledger=decision.ledger.fill(record_stop(cut_off, CUT_OFF)))
 
 
 def _has_range_error(decision: Decision) -> bool:

@@ -17,7 +17,7 @@ from dsmc.checker.options import Shortcut
 from dsmc.checker.plan.requests import Hunt, Supervisor
 from dsmc.checker.results import Result
 from dsmc.checker.verdicts import Evidence
-from dsmc.engine.stop import Cause, cause_of
+from dsmc.engine.stop import CUT_OFF, Cause, cause_of
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoError, System
 from dsmc.traces.model import Trace
@@ -126,6 +126,8 @@ class Decision(Frozen):
     real: frozenset[Source] = frozenset()
     #: How the search of the program ended, if an approximation then decided the rest.
     shortcut: Shortcut | None = None
+    #: The names of the properties that only a range error kept an over-approximation from proving.
+    cut_off: frozenset[str] = frozenset()
 
     def adopt(
         self, other: Decision, relation: Relation, spurious: Collection[int] = ()
@@ -134,7 +136,13 @@ class Decision(Frozen):
         valid = other.ledger.transfer(relation, other.evidence, self.evidence.system, spurious)
         is_interrupted = self.is_interrupted or other.is_interrupted
         ledger, real = self.ledger.fill(valid), self.real | other.real
-        return replace(self, ledger=ledger, is_interrupted=is_interrupted, real=real)
+        cut_off, properties = self.cut_off, other.evidence.system.properties
+        if relation is not Relation.UNDER_APPROXIMATION:
+            numbers = (n for n, entry in other.ledger.open.items() if entry.note == CUT_OFF)
+            cut_off |= other.cut_off | {properties[n].name for n in numbers}
+        return replace(
+            self, ledger=ledger, is_interrupted=is_interrupted, real=real, cut_off=cut_off
+        )
 
     def list_spurious(self, variant: Variant) -> list[int]:
         """Return the properties of this variant whose traces may be impossible in the original."""

@@ -155,7 +155,7 @@ def _blocks(code: Node) -> bool:
 def add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[str]:
     """Return the names of some procedures, and of all that call them, also indirectly."""
     found, new = set(names), names
-    callees = {name: _list_callees(p) for name, p in procedures.items()} if names else {}
+    callees = {name: list_callees(p) for name, p in procedures.items()} if names else {}
     while new:
         new = {name for name, called in callees.items() if name not in found and called & new}
         found |= new
@@ -164,10 +164,11 @@ def add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[st
 
 def calls(code: Node, procedures: Container[str]) -> bool:
     """Does the code itself call one of the procedures?"""
-    return any(name in procedures for name in _list_callees(code))
+    return any(name in procedures for name in list_callees(code))
 
 
-def _list_callees(code: Node) -> set[str]:
+def list_callees(code: Node) -> set[str]:
+    """Return the names that the code itself calls."""
     callees = (node.function for node in inside(code) if isinstance(node, ast.Call))
     return {one.ident.text for one in callees if isinstance(one, ast.Name)}
 

@@ -1,0 +1,110 @@
+"""Hints for violations that may be mistakes in how a property or an action is declared."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Sequence
+from itertools import islice
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.access import looked_at
+from dsmc.ir.names import written
+from dsmc.traces.explanation.cone import Cone
+from dsmc.traces.explanation.why import decide, make_world
+from dsmc.traces.model import Trace
+from dsmc.traces.runs.steps import steps_of
+from dsmc.traces.wording.forever import UNFAIR
+
+#: A hint is given unless this many states show that it cannot help.
+_STATES = 200
+
+
+def find_hint(
+    machine: PythonMachine, prop: y.Property, run: Run, trace: Trace, *, fair: bool
+) -> str:
+    """Return a hint for the counterexample to a property, or nothing."""
+    if isinstance(prop, y.Temporal):
+        is_unfair = fair and any(UNFAIR in reason for reason in trace.reasons)
+        return _suggest_fairness(_list_neglected(machine, prop, run)) if is_unfair else ""
+    is_generated = any(prop.name in observer.properties for observer in machine.system.observers)
+    if is_generated or y.find_refinement(prop):
+        return ""
+    if isinstance(prop, y.Quiescent):
+        steps = _list_optional_steps(machine, prop, run.states[-1:])
+        return _suggest_fairness(steps) if steps and _may_become_true(machine, prop, run) else ""
+    if isinstance(prop, y.Invariant) and not run.length and _is_goal(machine, prop, run):
+        return (
+            f"an invariant must hold from the start; if `{prop.name}` is a goal,"
+            " write `quiescent`, `eventually` or `reachable`"
+        )
+    return ""
+
+
+def _suggest_fairness(steps: Iterable[TracedStep]) -> str:
+    origins = (step.action.origin for step in steps)
+    names = ", ".join(dict.fromkeys(f"`{written(one.starts or one.text)}`" for one in origins))
+    return names and f"a plain `action` ({names}) never has to run; if it must, write `fair action`"
+
+
+def _list_neglected(machine: PythonMachine, prop: y.Temporal, lasso: Run) -> list[TracedStep]:
+    """Return the optional steps that the cycle of a lasso could take, but never does."""
+    cycle = steps_of(machine, prop, lasso)[lasso.start :]
+    taken = {(step.action.name, step.labels) for step in cycle}
+    steps = _list_optional_steps(machine, prop, lasso.states[lasso.start :])
+    return [step for step in steps if (step.action.name, step.labels) not in taken]
+
+
+def _list_optional_steps(
+    machine: PythonMachine, prop: y.Property, states: Sequence[State]
+) -> list[TracedStep]:
+    """Return the steps of plain actions from some states that can affect a property."""
+    plain = [
+        action
+        for action in machine.system.actions
+        if action.fairness is y.Fairness.NONE
+        and action.origin.kind in (y.Kind.ACTION, y.Kind.REQUEST)
+        and not action.origin.variants
+    ]
+    if not plain:
+        return []
+    cone = Cone(machine.system, prop)
+    return [
+        step
+        for state in states
+        for step in machine.steps_from(state, plain)
+        if step.target not in (None, state) and cone.contains(step)
+    ]
+
+
+def _is_goal(machine: PythonMachine, prop: y.Invariant, run: Run) -> bool:
+    """Return whether an invariant is false in every initial state, and may be true later."""
+    system = machine.system
+    reads = set(looked_at([prop.expr], system.functions_by_name))
+    if all(reads.isdisjoint(s.assigned(action.body)) for action in system.actions):
+        return False
+    is_true_at_first = any(_is_true(machine, prop, one) for one in islice(machine.starts, _STATES))
+    return not is_true_at_first and _may_become_true(machine, prop, run)
+
+
+def _may_become_true(machine: PythonMachine, prop: y.Invariant | y.Quiescent, run: Run) -> bool:
+    """Return False if a short search shows that only a fault could make a property true after a run."""
+    if machine.is_sampled or machine.system.observers:  # their steps call a solver or a checker
+        return True
+    actions = [action for action in machine.system.actions if action.origin.kind.is_own]
+    seen, queue = {run.states[-1]}, deque(run.states[-1:])
+    while queue:
+        for step in machine.steps_from(queue.popleft(), actions):
+            if step.target is not None and step.target not in seen:
+                if len(seen) == _STATES or _is_true(machine, prop, step.target):
+                    return True
+                seen.add(step.target)
+                queue.append(step.target)
+    return False
+
+
+def _is_true(machine: PythonMachine, prop: y.Invariant | y.Quiescent, state: State) -> bool:
+    return bool(decide(prop.expr, make_world(machine.system, machine.decode(state)), {}))
