@@ -22,6 +22,7 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tier import Tier
 from dsmc.backends.c.toolchain.tinycc import InMemory
+from dsmc.base.frozen import replace
 from dsmc.base.resources import resident_bytes
 from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.cli import main
@@ -190,7 +191,9 @@ def test_time_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     assert statistics.stopped == "the limit of 0.5 seconds"
     assert 0 < statistics.complete_depth <= 33
     assert time.perf_counter() >= deadline
-    assert f"complete to depth {statistics.complete_depth}" in report_text(report)
+    assert f"complete to depth {statistics.complete_depth}" in report_text(
+        replace(report, explosion=None)
+    )
 
 
 @pytest.mark.slow

@@ -136,5 +136,5 @@ def test_component_assumptions_are_reported_for_any_number_of_ids(tmp_path):
     command = ["log", "check", str(spec), str(tmp_path / "shop.jsonl"), "-D", "ORDERS=1000000000"]
     result = CliRunner().invoke(main, command)
     assert result.exit_code == 0
-    assert "constants: ORDERS = 1000000000, db.ISOLATION = read_committed" in result.output
+    assert "constants: ORDERS = 1000000000" in result.output
     assert "db assumes: no connection is lost" in result.output

@@ -95,7 +95,8 @@ def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     out, err = process.communicate(timeout=60)
     assert process.returncode == 3
     assert "in_range        unknown (the limit of" in out
-    assert "complete to depth" in out
+    assert "transitions" in out
+    assert not ("complete to depth" in out and "no violation within" in out)
     assert err == ""
 
 

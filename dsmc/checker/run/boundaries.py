@@ -62,12 +62,12 @@ def hunt_boundaries(
     ledger = hopeless if found.statistics.complete else hopeless.select(hits)
     with overtime():  # the runs would be lost
         marked = _build_marked(system, kept)
-        for number, run in hits.items():
-            for candidate in dict.fromkeys((shrink_choices(marked, number, run), run)):
-                _offer_choices(original, marked, number, candidate)
+        for number, hit in hits.items():
+            for run in dict.fromkeys((shrink_choices(marked, number, hit), hit)):
+                _offer_choices(original, marked, number, run)
                 with suppress(ReplayError):
-                    validate(original, number, candidate)
-                    ledger += record_runs({number: candidate}, FOUND)
+                    validate(original, number, run)
+                    ledger += record_runs({number: run}, FOUND)
                     break
     return Outcome(ledger, found.statistics)
 
