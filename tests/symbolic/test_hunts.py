@@ -105,6 +105,13 @@ def test_a_hunted_run_has_small_values(run, text, values):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("head", ["init", "action put when n == 0"])
+def test_a_range_error_at_a_small_value_loses_no_run(run, head):
+    text = f"{head} {{ pick v in 0..TOP; n := 1; x := if TOP div (v - 2) == 1 then 1 else 0 }}"
+    assert "violated" in words(run(text + "\ninvariant p { x == 0 }")).values()
+
+
+@pytest.mark.slow
 def test_a_hunt_finds_witnesses_and_range_errors_and_proves_nothing(run):
     text = """action add when y > 0 and n < 2 { x += y; n += 1 }
         reachable full { x == TOP }

@@ -61,10 +61,10 @@ def hunt_boundaries(
     hits = found.ledger.select(hunt.properties | {query.error}).runs
     ledger = hopeless if found.statistics.complete else hopeless.select(hits)
     with overtime():  # the runs would be lost
-        marked = _build_marked(system, kept)
-        for number, hit in hits.items():
-            for run in dict.fromkeys((shrink_choices(marked, number, hit), hit)):
-                _offer_choices(original, marked, number, run)
+        machines = _build_marked(system, kept) if hits else []
+        offered = {n: _offer_runs(original, machines, n, hit) for n, hit in hits.items()}
+        for number, runs in offered.items():
+            for run in runs:
                 with suppress(ReplayError):
                     validate(original, number, run)
                     ledger += record_runs({number: run}, FOUND)
@@ -72,11 +72,25 @@ def hunt_boundaries(
     return Outcome(ledger, found.statistics)
 
 
-def _build_marked(system: System, kept: Boundaries) -> PythonMachine:
-    """Return a machine that marks its picks. If its steps stay short, they also try small values."""
+def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
+    """Return the hunt's machine with marked picks, and one with small values if its steps stay short."""
     wider = kept._replace(constants=(*kept.constants, *_SMALL))
-    values = wider if measure_step(system, wider) <= _SHORT_STEP else kept
-    return PythonMachine(cut_choices(system, values, marks_picks=True))
+    options = (kept, wider) if measure_step(system, wider) <= _SHORT_STEP else (kept,)
+    return [PythonMachine(cut_choices(system, one, marks_picks=True)) for one in options]
+
+
+def _offer_runs(
+    original: PythonMachine, machines: list[PythonMachine], number: int, hit: Run
+) -> list[Run]:
+    """Offer the choices of a hit and of its shrunken forms. Return these runs, the smallest first."""
+    _offer_choices(original, machines[0], number, hit)
+    runs = [hit]
+    for marked in machines:
+        with suppress(ReplayError):  # a range error at an added value may hide a step of the run
+            validate(marked, number, runs[0])
+            runs.insert(0, shrink_choices(marked, number, runs[0]))
+            _offer_choices(original, marked, number, runs[0])
+    return list(dict.fromkeys(runs))
 
 
 def _plan_attempt(hunt: Hunt, step: int) -> Attempt:
