@@ -59,7 +59,14 @@ def test_a_read_finds_the_write_of_its_fraction(read):
 
 @pytest.mark.parametrize(
     ("end", "value"),
-    [(":ok :write 1,000", 1000), (":ok :write 1 000", 1000), (":fail :write 1 503", 1)],
+    [
+        (":ok :write 1,000", 1000),
+        (":ok :write 1 000", 1000),
+        (":fail :write 1 503", 1),
+        (":ok :read 3 200", 3),
+        (":ok\t:read\t3 200", 3200),
+        (":ok :cas [1,200]", (1, 200)),
+    ],
 )
 def test_a_log_does_not_drop_the_end_of_a_number(end, value):
     assert [one.value for one in jepsen_log.events(Source("log", f"0 {end}"))] == [value]
@@ -73,3 +80,17 @@ def test_a_log_reads_the_number_of_a_process(word):
 def test_a_log_refuses_a_decimal_comma(read):
     with pytest.raises(Mistakes, match="several numbers"):
         read("0 :invoke :read nil\n0 :ok :read 7,5\n")
+
+
+@pytest.mark.parametrize(
+    "names", [("1", "1.0", "1.1"), ("1.0", "1.00", "1.01"), ("1100", "1_100", "1_99")]
+)
+def test_composite_keys_and_ids_stay_apart(read, names):
+    found = read("".join(f"w({name},7,{name},{name})\n" for name in names))
+    assert tuple(str(one.accesses[0].key) for one in found) == names
+    assert len({one.session for one in found}) == len(names)
+
+
+def test_quoted_processes_stay_apart():
+    text = "".join(f'"{name}" :invoke :read nil\n' for name in ("1", "1.0", "1e0"))
+    assert [one.process for one in jepsen_log.events(Source("log", text))] == [1, "1.0", "1e0"]

@@ -13,7 +13,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
 from dsmc.histories.formats.mistakes import refuse
-from dsmc.histories.formats.numbers import is_hash, number
+from dsmc.histories.formats.numbers import number, parse_name
 from dsmc.histories.formats.skipped import Skip, discard
 
 _GAP = r"[^\S\n]"
@@ -34,6 +34,8 @@ _DAMAGED = re.compile(
 )
 _SECOND_EVENT = re.compile(rf"\d\s+:{_TYPE}\s+:[\w-]+\s")
 _SPLIT_NUMBER = re.compile(r"[+-]?(?:[\d.]+,\d[\d.,]*|[1-9]\d{0,2}(?:[^\S\t]\d{3}\b)+)")
+#: After a failure, or in a line without tabs, a space may separate the value from a status code.
+_BEFORE_CODE = re.compile(r" (?!0\d\d\b)")
 _COLOUR = re.compile(r"\x1b\[[0-9;]*[mK]")
 _TIME = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?")
 _SHAPE = "an event line ends in `PROCESS :TYPE :F VALUE`, separated by tabs or spaces"
@@ -66,14 +68,15 @@ def _parse_row(source: Source, at: int, line: re.Match[str]) -> edn.Map:
     if _SECOND_EVENT.search(line["value"]) or _DAMAGED.search(prefix):
         refuse(source, at, "this line contains more than one event", "is a line break missing?")
     name = line["process"].removeprefix(":").strip('"')
-    process = name if line["process"][0] == '"' and is_hash(name) else number(name)
+    process = parse_name(name) if line["process"][0] == '"' else number(name)
     row = edn.Map(process=process, type=line["type"], f=line["f"])
     row.at = at
     if time := _TIME.search(prefix):
         row["time"] = time[0]
     if process != jepsen.NEMESIS and (values := _parse_values(source, at, line["value"])):
-        # After a failure, a space may separate the value from an error code.
-        text = line["value"].split(" ")[0] if line["type"] in ("fail", "info") else line["value"]
+        text = line["value"]
+        if line["type"] in ("fail", "info") or "\t" not in line[0].strip():
+            text = _BEFORE_CODE.split(text)[0]
         split = _SPLIT_NUMBER.match(text)
         row["value"] = _join_number(source, at, split[0]) if split else values[0]
     return row

@@ -13,6 +13,7 @@ _GROUPED = re.compile(r"[+-]?[1-9]\d{0,2}([,_'])\d{3}(?:\1\d{3})*(?:\.\d*)?")
 _DECIMAL = re.compile(r"[+-]?(?:\d{1,999}(?:[.,]\d{0,999})?|\.\d{1,999})(?:[eE][+-]?\d{1,3})?")
 _HEXADECIMAL = re.compile(r"[+-]?0[xX][0-9a-fA-F]{1,999}")
 _HASH = re.compile(r"(?=.*[0-9])(?=.*[a-f])[0-9a-f]+", re.IGNORECASE)
+_COMPOSITE = re.compile(r"-?\d+(?:[.,_]\d+)+")
 
 
 def number(word: str) -> Value:
@@ -30,17 +31,23 @@ def parse_float(word: str) -> float | int:
     return exact if isinstance(exact, int) and exact != rounded else rounded
 
 
-def is_hash(word: str) -> bool:
-    """Return whether a word may be a name of hexadecimal digits, such as `1ef` or `1e2`."""
-    return _HASH.fullmatch(word) is not None
+def parse_name(word: str) -> Value:
+    """Return a name as it is, unless it is a plain integer."""
+    return int(word) if _INTEGER.fullmatch(word) else word
 
 
-def parse_column(words: Sequence[str]) -> list[Value]:
-    """Return the values of one field of all lines. Among names such as `1ef`, `1e2` is a name too."""
+def parse_column(
+    words: Sequence[str], forms: Sequence[re.Pattern[str]] = (_HASH, _COMPOSITE)
+) -> list[Value]:
+    """Return the values of one field of all lines.
+
+    If one word of a form is a name, all are: `1e2` beside `1ef`, and `1.0` beside `1.1`.
+    """
     values = {word: number(word) for word in set(words)}
-    hashes = {word: word for word in values if is_hash(word)}
-    if any(values[word] == word for word in hashes):
-        values.update(hashes)
+    for form in forms:
+        names = {word: word for word in values if form.fullmatch(word)}
+        if any(values[word] == word for word in names):
+            values.update(names)
     return [values[word] for word in words]
 
 
@@ -50,7 +57,8 @@ def parse_accesses(lines: Sequence[Sequence[str]]) -> list[Access]:
     Fractions stay words, since `1.1` and `1.10` may name two versions. A read of a spelling that
     nobody wrote to its key gets that of a write of the same number.
     """
-    keys, values = (parse_column([line[field] for line in lines]) for field in (1, 2))
+    keys = parse_column([line[1] for line in lines])
+    values = parse_column([line[2] for line in lines], [_HASH])
     accesses = [
         (Read if line[0] == "r" else Write)(key, value)
         for line, key, value in zip(lines, keys, values, strict=True)
