@@ -10,14 +10,13 @@ from pathlib import Path
 
 from dsmc.analyses.conformance.gaps import find_lost_batches, insert_lines
 from dsmc.analyses.conformance.ids.checking import IdChecker
-from dsmc.analyses.conformance.ids.finding import compile_together, find_independent_ids
+from dsmc.analyses.conformance.ids.finding import choose_checker
 from dsmc.analyses.conformance.numbering import MOST_MAPPINGS, list_mappings, renumber
 from dsmc.analyses.conformance.reading import Logs, load_rules, read_logs
 from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE
 from dsmc.analyses.conformance.reading.joining import list_orders
 from dsmc.analyses.conformance.report import LogReport, LogVerdict
 from dsmc.analyses.conformance.skew import parse_skew
-from dsmc.analyses.conformance.whole import SystemChecker
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits
@@ -82,8 +81,7 @@ class LogChecker:
 
     def __init__(self, job: Job, *, complete: bool = False) -> None:
         self._job, self._complete = job, complete
-        by_id, self._sharing = find_independent_ids(job, complete=complete)
-        self._checker: IdChecker | SystemChecker = by_id or compile_together(job, complete=complete)
+        self._checker, self._sharing = choose_checker(job, complete=complete)
         self._system = self._checker.system
 
     def evaluate_configuration(self) -> Configuration:

@@ -3,7 +3,8 @@
 A choice among many values is limited to those that the logs have, and to a few next to each constant that
 they are compared with. A run with these values is a run of the spec. If the spec only copies wide values and
 compares them with constants, then a value that no line has behaves like its neighbour in that list, so the
-limit loses no run either. A choice of a record or another variant limits each wide field in this way.
+limit loses no run either. A choice of a record or another variant limits each wide field in this way,
+unless that could lose a run and it has at most `MAX_DOMAIN` values.
 """
 
 from __future__ import annotations
@@ -31,8 +32,6 @@ from dsmc.ir.ops import Op
 _Choice = TypeVar("_Choice", y.Param, s.Pick)
 #: A type with more values than this is wide.
 _WIDE = 100
-#: A variant with at most so many values is limited only if that loses no run.
-_FEW_VARIANTS = 10_000
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 #: The operators that move the elements of a collection without looking at them.
 _COPYING = (Op.BAG_ADD, Op.BAG_LEN, Op.LEN, Op.FIRST, Op.LAST, Op.CONCAT)
@@ -47,10 +46,6 @@ class _Domain(NamedTuple):
     @property
     def size(self) -> int:
         return t.size(self.values) or 0
-
-    @property
-    def is_small_variant(self) -> bool:
-        return isinstance(self.values, t.VARIANTS) and self.size <= _FEW_VARIANTS
 
 
 class Choices:
@@ -67,7 +62,7 @@ class Choices:
     @property
     def is_exact(self) -> bool:
         """Do the logged values and their stand-ins give every run?"""
-        return self._is_copied_only or all(one.is_small_variant for one in self._domains.values())
+        return self._is_copied_only or not self._domains
 
     @property
     def can_offer_all(self) -> bool:
@@ -76,14 +71,15 @@ class Choices:
 
     def narrow(self, system: y.System) -> y.System:
         """Return the system whose wide choices call the functions. Its machine needs `attach`."""
-        actions = tuple(
-            replace(a, params=tuple(map(self._narrow, a.params)), body=self._narrow_block(a.body))
-            for a in system.actions
-        )
+        earlier = dict(self._domains)
+        narrowed = self._narrow_actions(system)
         if not self._domains:
             return system
-        self._inspect(replace(system, actions=actions))
-        return self.fix(replace(system, actions=actions))
+        self._inspect(narrowed)
+        if not self._is_copied_only:  # now `_narrow` leaves more choices alone
+            self._domains = earlier
+            narrowed = self._narrow_actions(system)
+        return self.fix(narrowed)
 
     def fix(self, system: y.System) -> y.System:
         """Return a narrowed system whose functions return what is on offer now."""
@@ -129,7 +125,7 @@ class Choices:
 
     def _list_offered(self, name: str) -> Iterator[t.Value]:
         domain = self._domains[name]
-        if self._numbers is None or (domain.is_small_variant and not self._is_copied_only):
+        if self._numbers is None:
             return polled(t.values(domain.values))
         return _list_values(domain.values, self._numbers)
 
@@ -138,6 +134,13 @@ class Choices:
             of = self._domains[name].type
             self._registers[name] = tuple(encode(of, one) for one in self._list_offered(name))
         return self._registers[name]
+
+    def _narrow_actions(self, system: y.System) -> y.System:
+        actions = (
+            replace(a, params=tuple(map(self._narrow, a.params)), body=self._narrow_block(a.body))
+            for a in system.actions
+        )
+        return replace(system, actions=tuple(actions))
 
     def _narrow_block(self, block: s.Block) -> s.Block:
         narrowed = (self._narrow(st) if isinstance(st, s.Pick) else st for st in block)
@@ -153,8 +156,12 @@ class Choices:
                 return choice
         if not _has_wide(values) or _count_shapes(values) > t.MAX_DOMAIN:
             return choice
+        domain = _Domain(choice.type, values)
+        is_small_variant = isinstance(values, t.VARIANTS) and domain.size <= t.MAX_DOMAIN
+        if is_small_variant and not self._is_copied_only:
+            return choice
         name = own(f"logged {t.show(choice.type)} {t.show(values)}")
-        self._domains[name] = _Domain(choice.type, values)
+        self._domains[name] = domain
         for numbers in map(_make_range, filter(is_wide, t.inside(values))):
             self._constants |= {numbers.start, numbers.stop - 1}
         return replace(choice, domain=x.Call(name, (), t.Seq(choice.type)))

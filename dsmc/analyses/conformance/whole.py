@@ -59,14 +59,22 @@ class Result(NamedTuple):
     ends_early: bool = False
 
 
-def lower_for_logs(program: Program, *, complete: bool) -> tuple[Program, y.System]:
-    """Return a program with the runs and properties that logs are checked against, and its system."""
-    safety = tuple(p for p in program.properties if isinstance(p, y.Invariant | y.Transition))
+class Lowered(NamedTuple):
+    """A program with the runs and properties that logs are checked against, and its system."""
+
+    program: Program
+    system: y.System
+
+
+def lower_for_logs(program: Program, *, complete: bool, omitted: Container[str] = ()) -> Lowered:
+    """Lower a program with its safety properties, except the `omitted` ones."""
+    kept = (p for p in program.properties if p.name not in omitted)
+    safety = tuple(p for p in kept if isinstance(p, y.Invariant | y.Transition))
     program = replace(program, properties=safety, promises=(), within=x.TRUE, cuts_at_emits=True)
     system = lower(program)
     if complete and (logged := remove_unlogged_crashes(program, system)).faults != program.faults:
-        return logged, lower(logged)
-    return program, system
+        return Lowered(logged, lower(logged))
+    return Lowered(program, system)
 
 
 def blame_clocks(report: LogReport) -> LogReport:
@@ -78,14 +86,12 @@ def blame_clocks(report: LogReport) -> LogReport:
 class SystemChecker:
     """A spec, compiled for checking all lines together. Raises `Mistakes`.
 
-    The properties in `omitted` are left out. If the logs are `complete`, they lack nothing at either end.
+    The job may be `lowered` already. If the logs are `complete`, they lack nothing at either end.
     """
 
-    def __init__(self, job: Job, *, complete: bool, omitted: Container[str] = ()) -> None:
+    def __init__(self, job: Job, *, complete: bool, lowered: Lowered | None = None) -> None:
         self.job, self.complete, self.choices = job, complete, Choices()
-        program = unchosen(job)
-        kept = tuple(p for p in program.properties if p.name not in omitted)
-        self._program, system = lower_for_logs(replace(program, properties=kept), complete=complete)
+        self._program, system = lowered or lower_for_logs(unchosen(job), complete=complete)
         #: The system with its wide choices as written, and as the searches use it.
         self.lowered = system
         self.system = self.choices.narrow(system)

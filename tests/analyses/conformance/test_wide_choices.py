@@ -5,6 +5,7 @@ import json
 import pytest
 
 import dsmc
+from dsmc.analyses.conformance import whole
 
 TYPES = """record Bill { cents: Cents, urgent: bool }
 record Letter { bill: Bill, tip: option<Cents> }
@@ -69,3 +70,41 @@ def test_a_record_with_two_ids_links_them(spec, most):
     text = ORDERS.replace("{ order: Order,", "{ order: Order, other: Order,")
     text = text.replace("{b.order}", "{b.other}").replace("1000000000", most)
     assert check(spec, text, [{"order": "a", "cents": 2}] * 2).conforms
+
+
+SHIPPING = """symbols Order[2]
+record Bill { cents: 1..6000, urgent: bool }
+event paid(order: Order)
+event shipped(order: Order)
+message Ship(order: Order)
+role Till {
+  var done: set<Order> = {}
+  action pay(o in Order) when o not in done { done += {o}; emit paid(o); send Ship(o) to self }
+  on Ship(o) { pick b in Bill where b.cents * 2 == 5000; emit shipped(o) }
+}"""
+UNSHIPPED = [{"order": "a"}, {"order": "b"}]
+
+
+@pytest.mark.parametrize("condition", ["> 0", "== 5000"])
+def test_a_record_that_can_be_enumerated_shows_the_work_left(spec, condition):
+    assert check(spec, SHIPPING.replace("== 5000", condition), UNSHIPPED).verdict == "diverges"
+
+
+@pytest.mark.parametrize("guard", ["when", "when done.len < 2 and"], ids=["alone", "together"])
+def test_work_that_needs_an_untried_value_is_an_assumption(spec, guard):
+    report = check(spec, SHIPPING.replace("6000", "1000000000").replace("when", guard), UNSHIPPED)
+    assert any("untried value" in one for one in report.assumptions)
+
+
+def test_numbers_that_are_no_ids_share_one_lowering(spec, monkeypatch):
+    lower, programs = whole.lower, []
+    monkeypatch.setattr(whole, "lower", lambda one: programs.append(one) or lower(one))
+    text = """type Account = 1..3
+    type Cents = 0..5
+    event paid(account: Account, cents: Cents)
+    role Till {
+      var done: set<(Account, Cents)> = {}
+      action pay(a in Account, c in Cents) when a < c { done += {(a, c)}; emit paid(a, c) }
+    }"""
+    assert check(spec, text, [{"account": 1, "cents": 2}]).conforms
+    assert len(programs) == 1

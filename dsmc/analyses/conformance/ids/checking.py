@@ -12,7 +12,11 @@ from typing import NamedTuple, cast
 
 from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
-from dsmc.analyses.conformance.ids.finishing import assume_in_progress, finish_together
+from dsmc.analyses.conformance.ids.finishing import (
+    assume_in_progress,
+    assume_values_suffice,
+    finish_together,
+)
 from dsmc.analyses.conformance.ids.guiding import guide_by_id, guide_one_id
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.ownership import Ownership
@@ -24,12 +28,19 @@ from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import find_violations
 from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Violation
 from dsmc.analyses.conformance.timeline import Timeline
-from dsmc.analyses.conformance.whole import STATES_PER_EVENT, Result, SystemChecker, blame_clocks
+from dsmc.analyses.conformance.whole import (
+    STATES_PER_EVENT,
+    Result,
+    SystemChecker,
+    blame_clocks,
+    lower_for_logs,
+)
 from dsmc.base.caching import cached_property
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, overtime, poll
 from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of
+from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import types as t
@@ -60,7 +71,9 @@ class IdChecker:
         complete: bool,
     ) -> None:
         self.declaration, self._job = of, job
-        self.single = SystemChecker(resize(job, of, 1), complete=complete, omitted=omitted)
+        single = resize(job, of, 1)
+        lowered = lower_for_logs(unchosen(single), complete=complete, omitted=omitted)
+        self.single = SystemChecker(single, complete=complete, lowered=lowered)
         self.single.advise = guide_one_id
         self._groups: dict[int, SystemChecker] = {}
         self.lowered = self.single.lowered
@@ -208,7 +221,7 @@ class _Check:
             del pending[id]
             report = assume_in_progress(report, self._name_id(id))
         if not pending:
-            return report
+            return assume_values_suffice(report, self._single)
         suspects = islice(pending, _MOST_SUSPECTS)
         proved = next((id for id in suspects if finisher.cannot_finish(split.select(id))), None)
         id = next(iter(pending)) if proved is None else proved

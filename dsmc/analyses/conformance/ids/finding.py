@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+from collections.abc import Callable
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -12,9 +13,10 @@ from dsmc.analyses.conformance.ids.footprints import is_in_footprint, use_footpr
 from dsmc.analyses.conformance.ids.guiding import guide_by_id
 from dsmc.analyses.conformance.ids.resizing import IdType, find_total_use, list_id_types, resize
 from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
-from dsmc.analyses.conformance.whole import SystemChecker, lower_for_logs
+from dsmc.analyses.conformance.whole import Lowered, SystemChecker, lower_for_logs
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -37,8 +39,9 @@ class Refusal(NamedTuple):
         return f"the ids of `{self.type}` are checked together, because {self.reason}"
 
 
-def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None, list[Refusal]]:
-    """Return the checker for the first type whose ids are independent, or else why there is none."""
+def choose_checker(job: Job, *, complete: bool) -> tuple[IdChecker | SystemChecker, list[Refusal]]:
+    """Return the checker for the first type whose ids are independent, or else that of all ids, and why."""
+    lower_as_written = functools.cache(lambda: lower_for_logs(unchosen(job), complete=complete))
     refusals = []
     for of in list_id_types(job):
         is_role = isinstance(of.declaration, ast.Role)
@@ -49,7 +52,7 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
             continue
         try:
             found = _lower_footprints(job, of, complete=complete)
-            found = found or _lower(job, of, complete=complete)
+            found = found or _lower(job, of, lower_as_written, complete=complete)
         except Mistakes:
             continue  # compiling the spec as written reports them
         if found is None:
@@ -71,12 +74,12 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
         if is_indexed or is_role or any(sharing.has_id(v.type) for v in system.variables):
             omitted = {p.name for p in system.properties if not sharing.concerns_each_id(p)}
             return IdChecker(job, of, omitted, sharing.classify_variables(), complete=complete), []
-    return None, refusals
+    return _compile_together(job, lower_as_written(), complete=complete), refusals
 
 
-def compile_together(job: Job, *, complete: bool) -> SystemChecker:
+def _compile_together(job: Job, lowered: Lowered, *, complete: bool) -> SystemChecker:
     """Return the checker of the spec as written. Its first symbols that look like ids guide the search."""
-    checker = SystemChecker(job, complete=complete)
+    checker = SystemChecker(job, complete=complete, lowered=lowered)
     checker.finish = functools.partial(finish_together, job)
     if of := next(
         (of for of in list_id_types(job) if isinstance(of.declaration, ast.Symbols)), None
@@ -109,7 +112,7 @@ def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, 
         for v in program.variables
     )
     program = map_all(replace(program, variables=variables), _update_at_once)
-    return lower_for_logs(program, complete=complete)[1], type
+    return lower_for_logs(program, complete=complete).system, type
 
 
 def _update_at_once(block: s.Block) -> s.Block:
@@ -118,12 +121,14 @@ def _update_at_once(block: s.Block) -> s.Block:
     return tuple(s.map_parts(st, lambda e: e, _update_at_once) for st in kept)
 
 
-def _lower(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | None:
+def _lower(
+    job: Job, of: IdType, lower_as_written: Callable[[], Lowered], *, complete: bool
+) -> tuple[System, t.Type] | None:
     """Return the system with two ids, and their type. Integers that cannot be symbols stay as they are."""
-    type: t.Type | None = None
     if program := check_spec(resize(job, of, 2).files, job.instance).program:
         type = of.find(program)
-    elif program := check_spec(job.files, job.instance).program:
+        return (lower_for_logs(program, complete=complete).system, type) if type else None
+    if program := check_spec(job.files, job.instance).program:
         names = {
             (item.name.text, field.name.text)
             for parsed in job.files
@@ -133,5 +138,6 @@ def _lower(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | N
             if field.type.span.text == of.title
         }
         fields = (one for e in program.events for name, one in e.fields if (e.name, name) in names)
-        type = next((one for one in fields if isinstance(one, t.Int)), None)
-    return (lower_for_logs(program, complete=complete)[1], type) if program and type else None
+        if numbers := next((one for one in fields if isinstance(one, t.Int)), None):
+            return lower_as_written().system, numbers
+    return None

@@ -131,6 +131,16 @@ def assume_in_progress(report: LogReport, id: str) -> LogReport:
     return replace(report, assumptions=(*report.assumptions, assumed))
 
 
+def assume_values_suffice(report: LogReport, checker: SystemChecker) -> LogReport:
+    """State the doubt if the work left of an id could need a wide value that was not tried."""
+    actions = zip(checker.system.actions, checker.lowered.actions, strict=True)
+    is_narrowed = any(one != written for one, written in actions if one.origin.kind.is_work)
+    if checker.choices.is_exact or not is_narrowed:
+        return report
+    assumed = "no id has work left that needs an untried value of a wide choice"
+    return replace(report, assumptions=(*report.assumptions, assumed))
+
+
 def finish_together(
     job: Job, checker: SystemChecker, report: LogReport, timeline: Timeline, run: Replay
 ) -> LogReport:
@@ -174,4 +184,4 @@ def finish_together(
         why = "some events name no id" if has_doubt else "the spec goes on after the logs"
         assumed = f"no id has work left; that is undecided, because {why}"
         return replace(report, assumptions=(*report.assumptions, assumed))
-    return report
+    return assume_values_suffice(report, checker)
