@@ -81,7 +81,10 @@ def has_timed_thread(program: Program) -> bool:
 def _inline_without_faults(program: Program) -> Program:
     """Return the code on which the inference works. It is the same for all faults and budgets."""
     bodies = [process.body for code in program.codes for process in code.processes]
-    if not any(map(has_duration, (*bodies, *(proc.body for proc in program.procs)))):
+    called = (st for proc in program.procs for st in s.walk(proc.body))
+    arms = (arm for st in called if isinstance(st, s.Receive) for arm in st.arms if is_timed(arm))
+    is_off = all(decide_by_simplifying(arm.when) is False for arm in arms)
+    if is_off and not any(map(has_duration, bodies)):
         return program
     program = _undo_misconfiguration(program)
     if not program.folds_conditions:
