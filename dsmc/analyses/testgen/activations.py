@@ -14,7 +14,6 @@ from dsmc.analyses.testgen.ports import DATABASE, Phase, Port
 from dsmc.analyses.testgen.probes import BEGIN, BRANCH, Probe, Routine
 from dsmc.analyses.testgen.steps import CHOICE, EITHER, list_acting, locate
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
-from dsmc.base.caching import cached_property
 from dsmc.base.frozen import cache_on_node
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
@@ -205,24 +204,12 @@ class Tracker:
         """A step that returns to the point where it began, such as a retry, counts as a move too."""
         old, new = map(self._machine.decode, (before, step.target))
         moved = {(name, at) for name in self._counters for at in _compare(old[name], new[name])}
-        if counter := self._own_counters.get(step.action.name):
+        if counter := _find_own_counters(self._machine.system).get(step.action.name):
             labels = {name: value for name, value, _ in step.labels}
             keys = (one.key for one in counter.path if isinstance(one, s.Key))
             at = tuple(t.rank_values(key.type)[evaluate(key, names=labels)] for key in keys)
             moved.add((counter.base.name, at))
         return frozenset(moved)
-
-    @cached_property
-    def _own_counters(self) -> dict[str, s.Place]:
-        """For each step of a thread, the program counter that its guard tests and its body sets."""
-        found = {}
-        for action in self._machine.system.actions:
-            tested = {part for e in head_of(action) for part in x.walk(e)}
-            places = (one.place for one in s.walk(action.body) if isinstance(one, s.Assign))
-            for place in places:
-                if place.base.name in self._counters and place.value in tested:
-                    found[action.name] = place
-        return found
 
     def _locate_counter(self, name: str, place: tuple[int, ...]) -> int:
         role = self._counters[name].owner
@@ -233,6 +220,19 @@ class Tracker:
 def is_crash(action: y.Action) -> bool:
     """Does an action stop the nodes that it belongs to?"""
     return action.origin.fault in STOPPING and not action.origin.is_forgery
+
+
+@cache_on_node
+def _find_own_counters(system: y.System) -> dict[str, s.Place]:
+    """For each step of a thread, the program counter that its guard tests and its body sets."""
+    found, counters = {}, y.Purpose.COUNTER.select(system.variables)
+    for action in system.actions:
+        tested = {part for e in head_of(action) for part in x.walk(e)}
+        places = (one.place for one in s.walk(action.body) if isinstance(one, s.Assign))
+        for place in places:
+            if place.base.name in counters and place.value in tested:
+                found[action.name] = place
+    return found
 
 
 @cache_on_node

@@ -15,6 +15,8 @@ from dsmc.ir.types import Type, Value
 
 #: Most values of a state are those of many others: so many of each variable are remembered.
 _REMEMBERED = 1 << 10
+#: The states of a run are decoded several times, so this many are remembered whole.
+_RECENT_STATES = 256
 #: Generated code keeps more tuples than this in one list. With a variable for each, every action would
 #: name them all, and the code would be quadratic in the number of message types.
 MOST_NAMED = 48
@@ -40,6 +42,7 @@ class Layout:
         self.width = offset
         self.has_box_list = len(self.boxed) > MOST_NAMED
         self._plain = {v.name: _plain(v.type) for v in system.variables}
+        self._recent: dict[State, dict[str, Value]] = {}
 
     @cached_property
     def _codes(self) -> list[tuple[str, int, int, int]]:
@@ -72,6 +75,13 @@ class Layout:
 
     def decode(self, state: State) -> dict[str, Value]:
         """The plain values of a state."""
+        if (values := self._recent.get(state)) is None:
+            if len(self._recent) >= _RECENT_STATES:
+                self._recent.clear()
+            values = self._recent[state] = self._decode(state)
+        return values.copy()
+
+    def _decode(self, state: State) -> dict[str, Value]:
         word, *boxes = state if isinstance(state, tuple) else (state,)
         found: dict[str, Value] = {}
         for name, offset, bits, least in self._codes:
