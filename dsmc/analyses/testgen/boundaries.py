@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -52,12 +52,14 @@ class _Goal(NamedTuple):
 
     A goal with a `path` must be met in a step that takes this path, since others may ignore the result.
     Its oldest unknown must then come from a step with the path `origin`, such as a lease's last renewal.
+    A division has a goal for each outcome of the next `tests` of its quotient, since a cap may hide it.
     """
 
     site: Site
     side: int
     path: int | None = None
     origin: int | None = None
+    tests: frozenset[tuple[Site, bool]] = frozenset()
 
 
 class _Lead(NamedTuple):
@@ -86,12 +88,24 @@ class BoundaryPlanner:
         #: The constants with which runs have compared a difference or a sum of unknowns, in order.
         self.distances: dict[int, None] = {}
 
-    def record(self, first: State, steps: Sequence[TracedStep], paths: Sequence[int]) -> bool:
-        """Note the boundaries that a run has met or missed. Return whether it has met a new one."""
+    def record(
+        self,
+        first: State,
+        steps: Sequence[TracedStep],
+        paths: Sequence[int],
+        known: int = 0,
+        *,
+        has_faults: bool = False,
+    ) -> bool:
+        """Note the boundaries that a run has met or missed, apart from those in its first `known` steps.
+
+        Return whether it has met a new one. Plans start from a run that `has_faults` only as a last resort.
+        """
         met: set[_Goal] = set()
         leads: dict[tuple[_Goal, int], _Lead] = {}
         origins: list[int | None] = []  # for each unknown, the path of the step that chose it
-        for (comparisons, after), path in self._trace(first, steps, paths):
+        traced = list(self._trace(first, steps, paths, known))
+        for number, ((comparisons, after), path) in enumerate(traced):
             if after:
                 origins += [path] * (len(after.values) - len(origins))
             for comparison in comparisons:
@@ -99,14 +113,20 @@ class BoundaryPlanner:
                 if len(form) > 1 and offset and comparison.outcome:
                     self.distances[abs(offset)] = None
                 origin = origins[min(unpack_form(form))] if after and form else None
-                for goal, lead, is_met in _list_goals(comparison, after, path, origin):
+                place, end = _Goal(comparison.site, 0, path, origin), after
+                if after and form and comparison.outcome is None:
+                    quotient, later = max(unpack_form(form)), (one for one, _ in traced[number:])
+                    tests, end = _find_tests(quotient, later) or (place.tests, after)
+                    place = place._replace(tests=tests)
+                for goal, lead, is_met in _list_goals(comparison, end, place):
                     if is_met:
                         met.update((goal, _Goal(goal.site, goal.side)))
                     else:
                         leads.setdefault((goal, lead.size), lead)
         for (goal, _), lead in leads.items():
             if self._is_open(goal) and self._failures[goal, lead.size] < _MOST_FAILURES:
-                self._leads[goal] = [*self._leads.get(goal, ())[-_MOST_FAILURES:], lead]
+                others = self._leads.get(goal, [])[-_MOST_FAILURES:]
+                self._leads[goal] = [lead, *others] if has_faults else [*others, lead]
         is_new = any(not self._hits[goal] for goal in met)
         self._hits.update(met)
         return is_new
@@ -127,13 +147,15 @@ class BoundaryPlanner:
         return self._hits[goal] < _HITS and self._plans[goal] < _MOST_PLANS
 
     def _trace(
-        self, first: State, steps: Sequence[TracedStep], paths: Sequence[int]
+        self, first: State, steps: Sequence[TracedStep], paths: Sequence[int], known: int
     ) -> Iterator[tuple[TracedComparisons, int | None]]:
         """An action that no run has taken may need other values for its guard, so it is tried too."""
         for step in steps:
             self._untaken.pop(step.action.name, None)
         yield self._tracer.start(first), None
-        for step, path in zip(steps, paths, strict=True):
+        for step, path in zip(steps[:known], paths, strict=False):
+            yield self._tracer.take(step)._replace(comparisons=()), path
+        for step, path in zip(steps[known:], paths[known:], strict=True):
             yield self._tracer.attempt(self._untaken.values()), None
             yield self._tracer.take(step), path
         yield self._tracer.attempt(self._untaken.values()), None
@@ -157,14 +179,29 @@ class BoundaryPlanner:
         return None
 
 
+def _find_tests(
+    unknown: int, steps: Iterable[TracedComparisons]
+) -> tuple[frozenset[tuple[Site, bool]], Prefix] | None:
+    """Find the first step that compares an unknown. Return its outcomes, and the run up to its end."""
+    for comparisons, after in steps:
+        tests = frozenset(
+            (one.site, one.is_true)
+            for one in comparisons
+            if one.outcome and unknown in unpack_form(one.difference.form)
+        )
+        if after and tests:
+            return tests, after
+    return None
+
+
 def _list_goals(
-    comparison: Comparison, after: Prefix | None, path: int | None, origin: int | None
+    comparison: Comparison, after: Prefix | None, place: _Goal
 ) -> Iterator[tuple[_Goal, _Lead, bool]]:
     """Yield the goals of a comparison, how the run might meet each, and whether it does already.
 
     A target that gives the comparison the same outcome is sought with the rest of the step unchanged.
     """
-    site, difference, outcome, before = comparison
+    site, difference, outcome, before, _ = comparison
     if not difference.form:
         return
     for side, target in _list_targets(difference):
@@ -172,7 +209,7 @@ def _list_goals(
             continue
         if after and (outcome is None or _is_implied(outcome, target)):
             is_met = target.is_true_of(after.values)
-            yield _Goal(site, side, path, origin), _Lead(after, target), is_met
+            yield place._replace(side=side), _Lead(after, target), is_met
         else:
             yield _Goal(site, side), _Lead(before, target), False
 

@@ -75,6 +75,7 @@ class Comparison(NamedTuple):
     difference: Linear
     outcome: Constraint | None
     before: Prefix
+    is_true: bool = False
 
 
 class TracedComparisons(NamedTuple):
@@ -147,7 +148,7 @@ class _GuidedExplorer(Explorer):
         constraint = constrain(difference.plus(Linear((), margin)), relation)
         if isinstance(constraint, Constraint):
             outcome = constraint if is_true else constraint.negate()
-            self._record(difference, outcome)
+            self._record(difference, outcome, is_true=bool(is_true))
             self.condition = self.condition.extend(outcome)
         return bool(is_true)
 
@@ -176,9 +177,13 @@ class _GuidedExplorer(Explorer):
     def _evaluate(self, linear: Linear) -> int:
         return linear.evaluate(self.values)
 
-    def _record(self, difference: Linear, outcome: Constraint | None) -> None:
+    def _record(
+        self, difference: Linear, outcome: Constraint | None, *, is_true: bool = False
+    ) -> None:
         if site := self._site:
-            self.comparisons.append(Comparison(site, difference, outcome, self.copy_prefix()))
+            self.comparisons.append(
+                Comparison(site, difference, outcome, self.copy_prefix(), is_true)
+            )
             self._site = site._replace(position=min(site.position + 1, _LAST_POSITION))
 
 
@@ -244,14 +249,16 @@ class ConcolicTracer:
         self._init, self._reported = self._compiler.compile_init(), reported.values
         observers = {observer.variable for observer in system.observers}
         self._visible = [(n, v) for n, v in enumerate(system.variables) if v.name not in observers]
-        #: The run so far, and its last state with terms.
+        #: The run so far, and its last state with terms and without them.
         self._prefix = Prefix((), Condition(), ())
         self._state: Sequence[t.Value] = ()
+        self._concrete: dict[str, t.Value] = {}
 
     def start(self, first: State) -> TracedComparisons:
         """Begin a run."""
         defaults = (t.default(variable.type) for variable in self._machine.system.variables)
         self._prefix, self._state = Prefix((), Condition(), ()), (*defaults, self._reported)
+        self._concrete = {}
         return self._follow(self._init, make_start_cue(self._machine.starts[first]), first)
 
     def take(self, step: TracedStep) -> TracedComparisons:
@@ -280,12 +287,14 @@ class ConcolicTracer:
 
     def _follow(self, code: Code, cue: Cue, target: State) -> TracedComparisons:
         explorer, wanted = self._explorer, self._machine.decode(target)
+        old, self._concrete = self._concrete, wanted
 
         def run() -> None:
             explorer.begin_path(self._prefix, cue)
             if (result := code(self._state)) and all(
                 make_concrete(v.type, result[0][n], explorer.values) == wanted[v.name]
                 for n, v in self._visible
+                if result[0][n] is not self._state[n] or wanted[v.name] is not old.get(v.name)
             ):
                 self._prefix, self._state = explorer.copy_prefix(), result[0]
                 raise _MatchedError

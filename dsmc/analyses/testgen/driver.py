@@ -9,6 +9,7 @@ from tempfile import NamedTemporaryFile
 from typing import Any
 
 from dsmc.analyses.testgen.adapter import AdapterError
+from dsmc.analyses.testgen.length import MOST_STEPS
 from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.objects import Member, Node, ObjectAdapter, open_event_loop
 from dsmc.analyses.testgen.saved import read_runs, write_runs
@@ -32,6 +33,8 @@ class CodeReport(Frozen):
     not_compared: tuple[str, ...] = ()
     #: The conditions that were skipped in the other guards.
     skipped_conditions: tuple[str, ...] = ()
+    #: How many of the runs ended while the spec had work left.
+    cut_off: int = 0
 
 
 class CodeMismatch(AssertionError):
@@ -58,7 +61,7 @@ def check_code(
     unguarded: Collection[str] = (),
     seed: int = 0,
     runs: int = 300,
-    depth: int = 60,
+    depth: int | None = None,
     out: Path | str | None = None,
     min_runs: int = 0,
     minimise_runs: int = Effort().minimise_runs,
@@ -73,6 +76,7 @@ def check_code(
     only the spec's `faults` of the given names. The messages and events in `ignore` are not compared.
     `compare` may have "operations", which the code makes through `Node.stub`, and "guards", except those
     of the steps that are `unguarded`.
+    A run has at most `depth` steps; by default it goes on until the spec has no work left.
     The diagram of a failure goes to the folder `out`, or to the temporary folder.
     There are at least `min_runs` runs, and at most `minimise_runs` more to shorten a failing one. That one
     is written to the file `save`; `replay` takes only the run in such a file. With `require_coverage`,
@@ -93,7 +97,9 @@ def check_code(
             "`replay` takes one run, so it excludes `min_runs` and `require_coverage`"
         )
     saved = read_runs(Path(replay), [job.name])[job.name] if replay else None
-    tester = Tester(job, _select_faults(job, faults), Plan(runs, depth, seed), roles, ignore)
+    plan = Plan(runs, MOST_STEPS if depth is None else depth, seed)
+    lines = _select_faults(job, faults)
+    tester = Tester(job, lines, plan, roles, ignore, finishes_work=depth is None)
     with open_event_loop() as wait:
         members = roles, steps or {}, state or {}
         with closing(ObjectAdapter(tester.names, *members, wait, compare, unguarded)) as adapter:
@@ -109,10 +115,12 @@ def check_code(
     omissions = tester.list_omissions()
     untested = (*tester.list_untested(), *omissions.components)
     if require_coverage and (uncovered or untested):
-        lines = (f"nothing was compared for `{one}`" for one in untested)
-        raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *lines]))
+        gaps = (f"nothing was compared for `{one}`" for one in untested)
+        raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *gaps]))
     skipped = tuple(map(str, omissions.conditions))
-    return CodeReport(tester.runs, tester.calls, uncovered, tuple(omissions.describe()), skipped)
+    return CodeReport(
+        tester.runs, tester.calls, uncovered, tuple(omissions.describe()), skipped, tester.cut_off
+    )
 
 
 def _report_failure(

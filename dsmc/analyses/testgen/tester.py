@@ -58,6 +58,8 @@ class Failure(NamedTuple):
     running: int
     #: Why correct code could fail in this way too, if it could.
     doubt: str
+    #: Whether the code was stopped in every operation that waits.
+    is_stepwise: bool = False
 
     def is_like(self, other: Failure | None) -> bool:
         """Does another attempt fail in the same step and way? The text of an exception may vary."""
@@ -65,6 +67,11 @@ class Failure(NamedTuple):
             return False
         is_same_text = other.error.args == self.error.args if type(self.error) is Mismatch else True
         return type(other.error) is type(self.error) and is_same_text
+
+
+class _Passed(NamedTuple):
+    run: PassingRun
+    is_stepwise: bool
 
 
 class Tester:
@@ -80,18 +87,20 @@ class Tester:
         plan: Plan,
         roles: Collection[str],
         ignore: Collection[str],
+        *,
+        finishes_work: bool = False,
     ) -> None:
         program = _keep_faults(job, faults)
         prober = Prober(program, roles)
-        self._walker = Walker(prober.program, plan)
+        self._walker = Walker(prober.program, plan, finishes_work=finishes_work)
         self._machine = self._walker.machine
         self._is_replay = False
         self._driven, self._cancelling = NOTHING_DRIVEN, prober.cancelling
         self._guards: Guards | None = None
         self.system = self._machine.system
         self.names = Vocabulary(program, self.system, prober.probes, roles, ignore)
-        #: The runs that have passed, and the calls and comparisons in them.
-        self.runs = self.calls = 0
+        #: The runs that have passed, those of them that left work undone, and their calls and comparisons.
+        self.runs = self.cut_off = self.calls = 0
         self.compared: Counter[str] = Counter()
         self._tested: set[str | Routine | tuple[str, str]] = set()
         self._unfinished: set[Routine] = set()
@@ -122,16 +131,20 @@ class Tester:
             self._guards = Guards(self.names, adapter.unguarded)
         self._adapter, self._watch, self._is_replay = adapter, watch, saved is not None
         generated = self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
-        runs = [self._restore(saved)] if saved else (run for run, _ in generated)
-        doubt, passed = "", list[PassingRun]()
-        first_with: dict[str, PassingRun] = {}  # by the name of an action in the run
-        for run in runs:
-            cluster, failure = self._replay(run)
+        runs = [(self._restore(saved), False)] if saved else generated
+        doubt, passed = "", list[_Passed]()
+        first_with: dict[str, _Passed] = {}  # by the name of an action in the run
+        for number, (run, is_new) in enumerate(runs):
+            cluster, failure = self._replay(run, is_stepwise=is_new)
+            if saved and failure is None and cluster.tracker.can_wait:
+                adapter.calls = 0  # the file does not say in which of the two ways the run failed
+                cluster, failure = self._replay(run, is_stepwise=True)
             if failure is None:
-                passed[1:] = [run]  # the first and the latest
+                passed[1:] = [_Passed(run, is_new)]  # the first and the latest
                 for step in run.steps:
-                    first_with.setdefault(step.action.name, run)
+                    first_with.setdefault(step.action.name, passed[-1])
                 self.runs += 1
+                self.cut_off += number in self._walker.cut_off
                 self.calls = adapter.calls
                 self.compared += cluster.compared
                 self._tested |= cluster.tested
@@ -197,7 +210,8 @@ class Tester:
         self._machine.admit([run.first])
         return run
 
-    def _replay(self, run: PassingRun) -> tuple[Cluster, Failure | None]:
+    def _replay(self, run: PassingRun, *, is_stepwise: bool) -> tuple[Cluster, Failure | None]:
+        """Take the code through a run. If it `is_stepwise`, stop and compare at each operation that waits."""
         self._watch()
         cluster = Cluster(self._machine, self.names, self._adapter, self._driven)
         state, self.step = run.first, 0
@@ -209,29 +223,36 @@ class Tester:
                 self.step += 1
                 offers.perform(state, step)
                 state = step.target
+                if is_stepwise and any(one.is_ahead for one in cluster.tracker.running):
+                    cluster.catch_up(state)
             cluster.catch_up(state)
         except AdapterError:
             raise
         except Exception as error:  # noqa: BLE001 - whatever the code under test raises
             failed = PassingRun(run.first, run.steps[: self.step])
-            return cluster, Failure(failed, error, len(cluster.tracker.busy), cluster.doubt)
+            return cluster, Failure(
+                failed, error, len(cluster.tracker.busy), cluster.doubt, is_stepwise
+            )
         return cluster, None
 
-    def _investigate(self, failure: Failure, passed: Sequence[PassingRun], budget: int) -> None:
+    def _investigate(self, failure: Failure, passed: Sequence[_Passed], budget: int) -> None:
         """Confirm a failure, and minimise it if it depends on nothing but its own run."""
-        if not failure.is_like(self._replay(failure.run)[1]):
+        if not self._is_repeatable(failure):
             self._warning = f"This run had another result when it was repeated. {_ADVICE}"
         elif any(map(self._fails_again, passed)):
             self._warning = f"A run that had passed failed when it was repeated. {_ADVICE}"
         self.is_confirmed = not self._warning
         if self.is_confirmed and budget:
             shortest = self._minimise(failure, budget)
-            if shortest is not failure and not shortest.is_like(self._replay(shortest.run)[1]):
+            if shortest is not failure and not self._is_repeatable(shortest):
                 self.failure, self.stopped = failure, "a shorter run failed only once"
 
-    def _fails_again(self, passed: PassingRun) -> bool:
-        self._machine.admit([passed.first])  # each run samples other initial states
-        return self._replay(passed)[1] is not None
+    def _is_repeatable(self, failure: Failure) -> bool:
+        return failure.is_like(self._replay(failure.run, is_stepwise=failure.is_stepwise)[1])
+
+    def _fails_again(self, passed: _Passed) -> bool:
+        self._machine.admit([passed.run.first])  # each run samples other initial states
+        return self._replay(passed.run, is_stepwise=passed.is_stepwise)[1] is not None
 
     def _minimise(self, failure: Failure, budget: int) -> Failure:
         """Remove ever fewer steps at a time, until the failure needs each one or the budget is spent."""
@@ -247,7 +268,7 @@ class Tester:
                 spent += 1
                 tracker = Tracker(self._machine, self.names.probes, self._driven)
                 shorter = self._walker.omit_steps(failure.run, range(start, start + size), tracker)
-                found = self._replay(shorter)[1]
+                found = self._replay(shorter, is_stepwise=failure.is_stepwise)[1]
                 if found and not found.doubt and found.running <= failure.running:
                     self.failure = failure = found
             if size == 1 and len(failure.run.steps) == length:

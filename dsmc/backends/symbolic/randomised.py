@@ -8,9 +8,10 @@ from random import Random
 from typing import Any, NamedTuple
 
 from dsmc.backends.choices import TooManyChoices
-from dsmc.backends.codec import Register
+from dsmc.backends.codec import Register, decode, encode
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.combinations import Combination, Ends, Offers, Sampling
+from dsmc.backends.symbolic.operations import list_part_types
 from dsmc.backends.symbolic.sampled import SampledMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic
@@ -20,9 +21,13 @@ from dsmc.engine.outcome import Run
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir import types as t
 from dsmc.ir.access import head_of
 from dsmc.ir.types import Type
-from dsmc.ir.width import NARROW, WideChoices
+from dsmc.ir.width import NARROW, WideChoices, has_wide_integer
+
+#: One of so many values of a wide field is at or next to a constant of the spec.
+_CONSTANT_INTERVAL = 3
 
 
 class _Steps(NamedTuple):
@@ -146,18 +151,36 @@ class AdvancingMachine(RandomisedMachine):
     """A wide choice also takes values a little above the smallest of a path, as a clock does.
 
     They are above it by at most `stride`. Without one, that distance has any order of magnitude, whereas
-    nearly all uniform values have the largest.
+    nearly all uniform values have the largest. Each wide field of a record is sampled in the same ways.
     """
 
     stride: int | None = None
 
     def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
         values, random = super()._draw(state, count, of, ends), self._generator
-        if not ends:
-            return values
         witnesses = self._find_witnesses(state).values.get(of, ())
+        if not ends:
+            # There is a witness for each value of the narrow fields, but its wide ones are the smallest.
+            shapes = [*values, *witnesses]
+            return [
+                *values,
+                *(encode(of, self._redraw(of, decode(of, one))) for one in shapes * count),
+            ]
         bases = [ends[0], *(one for one in witnesses if isinstance(one, int))]
-        for _ in range(count):
-            most = self.stride or 1 << random.randint(0, (ends[1] - ends[0]).bit_length())
-            values.append(random.choice(bases) + random.randint(0, most))
-        return values
+        return [*values, *(self._draw_advance(ends) + random.choice(bases) for _ in range(count))]
+
+    def _draw_advance(self, ends: Ends) -> int:
+        random = self._generator
+        most = self.stride or 1 << random.randint(0, (ends[1] - ends[0]).bit_length())
+        return random.randint(0, most)
+
+    def _redraw(self, of: Type, value: t.Value) -> t.Value:
+        """Return a value of the same shape, with other wide integers."""
+        if not has_wide_integer(of) or t.is_sparse(of) or isinstance(of, t.Set | t.Bag):
+            return value
+        if not isinstance(of, t.Int):
+            return tuple(map(self._redraw, list_part_types(of, value), value))
+        near = [n for n in self._boundaries if of.low < n < of.high]
+        if near and not self._generator.randrange(_CONSTANT_INTERVAL):
+            return self._generator.choice(near)
+        return min(value + self._draw_advance((of.low, of.high)), of.high)

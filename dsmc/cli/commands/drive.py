@@ -74,10 +74,8 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
 @click.option(
     "--depth",
     type=click.IntRange(1, 1 << 31),
-    default=60,
-    show_default=True,
     metavar="D",
-    help="Maximum number of steps per run.",
+    help="Maximum number of steps per run. By default, a run goes on until no work is left.",
 )
 @SEED
 @click.option(
@@ -140,7 +138,7 @@ def drive(
     ignore: tuple[str, ...],
     runs: int,
     min_runs: int | None,
-    depth: int,
+    depth: int | None,
     seed: int,
     require_coverage: bool,
     minimise_runs: int,
@@ -161,6 +159,7 @@ def drive(
     """
     from dsmc.analyses.testgen.external import api
     from dsmc.analyses.testgen.external.protocol import Timeouts
+    from dsmc.analyses.testgen.length import MOST_STEPS
     from dsmc.analyses.testgen.saved import SavedRun, read_runs, write_runs
     from dsmc.analyses.testgen.tester import Effort
     from dsmc.base.diagnostics import Mistakes
@@ -178,13 +177,14 @@ def drive(
     selected = [job for job in jobs if job.name in saved] if replay else jobs
     effort, mismatches = Effort(min_runs or 0, minimise_runs), list[SavedRun]()
     target = api.Target(command, roles, ignore, Timeouts(start_timeout, step_timeout))
+    plan = Plan(runs, depth or MOST_STEPS, seed)
     cases: list[Case] = []
 
     def test(job: Job) -> DriveReport:
-        demands = api.Demands(effort, require_coverage, saved.get(job.name))
+        demands = api.Demands(effort, require_coverage, saved.get(job.name), depth is None)
         try:
             with catch_stop() as caught, progress(job.name or job.path.stem) as watch:
-                report = api.drive(job, target, Plan(runs, depth, seed), watch, demands)
+                report = api.drive(job, target, plan, watch, demands)
         except Mistakes as mistakes:
             cases.append(build_error_case(job.path, job.name, mistakes))
             raise

@@ -44,9 +44,8 @@ def build_document(report: DriveReport) -> Document:
     counts = [
         many(report.compared[k], noun) for k, noun in _COMPARED.items() if k in report.compared
     ]
-    runs = (
-        f"{many(report.runs, 'run')} of up to {many(plan.depth, 'step')} passed (seed {plan.seed})"
-    )
+    depth = "" if report.demands.finishes_work else f" of up to {many(plan.depth, 'step')}"
+    runs = f"{many(report.runs, 'run')}{depth} passed (seed {plan.seed})"
     if report.demands.saved:
         runs = f"{report.runs} of 1 saved run passed"
     notes: list[str | Alert] = [
@@ -58,6 +57,9 @@ def build_document(report: DriveReport) -> Document:
     if target.ignore:
         notes.append(f"not compared: {', '.join(target.ignore)}")
     if not report.trace:
+        if report.cut_off:
+            cut = f"cut off with work left: {many(report.cut_off, 'run')}"
+            notes.append(Alert(f"{cut}; `--depth` sets the most steps of a run", "yellow"))
         places = (f"{one.sort.value} `{one.name}` at {one.span}" for one in report.uncovered)
         notes += (Alert(f"not covered: {place}", "yellow") for place in places)
         notes += (Alert(f"nothing was compared for `{one}`", "yellow") for one in report.untested)
@@ -87,6 +89,7 @@ def build_data(report: DriveReport) -> dict[str, Any]:
         "seed": report.plan.seed,
         "depth": report.plan.depth,
         "runs": report.runs,
+        "cut_off": report.cut_off,
         "calls": report.calls,
         "compared": {key: report.compared.get(key, 0) for key in _COMPARED},
         "uncovered": [
@@ -133,5 +136,10 @@ def _qualify_verdict(report: DriveReport) -> str:
     if report.stopped:
         return f" ({report.stopped})"
     omitted = ", ".join([*report.omissions.describe(), *map(str, report.omissions.conditions)])
-    note = omitted and f" (not compared: {omitted})"
+    gaps = [f"not compared: {omitted}"] if omitted else []
+    if report.untested:
+        gaps.append(f"nothing was compared for {', '.join(report.untested)}")
+    if report.uncovered:
+        gaps.append(f"not covered: {many(len(report.uncovered), 'part')} of the spec")
+    note = f" ({'; '.join(gaps)})" if gaps else ""
     return f", but the required coverage is not reached{note}" if report.lacks_coverage else note

@@ -55,6 +55,8 @@ class Demands(NamedTuple):
     effort: Effort
     requires_coverage: bool
     saved: SavedRun | None
+    #: Whether the user gave no depth, so that a run goes on until the spec has no work left.
+    finishes_work: bool = False
 
 
 class DriveReport(Frozen):
@@ -81,6 +83,8 @@ class DriveReport(Frozen):
     saved: SavedRun | None
     is_confirmed: bool | None
     omissions: Omissions
+    #: How many of the runs ended while the spec had work left.
+    cut_off: int = 0
 
     @property
     def lacks_coverage(self) -> bool:
@@ -111,7 +115,8 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
     began = time.monotonic()
     roles = target.roles or [role.name for role in unchosen(job).roles] or [TOP_LEVEL]
     target = target._replace(roles=tuple(dict.fromkeys(roles)))
-    tester, configuration = _prepare_tester(job, target, plan), evaluate_configuration(job)
+    tester = _prepare_tester(job, target, plan, demands)
+    configuration = evaluate_configuration(job)
     with catch_stop() as caught:
         problem = _test_program(job, tester, target, demands, watch)
     trace = saved = None
@@ -141,14 +146,17 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
         saved,
         tester.is_confirmed,
         tester.list_omissions(),
+        tester.cut_off,
     )
 
 
-def _prepare_tester(job: Job, target: Target, plan: Plan) -> Tester:
+def _prepare_tester(job: Job, target: Target, plan: Plan, demands: Demands) -> Tester:
     faults = list_faults(job)
     check_faults(faults)
     try:
-        tester = Tester(job, faults, plan, target.roles, target.ignore)
+        tester = Tester(
+            job, faults, plan, target.roles, target.ignore, finishes_work=demands.finishes_work
+        )
     except AdapterError as error:
         raise _reject_setup(error) from None
     check_start_blocks(unchosen(job), tester.system, tester.names)

@@ -1,0 +1,126 @@
+"""Keeps the runs that covered something new, and derives further runs from them, as a fuzzer does.
+
+A derived run repeats the beginning of its *parent*. After that it is random, but mostly chooses values
+that the parent chose, with one field changed. So its requests pass the checks that those of the parent
+passed, and use the same keys. Parents with rare features are preferred (Böhme, Pham, Roychoudhury:
+Coverage-based Greybox Fuzzing as Markov Chain, CCS 2016).
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from random import Random
+from typing import NamedTuple
+
+from dsmc.analyses.testgen.cues import Cue, Decision, make_cue
+from dsmc.analyses.testgen.goals import Candidate
+from dsmc.backends.python.machine import TracedStep
+from dsmc.engine.machine import State
+from dsmc.ir import types as t
+from dsmc.ir.names import is_own
+
+#: How often a step takes the values of its counterpart in the parent, and not those of any step like it.
+_COUNTERPART_SHARE = 0.5
+#: How often one field is then changed, in each of these cases.
+_COUNTERPART_MUTATIONS, _OTHER_MUTATIONS = 0.3, 0.7
+
+
+class TakenStep(NamedTuple):
+    """A step of a run, with the features that `Coverage.record` has returned for it."""
+
+    candidate: Candidate
+    step: TracedStep
+    features: Sequence[Hashable]
+
+
+class _Entry(NamedTuple):
+    """A run that has a feature after `length` steps. Its `breadth` is the number of all its features."""
+
+    first: State
+    steps: Sequence[TakenStep]
+    length: int
+    breadth: int
+
+
+class Parent:
+    """An earlier run, of which a new one repeats the initial state and a `prefix`."""
+
+    def __init__(self, entry: _Entry, random: Random) -> None:
+        length = random.choice((entry.length, random.randrange(entry.length), 0))
+        self.first, self.prefix, self._random = entry.first, entry.steps[:length], random
+        self._by_action: dict[int, list[TakenStep]] = defaultdict(list)
+        for one in entry.steps:
+            self._by_action[one.candidate.choice.action].append(one)
+
+    def vary(self, candidate: Candidate, step: TracedStep, turn: int) -> Cue | None:
+        """Return a step with other values, from the parent. Its node has taken the action `turn` times."""
+        random, similar = self._random, self._by_action[candidate.choice.action]
+        if not similar:
+            return None
+        counterparts = [one for one in similar if one.candidate.actor == candidate.actor]
+        if turn < len(counterparts) and random.random() < _COUNTERPART_SHARE:
+            source, mutations = counterparts[turn], _COUNTERPART_MUTATIONS
+        else:
+            source, mutations = random.choice(similar), _OTHER_MUTATIONS
+        fresh, old = make_cue(step), make_cue(source.step)
+        arguments = (
+            new if is_own(parameter.name) or parameter.name == step.action.origin.node else kept
+            for parameter, kept, new in zip(
+                step.action.params, old.arguments, fresh.arguments, strict=True
+            )
+        )
+        inherited, drawn = [*arguments, *old.choices], [*fresh.arguments, *fresh.choices]
+        if random.random() < mutations:
+            inherited = random.choice(list(_list_mutants(inherited, drawn)) or [drawn])
+        split = len(fresh.arguments)
+        varied = fresh._replace(arguments=inherited[:split], choices=inherited[split:])
+        return None if inherited == drawn else varied
+
+
+class Corpus:
+    """For each feature, the run with the most features among those that have it."""
+
+    def __init__(self) -> None:
+        self._entries: dict[Hashable, _Entry] = {}
+        #: How many runs have had each feature, or were derived for its sake.
+        self._uses: Counter[Hashable] = Counter()
+
+    def add(self, first: State, steps: Sequence[TakenStep]) -> bool:
+        """Record a run, and return whether it has a new feature."""
+        lengths: dict[Hashable, int] = {}
+        for length, step in enumerate(steps, 1):
+            for feature in step.features:
+                lengths.setdefault(feature, length)
+        is_new = not lengths.keys() <= self._entries.keys()
+        self._uses.update(lengths.keys())
+        for feature, length in lengths.items():
+            if feature not in self._entries or self._entries[feature].breadth < len(lengths):
+                self._entries[feature] = _Entry(first, steps, length, len(lengths))
+        return is_new
+
+    def select_parent(self, random: Random) -> Parent | None:
+        """Return a run to derive the next one from, if there is any."""
+        if not self._entries:
+            return None
+        weights = [one.breadth**2 / self._uses[key] for key, one in self._entries.items()]
+        (feature,) = random.choices(list(self._entries), weights)
+        self._uses[feature] += 1
+        return Parent(self._entries[feature], random)
+
+
+def _list_mutants(old: Sequence[Decision], new: Sequence[Decision]) -> Iterator[list[Decision]]:
+    """Yield the old decisions with one field that the new ones have."""
+    for n, (kept, drawn) in enumerate(zip(old, new, strict=False)):
+        if (kept.name, kept.type) == (drawn.name, drawn.type):
+            for value in _cross(kept.type, kept.value, drawn.value):
+                yield [*old[:n], kept._replace(value=value), *old[n + 1 :]]
+
+
+def _cross(of: t.Type, old: t.Value, new: t.Value) -> Iterator[t.Value]:
+    """Yield the values that differ from the old one in one field, which is that of the new one."""
+    if isinstance(of, t.VARIANTS) and old[0] == new[0]:
+        for n, field in enumerate(t.field_types(of, old[0]), 1):
+            yield from ((*old[:n], one, *old[n + 1 :]) for one in _cross(field, old[n], new[n]))
+    elif old != new:
+        yield new

@@ -1,0 +1,106 @@
+"""Lists the steps that a test may take: they violate no property, and the code can follow them."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from dsmc.analyses.testgen.activations import Tracker
+from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
+from dsmc.analyses.testgen.goals import Candidate, Coverage
+from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.engine.judge import expand, is_within
+from dsmc.engine.machine import State
+from dsmc.engine.simulate import Choice
+from dsmc.ir import system as y
+from dsmc.ir.stmt import EMIT
+
+#: The kinds of events that a test compares, even if their step changes no variable.
+_OUTPUTS = (EMIT, "send")
+
+
+class Stepper:
+    """Takes the steps of a machine, or of its twin that follows cues."""
+
+    def __init__(self, machine: PythonMachine, cued: CuedMachine, coverage: Coverage) -> None:
+        self._machine, self._cued, self._coverage = machine, cued, coverage
+        self._invariants = [
+            decide
+            for number, decide in machine.state_deciders.items()
+            if not isinstance(machine.system.properties[number], y.Reachable | y.Fires)
+        ]
+        # A state is expanded to see whether it is a deadlock, and again for the next step.
+        self._list_steps = lru_cache(1)(self._compute_steps)
+
+    def list_starts(self) -> list[State]:
+        """Return the initial states that violate no property, with the values that are sampled now."""
+        self._list_steps.cache_clear()
+        return list(filter(self.may_start, self._machine.initial()[0]))
+
+    def may_start(self, state: State) -> bool:
+        """Return whether an initial state violates no property."""
+        failed = any(event.kind == "assert" for event in self._machine.starts[state])
+        return not failed and self._is_good(state)
+
+    def list_candidates(self, state: State) -> list[Candidate]:
+        """Return the steps that fail no assertion. One without any effect must cover a new goal."""
+        return [
+            one
+            for one in self._coverage.make_candidates(self._list_steps(state))
+            if one.choice.target != state
+            or any(kind in _OUTPUTS for kind, *_ in one.step[2])
+            or self._coverage.is_new(one)
+        ]
+
+    def follow(self, state: State, cue: Cue, tracker: Tracker) -> Candidate | None:
+        """Return the step of a cue, if a run may take it."""
+        candidates = self.continue_routines(state, self._list_cued(state, cue), tracker)
+        return next((one for one in candidates if self.passes(state, one)), None)
+
+    def prevents(self, fault: Candidate, victim: Candidate) -> bool:
+        """Return whether one step from a state can no longer take its path after another."""
+        cue = make_cue(self._machine.decode_step(victim.step))
+        return all(one.path != victim.path for one in self._list_cued(fault.choice.target, cue))
+
+    def continue_routines(
+        self, state: State, candidates: list[Candidate], tracker: Tracker
+    ) -> list[Candidate]:
+        """Keep the steps of the `busy` routines, if any. While these wait, other nodes may move too."""
+        if not tracker.busy:
+            return candidates
+        kept = [one for one in candidates if not one.victims]
+        own = [o for o in kept if tracker.find_running(state, self._machine.decode_step(o.step))]
+        if any(one.origin.kind is y.Kind.STEP and one.choice.target != state for one in own):
+            return own
+        busy = {activation.node for activation in tracker.busy}
+        return [*own, *(one for one in kept if one.actor not in busy)]
+
+    def passes(self, state: State, candidate: Candidate) -> bool:
+        """Return whether a step and its target violate no property."""
+        deciders, target = self._machine.step_deciders.values(), candidate.choice.target
+        return all(decide(state, [target]) < 0 for decide in deciders) and self._is_good(target)
+
+    def has_work(self, state: State) -> bool:
+        """Return whether a step other than a request or a fault can change a state."""
+        actions = self._machine.system.actions
+        return any(
+            choice.target != state and actions[choice.action].origin.kind.is_work
+            for choice, _ in self._list_steps(state)
+        )
+
+    def _compute_steps(self, state: State) -> list[tuple[Choice, RawStep]]:
+        steps: list[RawStep] = []
+        return list(zip(self._machine.choices(state, steps), steps, strict=True))
+
+    def _list_cued(self, state: State, cue: Cue) -> list[Candidate]:
+        step = self._cued.follow(state, cue)
+        return list(self._coverage.make_candidates([step] if step else []))
+
+    def _is_good(self, state: State) -> bool:
+        """Is the state within the bound, and does it satisfy every property of states?"""
+        machine = self._machine
+        if not is_within(machine, state) or any(one([state]) >= 0 for one in self._invariants):
+            return False
+        at_end = (*machine.exact.rest_deciders.values(), *machine.exact.stuck_deciders.values())
+        if not any(fails(state) for fails in at_end) or self.has_work(state):
+            return True
+        return not list(expand(machine, state).judge_end(lambda _: True))

@@ -1,0 +1,72 @@
+"""Makes the faults of components, such as a lost connection, strike each operation in some run.
+
+A fault *strikes* a step if the step can no longer take its path afterwards. Such faults have small
+budgets, so the run to each step is the known one with the fewest of them.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from dsmc.analyses.testgen.corpus import TakenStep
+from dsmc.analyses.testgen.goals import Candidate
+from dsmc.analyses.testgen.passing import Stepper
+from dsmc.engine.machine import State
+
+
+class Approach(NamedTuple):
+    """The beginning of a run up to the step of some action, and how many `faults` of components it has."""
+
+    first: State
+    steps: Sequence[TakenStep]
+    faults: int
+
+
+class StrikePlanner:
+    """Knows for each action, by its number, how to reach it and which faults have struck it."""
+
+    def __init__(self, stepper: Stepper) -> None:
+        self._stepper = stepper
+        self._approaches: dict[int, Approach] = {}
+        #: The fewest earlier faults with which a run has found nothing more that strikes an action.
+        self._exhausted: dict[int, int] = {}
+        #: For each action, those of the faults that have struck it or have had no effect on it.
+        self._tried: dict[int, set[int]] = defaultdict(set)
+
+    def record(self, first: State, steps: Sequence[TakenStep]) -> None:
+        """Note how a run reaches each action."""
+        faults = 0
+        for length, (taken, _, _) in enumerate(steps, 1):
+            known = self._approaches.get(taken.choice.action)
+            if taken.origin.kind.is_own and (known is None or faults < known.faults):
+                self._approaches[taken.choice.action] = Approach(first, steps[:length], faults)
+            faults += taken.is_component_fault
+
+    def plan_run(self) -> Approach | None:
+        """Return a way to an action that a fault may still strike. A long one passes many of those."""
+        pending = (
+            one
+            for action, one in self._approaches.items()
+            if one.faults < self._exhausted.get(action, math.inf)
+        )
+        return min(pending, key=lambda one: (one.faults, -len(one.steps)), default=None)
+
+    def find_fault(
+        self, state: State, victim: Candidate, candidates: Sequence[Candidate], faults: int
+    ) -> Candidate | None:
+        """Return a fault that strikes a step for the first time. The run has had so many `faults`."""
+        action, stepper = victim.choice.action, self._stepper
+        tried = self._tried[action]
+        new = [
+            one for one in candidates if one.is_component_fault and one.choice.action not in tried
+        ]
+        for fault in new if victim.origin.kind.is_own else ():
+            if stepper.prevents(fault, victim) and stepper.passes(state, fault):
+                tried.add(fault.choice.action)
+                return fault
+        tried.update(fault.choice.action for fault in new)
+        self._exhausted[action] = min(faults, self._exhausted.get(action, faults))
+        return None
