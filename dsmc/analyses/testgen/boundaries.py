@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -81,10 +81,11 @@ class BoundaryPlanner:
         self._tracer = ConcolicTracer(machine, self._solver)
         actions = machine.system.actions
         self._untaken = {one.name: one for one in actions if not one.origin.fault}
-        self._hits: Counter[_Goal] = Counter()
+        self._hits: Counter[Hashable] = Counter()
         self._plans: Counter[_Goal] = Counter()
         self._failures: Counter[tuple[_Goal, int]] = Counter()
         self._leads: dict[_Goal, list[_Lead]] = {}
+        self._unsolved: set[tuple[Constraint, ...]] = set()
         #: The constants with which runs have compared a difference or a sum of unknowns, in order.
         self.distances: dict[int, None] = {}
 
@@ -96,12 +97,13 @@ class BoundaryPlanner:
         known: int = 0,
         *,
         has_faults: bool = False,
-    ) -> bool:
+    ) -> dict[Hashable, int]:
         """Note the boundaries that a run has met or missed, apart from those in its first `known` steps.
 
-        Return whether it has met a new one. Plans start from a run that `has_faults` only as a last resort.
+        Return those that it has met, each with the number of steps that lead there. Plans start from a run
+        that `has_faults` only as a last resort.
         """
-        met: set[_Goal] = set()
+        met: dict[Hashable, int] = {}
         leads: dict[tuple[_Goal, int], _Lead] = {}
         origins: list[int | None] = []  # for each unknown, the path of the step that chose it
         traced = list(self._trace(first, steps, paths, known))
@@ -120,26 +122,28 @@ class BoundaryPlanner:
                     place = place._replace(tests=tests)
                 for goal, lead, is_met in _list_goals(comparison, end, place):
                     if is_met:
-                        met.update((goal, _Goal(goal.site, goal.side)))
+                        met[goal] = met[_Goal(goal.site, goal.side)] = len(lead.prefix.cues) - 1
                     else:
                         leads.setdefault((goal, lead.size), lead)
         for (goal, _), lead in leads.items():
             if self._is_open(goal) and self._failures[goal, lead.size] < _MOST_FAILURES:
                 others = self._leads.get(goal, [])[-_MOST_FAILURES:]
                 self._leads[goal] = [lead, *others] if has_faults else [*others, lead]
-        is_new = any(not self._hits[goal] for goal in met)
-        self._hits.update(met)
-        return is_new
+        self._hits.update(met.keys())
+        return met
 
     def plan_run(self) -> list[Cue]:
         """Return the cues for the start and the first steps of a run, or none if no goal is in reach."""
         for goal in sorted(self._leads, key=lambda one: self._hits[one] + self._plans[one]):
             while self._leads[goal] and self._is_open(goal):
                 lead = self._leads[goal].pop()
-                if values := self._solve(lead):
+                if (query := _build_query(lead)) in self._unsolved:
+                    continue  # runs that are derived from each other often have the same lead
+                if values := self._solve(lead, query):
                     self._plans[goal] += 1
                     return [_fill(cue, values) for cue in lead.prefix.cues]
                 self._failures[goal, lead.size] += 1
+                self._unsolved.add(query)
             del self._leads[goal]
         return []
 
@@ -160,10 +164,9 @@ class BoundaryPlanner:
             yield self._tracer.take(step), path
         yield self._tracer.attempt(self._untaken.values()), None
 
-    def _solve(self, lead: _Lead) -> list[int] | None:
+    def _solve(self, lead: _Lead, facts: Sequence[Constraint]) -> list[int] | None:
         """Return a value for each unknown that meets the target, and changes few choices if possible."""
         (_, condition, old), target = lead
-        facts = [*dict.fromkeys(select_connected(condition.constraints, target.form)), target]
         unknowns = sorted({unknown for fact in facts for unknown in unpack_form(fact.form)})
         choices = [one for one in unknowns if isinstance(condition.origins[one], Choice)]
         compared = [one for one in choices if one in unpack_form(target.form)] or choices
@@ -177,6 +180,12 @@ class BoundaryPlanner:
                     new = dict(zip(unknowns, found, strict=True))
                     return [new.get(unknown, value) for unknown, value in enumerate(old)]
         return None
+
+
+def _build_query(lead: _Lead) -> tuple[Constraint, ...]:
+    """Return the target of a lead, after the constraints of its run that bear on it."""
+    connected = select_connected(lead.prefix.condition.constraints, lead.target.form)
+    return (*dict.fromkeys(connected), lead.target)
 
 
 def _find_tests(

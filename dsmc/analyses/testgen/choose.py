@@ -184,18 +184,16 @@ class Walker:
         return PassingRun(run.first, steps)
 
     def _record(self, start: _Start, taken: Sequence[TakenStep]) -> bool:
-        """Learn from a finished run. Return whether it has a new feature, or meets a new boundary."""
+        """Learn from a finished run. Return whether it has a new feature."""
         self._length.end_run()
         self._strikes.record(start.first, taken)
-        is_new = self._corpus.add(start.first, taken)
+        met = {}
         if self._boundaries:
             steps, paths = [one.step for one in taken], [one.candidate.path for one in taken]
             has_faults = any(one.candidate.is_failure for one in taken)
             known = start.count_repeated(taken)
-            is_new |= self._boundaries.record(
-                start.first, steps, paths, known, has_faults=has_faults
-            )
-        return is_new
+            met = self._boundaries.record(start.first, steps, paths, known, has_faults=has_faults)
+        return self._corpus.add(start.first, taken, met)
 
     def _plan_run(self) -> _Start | None:
         """Return the beginning of a run to an operation that is to fail, or to a boundary, if one is due."""

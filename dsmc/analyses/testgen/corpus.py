@@ -9,7 +9,7 @@ Coverage-based Greybox Fuzzing as Markov Chain, CCS 2016).
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from random import Random
 from typing import NamedTuple
 
@@ -47,7 +47,7 @@ class Parent:
     """An earlier run, of which a new one repeats the initial state and a `prefix`."""
 
     def __init__(self, entry: _Entry, random: Random) -> None:
-        length = random.choice((entry.length, random.randrange(entry.length), 0))
+        length = random.choice((entry.length, random.randint(0, entry.length), 0))
         self.first, self.prefix, self._random = entry.first, entry.steps[:length], random
         self._by_action: dict[int, list[TakenStep]] = defaultdict(list)
         for one in entry.steps:
@@ -86,9 +86,14 @@ class Corpus:
         #: How many runs have had each feature, or were derived for its sake.
         self._uses: Counter[Hashable] = Counter()
 
-    def add(self, first: State, steps: Sequence[TakenStep]) -> bool:
-        """Record a run, and return whether it has a new feature."""
-        lengths: dict[Hashable, int] = {}
+    def add(
+        self, first: State, steps: Sequence[TakenStep], boundaries: Mapping[Hashable, int]
+    ) -> bool:
+        """Record a run, and return whether it has a new feature.
+
+        The `boundaries` that it meets, each after some number of steps, are features too.
+        """
+        lengths = dict(boundaries)
         for length, step in enumerate(steps, 1):
             for feature in step.features:
                 lengths.setdefault(feature, length)

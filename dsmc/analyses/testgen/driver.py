@@ -7,6 +7,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
+from warnings import warn
 
 from dsmc.analyses.testgen.adapter import AdapterError
 from dsmc.analyses.testgen.length import MOST_STEPS
@@ -109,6 +110,9 @@ def check_code(
         raise _report_failure(tester, job, out, save) from (
             None if isinstance(error, Mismatch) else error
         )
+    if tester.pause_error:
+        reason = f"a method raises {tester.pause_error!r} when it waits in a thread of its own"
+        warn(f"the order of operations and outputs was not compared: {reason}", stacklevel=3)
     if not tester.calls:
         raise AdapterError("nothing was tested: no run has a step that calls the code")
     uncovered = tuple(f"{point.span}: {point.name}" for point in tester.list_uncovered())

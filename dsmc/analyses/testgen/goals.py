@@ -26,8 +26,8 @@ from dsmc.ir.faults import STOPPING
 
 #: How often a node is crashed on purpose after one write, for reads that may be impossible after that.
 _MOST_AIMED_CRASHES = 20
-#: Up to so many repetitions of a path in one run are told apart.
-_MOST_REPETITIONS = 3
+#: Up to so many repetitions of a path in one run are told apart. Timeouts need more, to exhaust retries.
+_MOST_REPETITIONS, MOST_TIMEOUTS = 3, 10
 
 _Values: TypeAlias = Mapping[str, t.Value]
 
@@ -40,16 +40,16 @@ class _Write(NamedTuple):
     has_crashed: bool = False
 
 
-class _Goal(NamedTuple):
-    """A path after a write, after another path, or as the first one of its node."""
-
-    earlier: _Write | int | None
-    path: int
-
-
 class _Repetition(NamedTuple):
     path: int
     times: int
+
+
+class _Goal(NamedTuple):
+    """A path after a write, another path or its own repetitions, or as the first one of its node."""
+
+    earlier: _Write | _Repetition | int | None
+    path: int
 
 
 class Candidate(NamedTuple):
@@ -88,7 +88,7 @@ class Coverage:
         self._passed: list[list[Point]] = []
         self._taken: set[int] = set()
         #: The paths that have been taken after each path or write.
-        self._covered: dict[_Write | int | None, set[int]] = defaultdict(set)
+        self._covered: dict[_Write | _Repetition | int | None, set[int]] = defaultdict(set)
         self._aimed_crashes: Counter[_Write] = Counter()
         self.begin_run({})
 
@@ -132,6 +132,9 @@ class Coverage:
             is_failure = bool(origin.component_fault) or any(
                 kind == s.DESCRIBE and s.is_failure(types[0]) for kind, _, types, _ in events
             )
+            if is_failure:
+                times = min(self._repetitions[path], MOST_TIMEOUTS)
+                goals.append(_Goal(_Repetition(path, times), path))
             yield Candidate(choice, step, origin, path, victims, goals, actor, is_failure)
 
     def is_new(self, candidate: Candidate) -> bool:

@@ -22,7 +22,7 @@ class _Faults(enum.Enum):
 
 #: Runs take these in turn. The length is coprime with that of every other cycle over the runs.
 _CYCLE = (
-    _Faults.NODES, _Faults.AIMED, _Faults.NONE, _Faults.RANDOM, _Faults.NODES, _Faults.AIMED, _Faults.NONE,
+    _Faults.NODES, _Faults.AIMED, _Faults.NONE, _Faults.RANDOM, _Faults.NODES, _Faults.AIMED, _Faults.NODES,
 )  # fmt: skip
 #: A run considers faults in one of so many steps. Otherwise their budgets would be spent at the start.
 _FAULT_INTERVALS = (1, 4, 16)

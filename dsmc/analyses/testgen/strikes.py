@@ -1,18 +1,19 @@
 """Makes the faults of components, such as a lost connection, strike each operation in some run.
 
 A fault *strikes* a step if the step can no longer take its path afterwards. Such faults have small
-budgets, so the run to each step is the known one with the fewest of them.
+budgets, so the run to each step is the known one with the fewest of them. A run also continues from
+each repeated timeout of a call, so that each attempt is sometimes the one that succeeds.
 """
 
 from __future__ import annotations
 
 import math
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from dsmc.analyses.testgen.corpus import TakenStep
-from dsmc.analyses.testgen.goals import Candidate
+from dsmc.analyses.testgen.goals import MOST_TIMEOUTS, Candidate
 from dsmc.analyses.testgen.passing import Stepper
 from dsmc.engine.machine import State
 
@@ -35,24 +36,34 @@ class StrikePlanner:
         self._exhausted: dict[int, int] = {}
         #: For each action, those of the faults that have struck it or have had no effect on it.
         self._tried: dict[int, set[int]] = defaultdict(set)
+        #: The path of each timeout that has occurred, with its count; and the runs to continue from those.
+        self._timeouts: set[tuple[int, int]] = set()
+        self._retries: list[Approach] = []
 
     def record(self, first: State, steps: Sequence[TakenStep]) -> None:
-        """Note how a run reaches each action."""
-        faults = 0
+        """Note how a run reaches each action and each timeout."""
+        faults, counts = 0, Counter[int]()
         for length, (taken, _, _) in enumerate(steps, 1):
             known = self._approaches.get(taken.choice.action)
             if taken.origin.kind.is_own and (known is None or faults < known.faults):
                 self._approaches[taken.choice.action] = Approach(first, steps[:length], faults)
-            faults += taken.is_component_fault
+            if taken.is_component_fault:
+                faults += 1
+            elif taken.is_failure and counts[taken.path] < MOST_TIMEOUTS:
+                counts[taken.path] += 1
+                if (timeout := (taken.path, counts[taken.path])) not in self._timeouts:
+                    self._timeouts.add(timeout)
+                    self._retries.append(Approach(first, steps[:length], faults))
 
     def plan_run(self) -> Approach | None:
-        """Return a way to an action that a fault may still strike. A long one passes many of those."""
+        """Return a way to an action that a fault may still strike, or to a timeout. Long ways go first."""
         pending = (
             one
             for action, one in self._approaches.items()
             if one.faults < self._exhausted.get(action, math.inf)
         )
-        return min(pending, key=lambda one: (one.faults, -len(one.steps)), default=None)
+        best = min(pending, key=lambda one: (one.faults, -len(one.steps)), default=None)
+        return self._retries.pop(0) if self._retries and (not best or best.faults) else best
 
     def find_fault(
         self, state: State, victim: Candidate, candidates: Sequence[Candidate], faults: int

@@ -106,6 +106,8 @@ class Tester:
         self._unfinished: set[Routine] = set()
         #: The number of the step that the code is in; 0 while the nodes are created.
         self.step = 0
+        #: What the code has raised only because it was stopped in each operation, if anything.
+        self.pause_error: Exception | None = None
         #: The shortest failing run so far.
         self.failure: Failure | None = None
         #: Whether it failed in the same way when it was repeated; None until that is known.
@@ -131,16 +133,15 @@ class Tester:
             self._guards = Guards(self.names, adapter.unguarded)
         self._adapter, self._watch, self._is_replay = adapter, watch, saved is not None
         generated = self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
-        runs = [(self._restore(saved), False)] if saved else generated
+        runs = [(self._restore(saved), True)] if saved else generated
         doubt, passed = "", list[_Passed]()
         first_with: dict[str, _Passed] = {}  # by the name of an action in the run
         for number, (run, is_new) in enumerate(runs):
-            cluster, failure = self._replay(run, is_stepwise=is_new)
-            if saved and failure is None and cluster.tracker.can_wait:
-                adapter.calls = 0  # the file does not say in which of the two ways the run failed
-                cluster, failure = self._replay(run, is_stepwise=True)
+            cluster, failure = self._test(run, is_new=is_new)
             if failure is None:
-                passed[1:] = [_Passed(run, is_new)]  # the first and the latest
+                passed[1:] = [
+                    _Passed(run, is_new and not self.pause_error)
+                ]  # the first and the latest
                 for step in run.steps:
                     first_with.setdefault(step.action.name, passed[-1])
                 self.runs += 1
@@ -209,6 +210,22 @@ class Tester:
         run = find_run(self._walker.cued, saved)
         self._machine.admit([run.first])
         return run
+
+    def _test(self, run: PassingRun, *, is_new: bool) -> tuple[Cluster, Failure | None]:
+        """Replay a run, and do so stepwise if it covers something new and the code allows that.
+
+        A Python method that is stopped runs in another thread, in which some objects refuse to work.
+        """
+        is_stepwise = is_new and self._driven.can_wait and not self.pause_error
+        calls = self._adapter.calls
+        cluster, failure = self._replay(run, is_stepwise=is_stepwise)
+        error = None if failure is None or isinstance(failure.error, Mismatch) else failure.error
+        # A saved run may have failed in either way.
+        if is_stepwise and (error or (self._is_replay and not failure)):
+            self._adapter.calls = calls
+            cluster, failure = self._replay(run, is_stepwise=False)
+            self.pause_error = None if failure else error
+        return cluster, failure
 
     def _replay(self, run: PassingRun, *, is_stepwise: bool) -> tuple[Cluster, Failure | None]:
         """Take the code through a run. If it `is_stepwise`, stop and compare at each operation that waits."""
