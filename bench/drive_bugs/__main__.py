@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import copy
+import gc
 import itertools
 import re
 import shutil
+import sys
+import time
+import tomllib
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 from unittest import mock
 
 import click
@@ -17,6 +21,7 @@ from bench.peers.page import put, render_section, table
 from dsmc.analyses.testgen.choose import Walker
 from dsmc.analyses.testgen.external import api
 from dsmc.analyses.testgen.external.protocol import Timeouts
+from dsmc.analyses.testgen.length import MOST_STEPS
 from dsmc.analyses.testgen.tester import Effort
 from dsmc.cli.commands.drive import drive
 from dsmc.engine.outcome import Verdict
@@ -24,22 +29,43 @@ from dsmc.engine.simulate import Plan
 from dsmc.frontend.compile import load
 
 FOLDER = Path(__file__).parent
-LEAST_FOUND = 49
 _SEEDS = (0, 1, 2)
-#: The roles that each program implements.
-_ROLES = {"orders": ("Api", "Worker"), "fees": ("Bank",), "quorum": ("Writer", "Replica")}
+
+
+class Program(NamedTuple):
+    """A program, the roles that it implements, and how many of its bugs each seed must find."""
+
+    command: tuple[str, ...]
+    roles: tuple[str, ...]
+    required: int
+
+
+class Findings(NamedTuple):
+    """The bugs that were found, each with the number of its run, and the time of the test without a bug."""
+
+    runs: dict[str, int]
+    seconds: float
+
+
+_PROGRAMS = {
+    "orders": Program(("node", str(FOLDER / "orders.js")), ("Api", "Worker"), 24),
+    "fees": Program(("node", str(FOLDER / "fees.js")), ("Bank",), 12),
+    "quorum": Program(("node", str(FOLDER / "quorum.js")), ("Writer", "Replica"), 16),
+    "wallet": Program((sys.executable, str(FOLDER / "wallet")), ("Api", "Relay", "Monitor"), 21),
+}
 _DEFAULTS: dict[Any, Any] = {option.name: option.default for option in drive.params}
-_COLUMNS = ("Program", "Missed", "Seed", "Planted", "Found", "Latest run")
-_NOTES = f"""The programs are in `bench/drive_bugs/`, and `BUG=name` plants a bug. They are an order
-service with a database, a queue and a remote call; fees with real amounts; and a quorum write with guards.
-The bugs were written for this project, and aimed at weak spots of release 0.5.0. They are model-labelled,
-and were known while `drive` was improved, so expect a lower share on new code.
+_COLUMNS = ("Program", "Missed", "Seed", "Planted", "Required", "Found", "Latest run", "Seconds")
+_NOTES = """The programs are in `bench/drive_bugs/`, and `BUG=name` plants a bug. They are an order
+service with a database, a queue and a remote call; fees with real amounts; a quorum write with guards; and
+a wallet with an outbox and an idempotent consumer. The bugs were written for this project. They are
+model-labelled, and were known while `drive` was improved, so expect a lower share on new code.
 
 Each adapter asks for `operations` and `guards`. Each bug and seed is one test with the default options of
 `dsmc drive`, except that no mismatch is minimised. The tests of a program and seed take the same runs, so
 these are generated once. A bug is *found* if the verdict is a confirmed `differs`, and *latest run* is the
-highest number of a run that found one. The benchmark fails if a seed finds fewer than {LEAST_FOUND} bugs,
-or if a correct program does not conform with the first seed."""
+highest number of a run that found one. *Seconds* is the wall time of the correct program's test, which
+generates the runs. The benchmark fails if that program does not conform, or if fewer bugs are found than
+*required*."""
 
 
 class SharedRuns:
@@ -49,9 +75,9 @@ class SharedRuns:
         self._walker: Walker | None = None
         self._runs: Any = None
 
-    def __call__(self, *arguments: Any) -> SharedRuns:
+    def __call__(self, *arguments: Any, **options: Any) -> SharedRuns:
         """Build the walker, unless an earlier test has."""
-        self._walker = self._walker or Walker(*arguments)
+        self._walker = self._walker or Walker(*arguments, **options)
         return self
 
     def __getattr__(self, name: str) -> Any:
@@ -66,26 +92,30 @@ class SharedRuns:
 
 def list_bugs(program: str) -> list[str]:
     """Return the names of the bugs that a program's source can plant."""
+    if (edits := FOLDER / program / "bugs.toml").exists():
+        return list(tomllib.loads(edits.read_text(encoding="utf-8")))
     source = (FOLDER / f"{program}.js").read_text(encoding="utf-8")
     return list(dict.fromkeys(re.findall(r"\b(?:bug|over)\('(\w+)'", source)))
 
 
-def find_bugs(program: str, bugs: list[str], seed: int) -> dict[str, int]:
-    """Return the bugs that are found, each with the number of its run. The empty name plants none."""
+def find_bugs(program: str, bugs: list[str], seed: int) -> Findings:
+    """Test the correct program, and then each of its bugs. The former has the empty name if it differs."""
+    began, seconds = time.monotonic(), 0.0
     (job,) = load(FOLDER / f"{program}.dsm")
-    plan = Plan(_DEFAULTS["runs"], _DEFAULTS["depth"], seed)
+    plan = Plan(_DEFAULTS["runs"], MOST_STEPS, seed)
     timeouts = Timeouts(_DEFAULTS["start_timeout"], _DEFAULTS["step_timeout"])
-    target = api.Target(("node", str(FOLDER / f"{program}.js")), _ROLES[program], (), timeouts)
-    demands, found = api.Demands(Effort(minimise_runs=0), False, None), {}
+    target = api.Target(_PROGRAMS[program].command, _PROGRAMS[program].roles, (), timeouts)
+    demands, found = api.Demands(Effort(minimise_runs=0), False, None, finishes_work=True), {}
     with mock.patch("dsmc.analyses.testgen.tester.Walker", SharedRuns()):
-        for bug in bugs:
+        for bug in ("", *bugs):
             with mock.patch.dict("os.environ", BUG=bug):
                 report = api.drive(job, target, plan, lambda _: None, demands)
+            seconds = seconds or time.monotonic() - began
             if report.verdict is Verdict.VIOLATED and report.is_confirmed:
                 found[bug] = report.runs + 1
             elif report.verdict is not Verdict.HOLDS:
                 raise click.ClickException(f"{program} with {bug or 'no bug'} has no clear verdict")
-    return found
+    return Findings(found, seconds)
 
 
 @click.command()
@@ -95,27 +125,30 @@ def main(output: Path) -> None:
     if not shutil.which("node"):
         click.echo("skipped: `node` is not on the PATH")
         return
-    others, rows, totals = Others(), [], dict.fromkeys(_SEEDS, 0)
+    gc.set_threshold(500_000)  # as the command line does
+    others, rows, totals, failed = Others(), [], dict.fromkeys(_SEEDS, 0), []
     for seed in _SEEDS:
-        for program in _ROLES:
+        for program, (_, _, required) in _PROGRAMS.items():
             bugs = list_bugs(program)
-            found = find_bugs(program, [""] * (seed == _SEEDS[0]) + bugs, seed)
+            found, seconds = find_bugs(program, bugs, seed)
             if "" in found:
                 raise click.ClickException(f"the correct {program} differs")
             missed = ", ".join(f"`{bug}`" for bug in bugs if bug not in found)
             totals[seed] += len(found)
-            counts = (seed, len(bugs), len(found), max(found.values(), default=0))
-            rows.append([program, missed, *map(str, counts)])
+            counts = (seed, len(bugs), required, len(found), max(found.values(), default=0))
+            rows.append([program, missed, *map(str, counts), f"{seconds:.0f}"])
+            if len(found) < required:
+                failed.append(f"{program} with seed {seed}")
             click.echo("  ".join(rows[-1]))
-    planted = sum(len(list_bugs(program)) for program in _ROLES)
+    planted = sum(len(list_bugs(program)) for program in _PROGRAMS)
     summary = ", ".join(f"{count} with seed {seed}" for seed, count in totals.items())
     body = [f"Found, of {planted} bugs: {summary}.", "", *table(_COLUMNS, rows, texts=2)]
     put(
         output,
         render_section("Bugs that `drive` finds", [*heading(None), str(others)], body, _NOTES),
     )
-    if min(totals.values()) < LEAST_FOUND:
-        raise click.ClickException(f"too few bugs were found: {summary}")
+    if failed:
+        raise click.ClickException(f"too few bugs were found: {', '.join(failed)}")
 
 
 if __name__ == "__main__":
