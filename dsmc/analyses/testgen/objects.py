@@ -109,7 +109,7 @@ class ObjectAdapter:
         check_names("variable with code", state, names.variables)
         self.names, self._roles, self._steps, self._state = names, roles, steps, state
         self._wait, self.calls = wait, 0
-        self._choices: list[dict[str, Any]] = []
+        self._choices: list[Mapping[str, Any]] = []
         #: The methods that have waited in this run, and the script and task of the current call.
         self._tasks: dict[Hashable, Task] = {}
         self._script: Script | None = None
@@ -150,7 +150,7 @@ class ObjectAdapter:
                 task.resume(None)
         self._tasks = {}
 
-    def begin_step(self, choices: list[dict[str, Any]]) -> None:
+    def begin_step(self, choices: list[Mapping[str, Any]]) -> None:
         """Keep the choices. Any object may ask for them, also while it is built."""
         self._choices = choices
 
