@@ -1,4 +1,4 @@
-"""Diagnostics that need a second look at the whole spec: `a # b`, and fields that a pattern omits."""
+"""Diagnostics that need a second look at the whole spec: `a # b`, unbound fields, calls of components."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from dsmc.frontend.ended_scopes import explain_ended_scope
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.inequality import HELP, as_inequality
 from dsmc.frontend.syntax.parser import Parsed, keywords, parse
+from dsmc.frontend.typecheck.expansion.interfaces import describe_operations, is_public
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside, is_capitalised
@@ -55,8 +56,38 @@ def improve_hints(
         sign = signs.get(_get_line(error.span))
         if sign and _is_caused_by(sign, error, files, instance):
             error = replace(error, help=HELP)
-        improved.append(error)
+        improved.append(_explain_call(error, files))
     return tuple(improved)
+
+
+def _explain_call(error: Diagnostic, files: tuple[Parsed, ...]) -> Diagnostic:
+    """Improve the error in a call of a component's internal member, or of a database in `init`."""
+    items, at = [item for parsed in files for item in parsed.file.items], error.span
+    own = (node for item in items if item.span.source is at.source for node in inside(item))
+    around = [node for node in own if node.span.start <= at.start < node.span.end]
+    for call in (node for node in around if isinstance(node, ast.Call)):
+        name = call.span.text.partition("(")[0]
+        instance, _, member = name.rpartition(".")
+        if not (component := instance and _find_component(instance, items)):
+            continue
+        if error.code in ("D301", "D311") and not is_public(component, member):
+            message = (
+                f"`{name}` is internal to `{component.name.text}`, and this call does not fit it"
+            )
+            help = describe_operations(component, instance)
+            return replace(error, message=message, label="", help=help, notes=())
+        is_initial = at.start == call.span.start and any(isinstance(n, ast.Init) for n in around)
+        if error.code == "D201" and is_initial and component.name.text == "Database":
+            return replace(
+                error, help=f"in `init`, use the rows directly: `{instance}.rows[k] := v`"
+            )
+    return error
+
+
+def _find_component(instance: str, items: Sequence[ast.Declaration]) -> ast.Component | None:
+    uses = (node for item in items for node in inside(item) if isinstance(node, ast.Use))
+    names = {use.component.text for use in uses if use.name.text == instance}
+    return next((c for c in items if isinstance(c, ast.Component) and c.name.text in names), None)
 
 
 def suggest_bindings(

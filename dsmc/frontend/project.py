@@ -16,6 +16,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, NOWHERE, Source, Span
 from dsmc.frontend.hints import suggest_bindings
+from dsmc.frontend.prelude.library import suggest_example
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed, list_files, parse
 from dsmc.frontend.typecheck.instance import Instance
@@ -289,7 +290,9 @@ def report_read_errors(path: Path, asked_at: Span, problems: Problems) -> Iterat
                 near
                 or f"the standard files are {', '.join(f'`{name}`' for name in STANDARD_FILES)}"
             )
-        problems.add("D701", asked_at, f"there is no file `{path}`", help=near)
+        problems.add(
+            "D701", asked_at, f"there is no file `{path}`", help=suggest_example(path) or near
+        )
     except UnicodeDecodeError as error:
         message = f"`{path}` is not UTF-8 text: {error.reason}"
         problems.add("D702", asked_at, message, help="save it as UTF-8")

@@ -4,8 +4,11 @@ import re
 
 import pytest
 
-from dsmc.checker.api import load
+from dsmc.checker.api import compile_job, load
 from dsmc.checker.review.advice.durations import advise_on_durations
+from dsmc.checker.review.explosion import advise_on_symmetry
+from dsmc.reduce.symmetry.detect import explain_asymmetry
+from tests.frontend.test_hints import SERVICE
 from tests.support.common import words
 
 
@@ -124,3 +127,16 @@ def test_advice_on_durations_proposes_no_values(spec):
 
 def test_a_sleep_gets_the_advice_on_durations(spec):
     assert list(advise_on_durations(*load(spec("spec s\nrole A { process { sleep 30 } }"))))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_database", [True, False])
+def test_symmetry_is_advised_only_where_the_spec_can_restore_it(spec, has_database):
+    text = SERVICE.replace("Server {", "Server[2] {").replace("(Server,", "(Server.1,")
+    (job,) = load(
+        spec(text if has_database else re.sub(r"use db.*|init .*|db\.begin.*;", "", text))
+    )
+    system = compile_job(job)
+    assert explain_asymmetry(system)
+    advised = [line.split()[1] for line in advise_on_symmetry(job, system)]
+    assert advised == ([] if has_database else ["Server"])

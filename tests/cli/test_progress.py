@@ -9,6 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 import dsmc
+from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger
@@ -18,7 +19,7 @@ from dsmc.cli import main
 from dsmc.cli.process import progress
 from dsmc.cli.process.progress_line import join_fields, list_figures
 from dsmc.engine.progress import Progress
-from dsmc.engine.stop import Cause, Stop
+from dsmc.engine.stop import Cause, Stop, time_limit
 from dsmc.reports.commands.check import report_text
 from tests.cli.test_supervisor import TWO
 
@@ -161,3 +162,17 @@ def test_announced_evidence_decides_what_a_stopped_search_has_lost(stop, deep, s
     options = dsmc.Options(reductions=dsmc.Reductions(after=0, quiescence=False), engine="python")
     report = dsmc.check(job, options, announce=lambda _: None)
     assert (report.result("shallow").steps, report.result("deep").word) == (2, deep)
+
+
+def test_the_line_says_when_the_time_limit_is_reached():
+    display = progress.Display("s", 8)
+    times = [display._list_fields(elapsed)["time"] for elapsed in (7, 9)]
+    assert times == ["7 s", "9 s (limit reached, finishing)"]
+
+
+def test_the_time_of_a_search_is_told_from_the_limit_of_the_check(spec):
+    report = dsmc.check(*dsmc.load(spec("var b: bool\ninvariant i { not b }")))
+    stopped = replace(report.statistics, complete=False, seconds=2, stopped=time_limit(8))
+    text = report_text(replace(report, statistics=stopped))
+    assert "this search took 2.00 s" in text
+    assert "the whole check stopped: the limit of 8 seconds" in text

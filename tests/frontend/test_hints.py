@@ -215,3 +215,44 @@ def test_a_node_cannot_read_the_only_node_of_another_role(spec):
 def test_a_syntax_error_elsewhere_keeps_the_hint_for_a_sender(spec):
     errors = list_errors(spec(SPEC + role("on Ack { acks += sender }") + "\nconst N ="))
     assert "from sender" in errors[0]
+
+
+SERVICE = """import "std/rpc.dsm"
+import "std/database.dsm"
+use api: RemoteCall<Client, Server, bool, bool>
+use db: Database<0..0, 0..1>
+record Period {
+  start:
+    0..1
+}
+init { db.rows[0] := 1 }
+role Client[2] { process { let r = api.call(Server, true); if r == some(true) { skip } } }
+role Server {
+  on api.serve(client, request) {
+    db.begin(serializable); let v = db.read(0); db.write(0, 0); db.commit(); return true
+  }
+}
+faults { restart Server at most 1; lose api.Call at most 1 }
+"""
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong", "hint"),
+    [
+        ("db.write", "db.put", "does not fit it: the operations of `db` are `begin`, `commit`,"),
+        ("db.read", "db.get", "`rollback`, `read`, `scan`"),
+        ("<Client, Server", "<Server, Client", "argument 2 of `RemoteCall` must be `Server`"),
+        ("; lose", ", lose", "separate faults with `;`"),
+        ("; lose", " lose", "separate faults with `;`"),
+        ("r == some(true)", "r", "`r == some(true)`"),
+        ("    0..1", "    0..", "nothing follows `..`"),
+        ('import "std/rpc.dsm"', "", 'add `import "std/rpc.dsm"`'),
+        ("serializable", "repeatable_read", "are `read_committed`, `snapshot_isolation`,"),
+        ("(Server, true)", "(true)", "`api.call(server, request)`"),
+        ("api.Call", "api", "`api.Call` and `api.Reply`"),
+        ("db.rows[0] := 1", "db.write(0, 1)", "`db.rows[k] := v`"),
+    ],
+)
+def test_a_mistake_in_a_service_gets_one_hint(spec, right, wrong, hint):
+    (error,) = list_errors(spec(SERVICE.replace(right, wrong)))
+    assert hint in error

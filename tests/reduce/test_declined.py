@@ -118,3 +118,12 @@ def test_an_unknown_result_says_what_to_write_instead(spec, title):
 
 def test_a_decided_result_lists_no_refusals(spec):
     assert not list_refusals(spec(REFUSALS["dead messages"][0]), None)
+
+
+def test_a_reduction_that_applies_in_part_is_not_denied(spec):
+    text = """message M
+role A { var got: bool; start { send M to self }; on M { got := true } }
+faults { lose at most 1 }
+quiescent served { A.1.got }"""
+    (note,) = list_refusals(spec(text + LARGE), 20)
+    assert note.startswith("not reduced fully by loss as delay")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator
@@ -12,6 +13,7 @@ from itertools import islice
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
+from dsmc.base.source import Span
 from dsmc.checker.configuration import format_flags, write_overrides
 from dsmc.checker.options import Explosion, Report
 from dsmc.checker.review.advice.durations import advise_on_durations
@@ -20,7 +22,11 @@ from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.interfaces import DOCUMENTED
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
 from dsmc.ir.width import NARROW, has_wide_integer, list_wide_choices
@@ -99,13 +105,7 @@ def _advise(report: Report) -> Iterator[str]:
     decided = next((one for one in report.smaller if one.is_decided), None)
     if decided:
         yield f"start from a decided instance, and raise one value at a time: {decided.flags}"
-    for name, reason in {r.type.name: r for r in reversed(explain_asymmetry(system))}.items():
-        line = f" (line {reason.span.line})" if reason.span.source.name else ""
-        size = reason.type.size
-        gain = (
-            f"; gains a factor of at most {math.factorial(size):,}" if size <= _MOST_NAMES else ""
-        )
-        yield f"make {name} symmetric: {reason.text}{line}{gain}"
+    yield from advise_on_symmetry(report.job, system)
     if not decided:
         remedy = "fewer operations" if _is_symbolic(report) else "smaller ranges"
         yield f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
@@ -122,6 +122,28 @@ def _advise(report: Report) -> Iterator[str]:
         if not (list_wide_choices(system) or any(a.reason == "invariant" for a in report.attempts)):
             yield f"try a proof without a search: dsmc prove {_format_job(report.job)}"
         yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"
+
+
+def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
+    """Yield what to change for each asymmetric type, unless the library's code keeps it asymmetric."""
+    uses = (node for one in job.files for node in inside(one.file) if isinstance(node, ast.Use))
+    standard = {use.name.text for use in uses if use.component.text in DOCUMENTED}
+
+    def is_in_library(span: Span) -> bool:
+        """A standard component's code has the place of its call, or of the instance's name."""
+        return is_prelude(span.source) or re.sub(r"(?s)\.\w+\(.*\)$", "", span.text) in standard
+
+    reasons = explain_asymmetry(system)
+    # A value that the library names may be an argument from the spec.
+    fixed = {r.type for r in reasons if is_in_library(r.span) and not r.text.endswith("is named")}
+    own = [r for r in reasons if r.type not in fixed and not is_in_library(r.span)]
+    for name, reason in {r.type.name: r for r in reversed(own)}.items():
+        line = f" (line {reason.span.line})" if reason.span.source.name else ""
+        size = reason.type.size
+        gain = (
+            f"; gains a factor of at most {math.factorial(size):,}" if size <= _MOST_NAMES else ""
+        )
+        yield f"make {name} symmetric: {reason.text}{line}{gain}"
 
 
 def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | None:

@@ -50,8 +50,8 @@ _SHOWN = "dsmc.shown_traces"
 class Display:
     """The progress line and the announcements of one model."""
 
-    def __init__(self, name: str) -> None:
-        self._name, self._began = name, time.monotonic()
+    def __init__(self, name: str, time_limit: float | None = None) -> None:
+        self._name, self._began, self._time_limit = name, time.monotonic(), time_limit
         self._phases, self._interrupt = get_phases(), make_interrupter()
         self._is_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
         self._next_line = 0.0 if self._is_terminal else _FIRST_LINE
@@ -124,6 +124,8 @@ class Display:
         phases = list(self._phases)
         reported_in, now = self._last or (None, None)
         figures = list_figures(now if reported_in == phases else None, elapsed, resident_bytes())
+        if self._time_limit and elapsed > self._time_limit:
+            figures["time"] += " (limit reached, finishing)"
         note = now.note if now else ""
         return figures | {"phase": phases[-1] if phases else "running", "note": note}
 
@@ -220,7 +222,7 @@ def check_and_announce(
     """Check a job, and show its progress and its verdicts on the way."""
     from dsmc.checker.api import check
 
-    with Display(job.name or job.path.name).run() as display:
+    with Display(job.name or job.path.name, options.limits.seconds).run() as display:
         click.get_current_context().meta[_SHOWN] = display.shown
         announcements = _Announcements(job, display, preview)
         listeners = announcements.add, announcements.begin, announcements.add_smaller

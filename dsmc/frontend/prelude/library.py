@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import re
 from pathlib import Path, PurePath
 
 from dsmc.base.source import Source
@@ -27,6 +28,24 @@ def can_see(user: Source, declaring: Source) -> bool:
     """May code use the values of another file? A shipped spec sees only others, changed or not."""
     is_shipped = is_prelude(declaring) or bool(_read_shipped(PurePath(declaring.name).name))
     return user is declaring or is_shipped or not is_library(user)
+
+
+def suggest_import(component: str) -> str:
+    """Return a hint that names the file of a standard component; nothing for another name."""
+    for path in Path(__file__).with_name("std").glob("*.dsm"):
+        if component in re.findall(r"(?m)^component (\w+)", path.read_text(encoding="utf-8")):
+            return f'add `import "std/{path.name}"`'
+    return ""
+
+
+def suggest_example(missing: Path) -> str:
+    """Return how to get a missing file, if its path is that of a file of a shipped example."""
+    if missing.parts[:1] in (("specs",), ("models",)) and (SHIPPED / missing).is_file():
+        examples = {path.stem for path in (SHIPPED / "models").rglob("*.dsm")}
+        for name in (missing.parent.name, missing.stem):
+            if name in examples:
+                return f"copy the example here first: `dsmc examples {name}`"
+    return ""
 
 
 @functools.cache

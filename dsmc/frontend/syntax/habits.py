@@ -32,6 +32,8 @@ _PYTHON_HEAD = (
     r"|receive|atomic|lock|try|catch|finally)\b"
     r"(?:(?!\b(?:forall|exists|choose|the|let|then)\b)[^:{}()]|\((?:[^()]|\([^()]*\))*\))*(:)(?!=)"
 )
+#: The text before a field or a parameter, whose name may be one of those words.
+_IN_FIELDS = r"(?:\b(?:record +\w+(?:<.*>)?|type +\w+ *=)\s*\{[^{}]*|\([^(){}]*)\Z"
 _ANY_FAULT = "|".join(sorted({name.split()[0] for name in FAULTS}))
 
 #: The first pattern that matches at an error gives the hint, and its first group the place.
@@ -290,6 +292,8 @@ def _find_python_blocks(lines: list[str]) -> dict[int, int]:
         indent = len(code) - len(code.lstrip())
         if code and not (colon and indent > depth):
             head = re.fullmatch(rf"\s*{_PYTHON_HEAD}", code)
+            if head and _is_among_fields(lines, number):
+                head = None
             colon, depth = offset + head.start(1) if head else 0, indent
         if colon:
             heads[number] = colon
@@ -303,7 +307,11 @@ def _find_python_colon(error: Span, lines: list[str], heads: dict[int, int]) -> 
         return Span(error.source, colon, colon + 1)
     before = lines[error.line - 1][: error.source.position(error.start)[1]]
     is_head = error.text == ":" and re.search(rf"{_START}(?!for +\w+ *:){_PYTHON_HEAD}$", before)
-    return error if is_head else None
+    return error if is_head and not _is_among_fields(lines, error.line) else None
+
+
+def _is_among_fields(lines: list[str], number: int) -> bool:
+    return bool(re.search(_IN_FIELDS, re.sub("#.*", "", "\n".join(lines[: number - 1]))))
 
 
 def _find_habit(error: Diagnostic, line: str) -> Diagnostic | None:

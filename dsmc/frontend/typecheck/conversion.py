@@ -67,6 +67,8 @@ def _related(source: Type, to: Type) -> bool:
 def _mismatch(scope: Scope, e: x.Expr, to: Type, span: Span, what: str) -> x.Expr:
     found, wanted = t.show(e.type), t.show(to)
     help = _hint(e.type, to)
+    if (e.type, to) == (t.Option(t.BOOL), t.BOOL):
+        help = f"it may be `none`; compare it: `{span.text} == some(true)`"
     if isinstance(to, t.Enum) and span.text in to.members:
         help = f"another `{span.text}` hides the enum's member: write `{to.name}.{span.text}`"
     scope.problems.add(

@@ -64,6 +64,10 @@ def _clause(scope: Scope, clause: ast.FaultClause) -> Iterator[Fault]:
         scope.unknown(said, first.span, "fault", _names(), help=a_fault(said))
         return
     form = FAULTS[name]
+    if second := _find_second_fault(scope, form, rest):
+        message, help = f"`{second.text}` begins another fault", "separate faults with `;`"
+        scope.problems.add("D405", second.span, message, help=help)
+        return
     targets, rest = _split_targets(form, rest)
     flags = _flags(scope, name, form, rest) or frozenset()
     line = Fault(name, None, "", "", _limit(scope, clause), flags, _groups(scope, form, clause))
@@ -135,6 +139,17 @@ def _first(written: ast.FaultClause, name: str) -> Span:
     return written.span.to(last.span)
 
 
+def _find_second_fault(scope: Scope, form: FaultForm, words: list[ast.Word]) -> ast.Word | None:
+    """Return the first word that names a fault, and can be neither a target nor a flag of this one."""
+    flags, code = " ".join(form.words).split(), dict(_find_guarded(scope))
+    instances = (instance for _, instance in scope.fault_handlers)
+    taken = {*flags, *code, *instances, *scope.declared, *scope.all_labels}
+    taken |= {message.name for message in scope.messages}
+    return next(
+        (w for n, w in enumerate(words) if w.text not in taken and _named(words[n:])[0]), None
+    )
+
+
 def _named(words: list[ast.Word]) -> tuple[str | None, list[ast.Word]]:
     """The fault that the first words name (the longest that fits), and the words after."""
     for count in (3, 2, 1):
@@ -201,8 +216,8 @@ def _find_guarded(scope: Scope) -> Iterator[tuple[str, t.Role | None]]:
 
 def _known(scope: Scope, word: ast.Word, what: str, known: list[str]) -> bool:
     if word.text not in known:
-        instance = word.text.rpartition(".")[0]
-        own = [f"`{name}`" for name in known if instance and name.rpartition(".")[0] == instance]
+        instance = word.text.rpartition(".")[0] or word.text
+        own = [f"`{name}`" for name in known if name.rpartition(".")[0] == instance]
         help = f"`{instance}` has {' and '.join(own)}" if own else ""
         scope.unknown(word.text, word.span, what, known, help=help)
     return word.text in known

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import can_see, is_library, is_prelude
 from dsmc.frontend.syntax import ast
@@ -30,7 +31,10 @@ def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) 
         return no_single(scope, roles[0], ident)
     known = list_values(scope, env, hint)
     own = f"write `self.{ident.text}`" if env.me and ident.text in ("index", "up") else ""
-    scope.unknown(ident.text, ident.span, "name", known, help=own or a_value(ident.text))
+    help = own or a_value(ident.text)
+    if isinstance(hint, t.Enum) and not (help or did_you_mean(ident.text, known)):
+        help = f"the members of `{hint.name}` are {', '.join(f'`{m}`' for m in hint.members)}"
+    scope.unknown(ident.text, ident.span, "name", known, help=help)
     return POISON
 
 

@@ -64,10 +64,12 @@ def call(
     written += [(value, frame.env.left_out) for value in left_out]
     if len(written) != len(node.parameters):
         wanted = len(node.parameters)
+        parameters = ", ".join(p.name.span.text for p in node.parameters)
         scope.problems.add(
             "D311",
             span,
             f"`{ident.text}` takes {wanted} argument{'s' * (wanted != 1)}, not {len(arguments)}",
+            help=f"write `{ident.text}({parameters})`",
         )
         return ()
     args = tuple(

@@ -19,6 +19,7 @@ from dsmc.checker.expectations import is_ruled_out, list_unmentioned
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
+from dsmc.engine.stop import Cause
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
@@ -465,6 +466,8 @@ def _covered(report: Report) -> str:
         counts += ", initial states not fully enumerated"
     elif statistics.complete_depth and not states_bounds:
         counts += f", complete to depth {statistics.complete_depth}"
+    if statistics.cause is Cause.TIME_LIMIT and not cached:  # other work took the rest of the time
+        return f"{counts}; this search took {seconds}; the whole check stopped: {why}"
     return f"{counts}; stopped{', cached' if cached else f' after {seconds}'}: {why}"
 
 

@@ -29,7 +29,11 @@ def explain_refusals(report: Report) -> list[str]:
         declined = [one for one in declined if is_refused and one.switch == "quiescence"]
     first = {one.remedy: one for one in reversed(declined) if _could_matter(one, report)}
     ranked = (first[remedy] for remedy in Remedy if remedy in first)
-    return [f"not reduced by {SWITCHES[one.switch].title}: {one.describe()}" for one in ranked]
+    partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
+    return [
+        f"not reduced{' fully' * (one.switch in partial)} by {SWITCHES[one.switch].title}: {one.describe()}"
+        for one in ranked
+    ]
 
 
 def _could_matter(declined: Declined, report: Report) -> bool:

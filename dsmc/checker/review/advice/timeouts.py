@@ -41,7 +41,9 @@ def advise_on_timeouts(job: Job, system: System) -> Iterator[str]:
         if any(_count_abandoned(request, state) >= _LEAST_REQUESTS for state in states):
             yield (
                 f"avoid timeouts of {request.instance}: a call that times out leaves its request in flight,"
-                " to run at any later time; `call_and_wait` without retries leaves none"
+                " to run at any later time; `call_and_wait` without retries leaves none,"
+                " but waits forever after a lost message or a crash of the server,"
+                " so use it only without those faults"
             )
 
 

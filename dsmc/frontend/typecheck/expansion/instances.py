@@ -250,9 +250,8 @@ class RoleExpander:
             if callback.body is None:
                 message = f"`{use.name.text}` needs a handler for its callback `{name.span.text}`"
                 notes = (Note(name.span, "declared here"),)
-                self._problems.add(
-                    "D214", use.name.span, message, help=f"add `{form} {{ … }}`", notes=notes
-                )
+                help = self._suggest_role(callback, use, user.space) or f"add `{form} {{ … }}`"
+                self._problems.add("D214", use.name.span, message, help=help, notes=notes)
             return default.at(callback.span)
         arguments = handler.pattern.arguments or (ast.Name(ast.Ident("_")),) * len(parameters)
         parts = [part for part in map(_read_names, arguments) if part]
@@ -274,6 +273,30 @@ class RoleExpander:
         body = replace(body, items=(*lets, *body.items))
         made = ast.Procedure(name, tuple(renamed), body, callback.result, threads=threads)
         return replace(made, is_handler=True, punctuality=handler.punctuality).at(handler.span)
+
+    def _suggest_role(self, callback: ast.Callback, use: ast.Use, space: Namespace) -> str:
+        """Return a hint if only this role gets a callback, but another role handles it."""
+        inner, name = (
+            space.find_namespace(use.name.text),
+            f"{use.name.text}.{callback.name.span.text}",
+        )
+        assert inner is not None
+        assert inner.component is not None
+        sides = [
+            side.role.text
+            for side in inner.component.members
+            if isinstance(side, ast.Side) and any(m.span == callback.span for m in side.members)
+            if self._resolve_type(inner.prefix + side.role.text) == self._host
+        ]
+        roles = (item for item in self._project.items.get(space, ()) if isinstance(item, ast.Role))
+        for role in roles if sides else ():
+            if any(isinstance(m, ast.Handler) and m.pattern.message == name for m in role.members):
+                place = [p.text for p in inner.component.type_parameters].index(sides[0]) + 1
+                return (
+                    f"`{role.name.text}` has this handler, so type argument {place} of"
+                    f" `{use.component.text}` must be `{role.name.text}`, not `{self._host}`"
+                )
+        return ""
 
     def _restrict_sync(self, node: Any, buffered: list[ast.Ident]) -> Any:
         """A bare `sync` in a component covers its own variables and those of its nested instances."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.traffic import inside
 
 #: The members of each standard component that docs/components.md describes.
 DOCUMENTED = {
@@ -20,6 +21,13 @@ DOCUMENTED = {
     "CausalBroadcast": "post can_post deliver POSTS",
     "Retry": "request can_request deliver REQUESTS RETRIES",
 }
+
+
+def describe_operations(component: ast.Component, instance: str) -> str:
+    """Return a hint that lists the public procedures of an instance, if it has any."""
+    names = (node.name.text for node in inside(component) if isinstance(node, ast.Procedure))
+    listed = ", ".join(f"`{name}`" for name in dict.fromkeys(names) if is_public(component, name))
+    return listed and f"the operations of `{instance}` are {listed}"
 
 
 def is_public(component: ast.Component, name: str) -> bool:

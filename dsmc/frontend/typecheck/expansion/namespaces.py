@@ -9,7 +9,7 @@ from typing import Any
 from dsmc.base.diagnostics import Note, Problems, did_you_mean
 from dsmc.base.frozen import Node
 from dsmc.base.source import Source, Span
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.prelude.library import is_prelude, suggest_import
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.interfaces import is_public
@@ -296,7 +296,8 @@ class Project:
         entry = space.find(name.text, _COMPONENTS)
         if entry is None:
             known = [n for one in self.items for n in one.list_names(_COMPONENTS)]
-            help = did_you_mean(name.text, known) or "declare it, or import the file that does"
+            help = suggest_import(name.text) or did_you_mean(name.text, known)
+            help = help or "declare it, or import the file that does"
             self.problems.add("D210", name.span, f"unknown component `{name.text}`", help=help)
         elif any(entry.node is component for component in around):
             self.problems.add("D211", name.span, f"the component `{name.text}` contains itself")

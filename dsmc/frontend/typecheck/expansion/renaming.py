@@ -15,7 +15,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.expansion.interfaces import is_public
+from dsmc.frontend.typecheck.expansion.interfaces import describe_operations, is_public
 from dsmc.frontend.typecheck.expansion.namespaces import (
     NAMESPACES,
     PER_NODE,
@@ -274,6 +274,8 @@ class Renamer:
                 one for one in known if not inner.component or is_public(inner.component, one)
             )
             help = did_you_mean(last, public).replace("`", f"`{qualifier}.", 1)
+            if inner.component and accepts is not _MESSAGES:
+                help = help or describe_operations(inner.component, qualifier)
             self._project.problems.add("D212", span, f"`{qualifier}` has no `{last}`", help=help)
         return name
 
