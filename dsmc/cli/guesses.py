@@ -1,4 +1,4 @@
-"""Finds what a user meant by a command or a model that does not exist."""
+"""Finds what a user meant by a command, a model or a file that does not exist."""
 
 from __future__ import annotations
 
@@ -7,7 +7,10 @@ import re
 import shlex
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
+
+import click
 
 from dsmc.base.diagnostics import did_you_mean
 
@@ -42,6 +45,20 @@ def suggest_command(args: Sequence[str], commands: Collection[str]) -> str:
     if command := _COMMANDS_BY_SUFFIX.get(Path(word).suffix, ""):
         command = next((name for name in args[1:2] if name in commands), command)
         return f"{command} {shlex.quote(args[0])}"
+    return ""
+
+
+def suggest_option(strays: Collection[str], args: Sequence[str], command: click.Command) -> str:
+    """Return the option to write if arguments that are no files belong to `-D` or `--faults`."""
+    has_constants = any("-D" in param.opts for param in command.params)
+    words = [part for arg in args for part in re.split(r"(?<=^--faults)=", arg)]
+    for n, word in enumerate(words):
+        if has_constants and word in strays and re.fullmatch(r"[\w.]+=.+(?<!\.dsm)", word):
+            return f"-D {shlex.quote(word)}"
+        if word == "--faults":
+            rest = list(takewhile(lambda w: w in strays and not w.endswith(".dsm"), words[n + 2 :]))
+            if rest and words[n + 1].isalpha() and "=" not in rest[0]:
+                return f'--faults "{words[n + 1]} {" ".join(rest)}"'
     return ""
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import json
 import math
+import os
 import re
 import sys
 import time
@@ -57,7 +58,25 @@ def single_option(*names: str, default: str | None = None, **settings: Any) -> C
     return click.option(*names, multiple=True, callback=take_last, **settings)
 
 
-FILES = click.argument("files", nargs=-1, required=True, type=click.Path(path_type=Path))
+#: Context key: the arguments of the program.
+ARGUMENTS = "dsmc.arguments"
+
+
+def _check_files(
+    context: click.Context, _: click.Parameter, files: tuple[Path, ...]
+) -> tuple[Path, ...]:
+    """Reject a missing file that was meant as part of an option, before anything is checked without it."""
+    if missing := [str(file) for file in files if not os.path.lexists(file)]:
+        from dsmc.cli.guesses import suggest_option
+
+        if meant := suggest_option(missing, context.meta.get(ARGUMENTS, ()), context.command):
+            context.fail(f"No such file {missing[0]!r}. Did you mean `{meant}`?")
+    return files
+
+
+FILES = click.argument(
+    "files", nargs=-1, required=True, type=click.Path(path_type=Path), callback=_check_files
+)
 FILE = click.argument("file", type=click.Path(path_type=Path))
 MODEL = click.option(
     "--model", "-m", multiple=True, metavar="NAME", help="Use only this model. Repeatable."

@@ -128,3 +128,22 @@ def test_a_habit_gets_one_hint(spec, text, hint):
 )
 def test_a_valid_colon_is_not_blamed_for_a_later_error(spec, head):
     assert "write `and`" in fail("check", spec(f"invariant i {{ {head}\n    true && true }}"))
+
+
+@pytest.mark.parametrize(
+    ("line", "hint"),
+    [
+        ("check a.dsm N=3", "`-D N=3`"),
+        ("history check run=3.edn", "cannot read `run=3.edn`"),
+        ("graph a.dsm N=3", "`-D N=3`"),
+        ("check a.dsm --faults crash R", '`--faults "crash R"`'),
+        ("check --faults=lose at most 1 a.dsm", '`--faults "lose at most 1"`'),
+        ("check --faults lose b.dsm", "there is no file `b.dsm`"),
+        ("check specs/paxos.dsm", "`dsmc examples paxos`"),
+        ("test models/guide/outbox.dsm", "`dsmc examples outbox`"),
+    ],
+)
+def test_an_argument_that_is_no_file_gets_a_hint(line, hint, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "a.dsm").write_text("const N = 2")
+    assert hint in fail(*line.split())

@@ -138,3 +138,8 @@ def test_component_assumptions_are_reported_for_any_number_of_ids(tmp_path):
     assert result.exit_code == 0
     assert "constants: ORDERS = 1000000000" in result.output
     assert "db assumes: no connection is lost" in result.output
+
+
+def test_rules_are_suggested_only_if_there_are_none(check):
+    assert "--rules" not in check('{"msg": "hello"}\n').output
+    assert "`--rules`" in dsmc.check_logs("c.dsm", "c.log").reason

@@ -15,7 +15,7 @@ from dsmc.analyses.conformance.numbering import MOST_MAPPINGS, list_mappings, re
 from dsmc.analyses.conformance.reading import Logs, load_rules, read_logs
 from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE
 from dsmc.analyses.conformance.reading.joining import list_orders
-from dsmc.analyses.conformance.report import LogReport, LogVerdict
+from dsmc.analyses.conformance.report import NO_EVENTS, LogReport, LogVerdict
 from dsmc.analyses.conformance.skew import parse_skew
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -116,6 +116,8 @@ class LogChecker:
                 break
         else:
             _, report = min(reports, key=lambda pair: _rate_fit(*pair))
+        if report.reason == NO_EVENTS and not rules:
+            report = replace(report, reason=f"{NO_EVENTS}; map lines to events with `--rules`")
         sharing = next((one.text for one in self._sharing if one.is_notable), "")
         return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
 

@@ -19,6 +19,8 @@ _PRINTED_STEPS = 10
 #: How many items of a list of names the text shows, and the JSON data.
 _PRINTED_NAMES, _LISTED_NAMES = 5, 100
 
+NO_EVENTS = "no line of the logs is an event of the spec"
+
 
 class LogVerdict(enum.StrEnum):
     """Whether a run of the spec emits the logs."""

@@ -18,7 +18,13 @@ from dsmc.analyses.conformance.moves import Point
 from dsmc.analyses.conformance.nodes import SlicedMachine
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import Replay, draw, find_violations, list_unexercised, replay
-from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained, Violation
+from dsmc.analyses.conformance.report import (
+    NO_EVENTS,
+    LogReport,
+    LogVerdict,
+    Unexplained,
+    Violation,
+)
 from dsmc.analyses.conformance.slicing import lower_relaxed, slice_system
 from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.backends.python.machine import PythonMachine, RawStep
@@ -186,7 +192,7 @@ class SystemChecker:
         return LogReport(
             self.name,
             LogVerdict.UNKNOWN,
-            "" if logged else "no line of the logs is an event of the spec",
+            "" if logged else NO_EVENTS,
             files=logs.files,
             skew=timeline.skew,
             has_times=any(line.time is not None for lines in timeline.lines for line in lines),

@@ -114,7 +114,8 @@ Example:
     "--no-hunt",
     is_flag=True,
     help="Do not pause a long search to look for bugs by random runs, depth-first and with fewer faults,"
-    " to check smaller instances, to learn an inductive invariant, or to search with coarse or few zones.",
+    " to check smaller instances, to learn an inductive invariant,"
+    " or to try approximate searches of a timed spec.",
 )
 @NO_CACHE
 @NO_MINIMISE

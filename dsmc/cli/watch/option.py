@@ -11,11 +11,9 @@ import click
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.source import NOWHERE
-from dsmc.cli.options import MISTAKE, complain
+from dsmc.cli.options import ARGUMENTS, MISTAKE, complain
 
 FLAG = "--watch"
-#: Context key: the arguments of the program.
-ARGUMENTS = "dsmc.arguments"
 WATCH = click.option(
     FLAG,
     is_flag=True,
