@@ -96,12 +96,12 @@ class BoundaryPlanner:
         paths: Sequence[int],
         known: int = 0,
         *,
-        has_faults: bool = False,
+        has_failures: bool = False,
     ) -> dict[Hashable, int]:
         """Note the boundaries that a run has met or missed, apart from those in its first `known` steps.
 
         Return those that it has met, each with the number of steps that lead there. Plans start from a run
-        that `has_faults` only as a last resort.
+        that `has_failures` only as a last resort.
         """
         met: dict[Hashable, int] = {}
         leads: dict[tuple[_Goal, int], _Lead] = {}
@@ -128,7 +128,7 @@ class BoundaryPlanner:
         for (goal, _), lead in leads.items():
             if self._is_open(goal) and self._failures[goal, lead.size] < _MOST_FAILURES:
                 others = self._leads.get(goal, [])[-_MOST_FAILURES:]
-                self._leads[goal] = [lead, *others] if has_faults else [*others, lead]
+                self._leads[goal] = [lead, *others] if has_failures else [*others, lead]
         self._hits.update(met.keys())
         return met
 

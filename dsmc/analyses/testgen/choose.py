@@ -20,11 +20,11 @@ from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Driven, Tracker
 from dsmc.analyses.testgen.corpus import Corpus, Parent, TakenStep
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
 from dsmc.analyses.testgen.goals import Candidate, Coverage
-from dsmc.analyses.testgen.length import FEWEST_STEPS, Length
+from dsmc.analyses.testgen.length import SHORT_RUN, Length
 from dsmc.analyses.testgen.pacing import Pacer
-from dsmc.analyses.testgen.passing import Stepper
 from dsmc.analyses.testgen.probes import Probe
 from dsmc.analyses.testgen.selection import Selector
+from dsmc.analyses.testgen.stepper import Stepper
 from dsmc.analyses.testgen.steps import mark_choices
 from dsmc.analyses.testgen.strikes import StrikePlanner
 from dsmc.backends.python.enumeration import is_too_wide
@@ -50,8 +50,9 @@ if TYPE_CHECKING:
 _PATIENCE = 50
 #: One of so many runs is random even if a run to a boundary could be planned, since plans start from those.
 _RANDOM_INTERVAL = 3
-#: One of so many random runs has no parent.
-_FRESH_INTERVAL = 8
+#: The share of random runs without a parent is that of the uncovered points, within these limits. Until
+#: some request has been valid, the values of a parent only hinder.
+_FRESH_SHARES = (0.1, 0.75)
 #: One of so many runs takes wide values of any size. The others advance them gradually.
 _FREE_INTERVAL = 3
 
@@ -119,7 +120,7 @@ class Walker:
 
             self._sampled = randomised.AdvancingMachine(system, plan.seed)
         self.machine, self.cued = self._sampled or PythonMachine(system), CuedMachine(system)
-        self._pacer = Pacer(system, FEWEST_STEPS if finishes_work else plan.depth)
+        self._pacer = Pacer(system, SHORT_RUN if finishes_work else plan.depth)
         self._boundaries: BoundaryPlanner | None = None
         if list_wide_choices(system):
             from dsmc.analyses.testgen import boundaries
@@ -190,20 +191,17 @@ class Walker:
         met = {}
         if self._boundaries:
             steps, paths = [one.step for one in taken], [one.candidate.path for one in taken]
-            has_faults = any(one.candidate.is_failure for one in taken)
+            has_failures = any(one.candidate.is_failure for one in taken)
             known = start.count_repeated(taken)
-            met = self._boundaries.record(start.first, steps, paths, known, has_faults=has_faults)
+            met = self._boundaries.record(
+                start.first, steps, paths, known, has_failures=has_failures
+            )
         return self._corpus.add(start.first, taken, met)
 
     def _plan_run(self) -> _Start | None:
         """Return the beginning of a run to an operation that is to fail, or to a boundary, if one is due."""
-        if self._selector.aims_faults:
-            way = self._strikes.plan_run()
-            return (
-                _Start(way.first, prefix=way.steps)
-                if way and self._admit_start(way.first)
-                else None
-            )
+        if self._selector.aims_faults and (way := self._strikes.plan_run()):
+            return _Start(way.first, prefix=way.steps) if self._admit_start(way.first) else None
         if not (self._boundaries and self.tried % _RANDOM_INTERVAL):
             return None
         cues = self._boundaries.plan_run()
@@ -213,9 +211,11 @@ class Walker:
 
     def _derive_run(self, random: SplitMix) -> _Start | None:
         """Return the beginning of an earlier run, up to any failure that this run is not to have."""
-        if not random.below(_FRESH_INTERVAL):
+        generator, (least, most) = Random(random.number()), _FRESH_SHARES  # noqa: S311
+        uncovered = len(self._coverage.uncovered) / max(len(self.points), 1)
+        if generator.random() < min(max(uncovered, least), most):
             return None
-        parent = self._corpus.select_parent(Random(random.number()))  # noqa: S311
+        parent = self._corpus.select_parent(generator)
         if parent is None or not self._admit_start(parent.first):
             return None
         may_fail = self._selector.has_random_failures
@@ -276,7 +276,10 @@ class Walker:
     def _select(
         self, state: State, number: int, given: Candidate | None, tracker: Tracker, faults: int
     ) -> Candidate | None:
-        """Return the given step or a random one, or else a fault that strikes it after so many `faults`."""
+        """Return the given step or a random one, unless a fault is to strike it first.
+
+        `faults` counts those of components that the run has had.
+        """
         selector, passes = self._selector, partial(self._stepper.passes, state)
         if given and not selector.aims_faults:
             return given

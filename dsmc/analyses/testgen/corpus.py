@@ -108,7 +108,8 @@ class Corpus:
         """Return a run to derive the next one from, if there is any."""
         if not self._entries:
             return None
-        weights = [one.breadth**2 / self._uses[key] for key, one in self._entries.items()]
+        # A run whose requests are all valid has only somewhat more features, but should be far likelier.
+        weights = [one.breadth**3 / self._uses[key] for key, one in self._entries.items()]
         (feature,) = random.choices(list(self._entries), weights)
         self._uses[feature] += 1
         return Parent(self._entries[feature], random)

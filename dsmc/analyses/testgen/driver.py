@@ -77,7 +77,7 @@ def check_code(
     only the spec's `faults` of the given names. The messages and events in `ignore` are not compared.
     `compare` may have "operations", which the code makes through `Node.stub`, and "guards", except those
     of the steps that are `unguarded`.
-    A run has at most `depth` steps; by default it goes on until the spec has no work left.
+    A run has at most `depth` steps; by default it goes on while the spec has work left, for up to 1,000.
     The diagram of a failure goes to the folder `out`, or to the temporary folder.
     There are at least `min_runs` runs, and at most `minimise_runs` more to shorten a failing one. That one
     is written to the file `save`; `replay` takes only the run in such a file. With `require_coverage`,
@@ -110,8 +110,8 @@ def check_code(
         raise _report_failure(tester, job, out, save) from (
             None if isinstance(error, Mismatch) else error
         )
-    if tester.pause_error:
-        reason = f"a method raises {tester.pause_error!r} when it waits in a thread of its own"
+    if tester.is_thread_bound:
+        reason = "a method fails if it runs in a thread of its own"
         warn(f"the order of operations and outputs was not compared: {reason}", stacklevel=3)
     if not tester.calls:
         raise AdapterError("nothing was tested: no run has a step that calls the code")

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dsmc.analyses.testgen.goals import Candidate
 
 #: The most steps of a run without an explicit depth, and the fewest after which one is drained.
-MOST_STEPS, FEWEST_STEPS = 1000, 60
+MOST_STEPS, SHORT_RUN = 1000, 60
 #: A run repeats itself if it has known the paths of so many steps in a row.
 _REPEATED_STEPS = 30
 #: At most one of so many runs is long and fails to end by itself.
@@ -26,7 +26,7 @@ class Length:
         self._depth, self._finishes_work = depth, finishes_work
         self._runs = self._endless_runs = 0
         #: The longest run that has ended by itself. No run is drained earlier.
-        self._longest = FEWEST_STEPS
+        self._longest = SHORT_RUN
         self._reset()
 
     def _reset(self) -> None:

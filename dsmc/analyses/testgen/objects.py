@@ -109,14 +109,24 @@ class ObjectAdapter:
         check_names("variable with code", state, names.variables)
         self.names, self._roles, self._steps, self._state = names, roles, steps, state
         self._wait, self.calls = wait, 0
-        self._choices: list[Mapping[str, Any]] = []
+        self._choices: list[dict[str, Any]] = []
         #: The methods that have waited in this run, and the script and task of the current call.
         self._tasks: dict[Hashable, Task] = {}
         self._script: Script | None = None
         self._task: Task | None = None
         #: The `async` operation in progress.
         self._pending = ""
+        self._forces_threads = False
         self.begin_run()
+
+    @contextmanager
+    def force_threads(self) -> Iterator[None]:
+        """In the block, run each method that could wait in a thread of its own, even if it does not."""
+        self._forces_threads = True
+        try:
+            yield
+        finally:
+            self._forces_threads = False
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
         """Return the value as ordinary Python data."""
@@ -150,7 +160,7 @@ class ObjectAdapter:
                 task.resume(None)
         self._tasks = {}
 
-    def begin_step(self, choices: list[Mapping[str, Any]]) -> None:
+    def begin_step(self, choices: list[dict[str, Any]]) -> None:
         """Keep the choices. Any object may ask for them, also while it is built."""
         self._choices = choices
 
@@ -194,6 +204,8 @@ class ObjectAdapter:
                 self._task = Task(partial(self._invoke, method, call, asyncio.run))
                 self._task.choices += call.choices
                 self._tasks[call.handler] = self._task
+            elif call.handler and self._forces_threads:
+                self._task = Task(partial(self._invoke, method, call, asyncio.run))
             result = self._task.start() if self._task else self._invoke(method, call, self._wait)
         elif not call.is_optional:
             raise _report_missing(node, name, _list_method_names(op, name)[0])

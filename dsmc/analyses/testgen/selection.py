@@ -52,7 +52,7 @@ class Selector:
         self._saves_crashes = has_waiting_code and number % 2 == 1
         #: The action and the actor of each candidate for the last step.
         self._enabled: set[tuple[int, int]] = set()
-        self._victim: int | None = None
+        self._next_actor: int | None = None
 
     @property
     def has_random_failures(self) -> bool:
@@ -77,12 +77,12 @@ class Selector:
             candidate = left.pop(next(n for n, one in enumerate(left) if one.choice is choice))
             chosen = candidate if passes(candidate) else None
         self._enabled = {(one.choice.action, one.actor) for one in candidates}
-        self._victim = None
+        self._next_actor = None
         return chosen
 
-    def expect(self, victim: Candidate) -> None:
+    def expect(self, struck: Candidate) -> None:
         """Let the node of a step that a fault has struck go next, so that it notices the fault."""
-        self._victim = victim.actor
+        self._next_actor = struck.actor
 
     def _allows(self, candidate: Candidate) -> bool:
         if candidate.is_component_fault:
@@ -94,7 +94,7 @@ class Selector:
 
     def _prefer(self, candidates: list[Candidate], *, is_calm: bool) -> list[Candidate]:
         """Narrow the candidates by each preference that leaves some."""
-        own = (one for one in candidates if one.actor == self._victim)
+        own = (one for one in candidates if one.actor == self._next_actor)
         candidates = [one for one in own if one.origin.kind is Kind.STEP] or candidates
         wanted = [one for one in candidates if self._is_wanted(one)]
         usual = [one for one in candidates if not self._is_postponed(one, is_calm=is_calm)]

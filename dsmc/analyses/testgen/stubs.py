@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextvars import copy_context
 from inspect import iscoroutinefunction
 from queue import SimpleQueue
 from threading import Thread
@@ -68,10 +69,10 @@ class Task:
     def __init__(self, method: Callable[[], Any]) -> None:
         self._outcomes: SimpleQueue[Outcome | None] = SimpleQueue()
         self._stops: SimpleQueue[tuple[Any, BaseException | None]] = SimpleQueue()
-        self._thread = Thread(target=self._run, args=(method,), daemon=True)
+        self._thread = Thread(target=copy_context().run, args=(self._run, method), daemon=True)
         self.is_waiting = False
         #: The choices that the spec made before the method's last wait, and that it has not asked for.
-        self.choices: list[dict[str, Any]] = []
+        self.choices: list[Mapping[str, Any]] = []
 
     def start(self) -> Any:
         """Run the method until it waits or ends. Return its result, or raise its exception."""

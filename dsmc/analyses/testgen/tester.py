@@ -12,6 +12,7 @@ from dsmc.analyses.testgen.choose import PassingRun, Walker
 from dsmc.analyses.testgen.cluster import Cluster
 from dsmc.analyses.testgen.guards import Guards
 from dsmc.analyses.testgen.mismatches import Mismatch
+from dsmc.analyses.testgen.objects import ObjectAdapter
 from dsmc.analyses.testgen.offers import Offers
 from dsmc.analyses.testgen.omissions import Omissions, list_omissions
 from dsmc.analyses.testgen.probes import Prober, Routine
@@ -106,8 +107,8 @@ class Tester:
         self._unfinished: set[Routine] = set()
         #: The number of the step that the code is in; 0 while the nodes are created.
         self.step = 0
-        #: What the code has raised only because it was stopped in each operation, if anything.
-        self.pause_error: Exception | None = None
+        #: Whether the code fails in any thread but the test's, so that no run is stepwise.
+        self.is_thread_bound = False
         #: The shortest failing run so far.
         self.failure: Failure | None = None
         #: Whether it failed in the same way when it was repeated; None until that is known.
@@ -139,11 +140,10 @@ class Tester:
         for number, (run, is_new) in enumerate(runs):
             cluster, failure = self._test(run, is_new=is_new)
             if failure is None:
-                passed[1:] = [
-                    _Passed(run, is_new and not self.pause_error)
-                ]  # the first and the latest
+                latest = _Passed(run, self._is_stepwise(is_new=is_new))
+                passed[1:] = [latest]  # the first one stays
                 for step in run.steps:
-                    first_with.setdefault(step.action.name, passed[-1])
+                    first_with.setdefault(step.action.name, latest)
                 self.runs += 1
                 self.cut_off += number in self._walker.cut_off
                 self.calls = adapter.calls
@@ -212,20 +212,26 @@ class Tester:
         return run
 
     def _test(self, run: PassingRun, *, is_new: bool) -> tuple[Cluster, Failure | None]:
-        """Replay a run, and do so stepwise if it covers something new and the code allows that.
-
-        A Python method that is stopped runs in another thread, in which some objects refuse to work.
-        """
-        is_stepwise = is_new and self._driven.can_wait and not self.pause_error
-        calls = self._adapter.calls
+        """Replay a run. A saved one may have failed stepwise or not, so it is replayed in both ways."""
+        is_stepwise, calls = self._is_stepwise(is_new=is_new), self._adapter.calls
         cluster, failure = self._replay(run, is_stepwise=is_stepwise)
-        error = None if failure is None or isinstance(failure.error, Mismatch) else failure.error
-        # A saved run may have failed in either way.
-        if is_stepwise and (error or (self._is_replay and not failure)):
-            self._adapter.calls = calls
-            cluster, failure = self._replay(run, is_stepwise=False)
-            self.pause_error = None if failure else error
-        return cluster, failure
+        if is_stepwise and failure and self._fails_only_in_threads(run):
+            self.is_thread_bound = True
+        elif failure or not (is_stepwise and self._is_replay):
+            return cluster, failure
+        self._adapter.calls = calls
+        return self._replay(run, is_stepwise=False)
+
+    def _is_stepwise(self, *, is_new: bool) -> bool:
+        return is_new and self._driven.can_wait and not self.is_thread_bound
+
+    def _fails_only_in_threads(self, run: PassingRun) -> bool:
+        """A Python method that is stopped runs in another thread, in which some objects refuse to work."""
+        if not isinstance(self._adapter, ObjectAdapter):
+            return False
+        with self._adapter.force_threads():
+            _, failure = self._replay(run, is_stepwise=False)
+        return failure is not None and self._replay(run, is_stepwise=False)[1] is None
 
     def _replay(self, run: PassingRun, *, is_stepwise: bool) -> tuple[Cluster, Failure | None]:
         """Take the code through a run. If it `is_stepwise`, stop and compare at each operation that waits."""

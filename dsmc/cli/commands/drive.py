@@ -75,7 +75,7 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
     "--depth",
     type=click.IntRange(1, 1 << 31),
     metavar="D",
-    help="Maximum number of steps per run. By default, a run goes on until no work is left.",
+    help="Maximum number of steps per run. Default: until no work is left, but at most 1,000.",
 )
 @SEED
 @click.option(

@@ -59,7 +59,7 @@ def build_document(report: DriveReport) -> Document:
     if not report.trace:
         if report.cut_off:
             cut = f"cut off with work left: {many(report.cut_off, 'run')}"
-            notes.append(Alert(f"{cut}; `--depth` sets the most steps of a run", "yellow"))
+            notes.append(Alert(f"{cut}; if that work can end, give a larger `--depth`", "yellow"))
         places = (f"{one.sort.value} `{one.name}` at {one.span}" for one in report.uncovered)
         notes += (Alert(f"not covered: {place}", "yellow") for place in places)
         notes += (Alert(f"nothing was compared for `{one}`", "yellow") for one in report.untested)

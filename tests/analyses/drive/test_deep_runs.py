@@ -63,7 +63,7 @@ def test_the_verdict_says_that_code_was_not_reached(drive):
     result = drive(text, "LIMIT = 999" + COUNT, "--depth=9")
     assert result.exit_code == 0
     assert "not covered: 1 part of the spec)" in result.stdout
-    assert "cut off with work left: 5 runs; `--depth`" in result.stdout
+    assert "cut off with work left: 5 runs" in result.stdout
     assert drive(text, "LIMIT = 999" + COUNT, "--require-coverage").exit_code == 0
 
 
@@ -103,12 +103,45 @@ def test_an_event_before_the_commit_differs_and_is_replayed(check, tmp_path):
 @pytest.mark.slow
 def test_code_that_is_bound_to_its_thread_is_not_blamed(check):
     def process(self):
-        connection.execute("select 1")
-        store(self.node.stub("db"))
+        db = self.node.stub("db")
+        try:
+            connection.execute("select 1")
+        except sqlite3.Error:
+            db.read(1)
+        store(db)
         self.node.emit("placed")
 
     with closing(sqlite3.connect(":memory:")) as connection, pytest.warns(match="the order of"):
         assert check(ANNOUNCE, {"process": process}, runs=5).runs == 5
+
+
+@pytest.mark.slow
+def test_an_exception_in_the_first_call_alone_is_reported(check):
+    errors = [KeyError("cold cache")]
+
+    def process(self):
+        if errors:
+            raise errors.pop()
+        store(self.node.stub("db"))
+        self.node.emit("placed")
+
+    with pytest.raises(CodeMismatch, match="cold cache"):
+        check(ANNOUNCE, {"process": process})
+
+
+@pytest.mark.slow
+def test_the_last_repetition_of_an_operation_fails_in_some_run(check):
+    text = ANNOUNCE.partition("role A")[0] + "role A { process { for _ in 1..40 { db.read(1) } } }"
+    reads = []
+
+    def process(self):
+        reads.append(0)
+        for _ in range(40):
+            self.node.stub("db").read(1)
+            reads[-1] += 1
+
+    check(text, {"process": process}, runs=21)
+    assert {0, 39, 40} <= set(reads)
 
 
 @pytest.mark.slow
@@ -134,7 +167,7 @@ role A {{ on Request(d) {{
         seen["second" if before else "first"] += 1
         db.write(d["payee"], d["cents"] + (before or 0))
 
-    check(text, {"on_request": on_request}, min_runs=100)
+    check(text, {"on_request": on_request}, min_runs=200)
     assert seen["invalid"] < seen.total() / 2
     assert seen["second"] >= 5
 

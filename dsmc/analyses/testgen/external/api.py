@@ -120,10 +120,9 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
     with catch_stop() as caught:
         problem = _test_program(job, tester, target, demands, watch)
     trace = saved = None
-    error = tester.failure.error if tester.failure else tester.pause_error
-    if error and not isinstance(error, Mismatch):
-        raise error  # dsmc's own, since the program runs in another process
     if tester.failure:
+        if not isinstance(tester.failure.error, Mismatch):
+            raise tester.failure.error  # dsmc's own, since the program runs in another process
         with overtime():
             trace = replace(tester.explain_failure(), name=_TRACE_NAME)
             saved = tester.save_failure(job.name)

@@ -17,7 +17,7 @@ from dsmc.frontend.conditions import decide_by_simplifying
 from dsmc.frontend.lower.flow.fault_guards import remove_fault_guards
 from dsmc.frontend.lower.flow.merging import Constants
 from dsmc.frontend.lower.flow.reachable import can_reach_timed_wait
-from dsmc.frontend.lower.flow.waits import is_timed
+from dsmc.frontend.lower.flow.waits import is_switched_off, is_timed
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -83,7 +83,7 @@ def _inline_without_faults(program: Program) -> Program:
     bodies = [process.body for code in program.codes for process in code.processes]
     called = (st for proc in program.procs for st in s.walk(proc.body))
     arms = (arm for st in called if isinstance(st, s.Receive) for arm in st.arms if is_timed(arm))
-    is_off = all(decide_by_simplifying(arm.when) is False for arm in arms)
+    is_off = all(is_switched_off(arm, decide_by_simplifying) for arm in arms)
     if is_off and not any(map(has_duration, bodies)):
         return program
     program = _undo_misconfiguration(program)

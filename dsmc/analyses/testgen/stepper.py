@@ -56,10 +56,10 @@ class Stepper:
         candidates = self.continue_routines(state, self._list_cued(state, cue), tracker)
         return next((one for one in candidates if self.passes(state, one)), None)
 
-    def prevents(self, fault: Candidate, victim: Candidate) -> bool:
-        """Return whether one step from a state can no longer take its path after another."""
-        cue = make_cue(self._machine.decode_step(victim.step))
-        return all(one.path != victim.path for one in self._list_cued(fault.choice.target, cue))
+    def prevents(self, fault: Candidate, target: Candidate) -> bool:
+        """Return whether `target` can no longer take its path after `fault`. Both leave the same state."""
+        cue = make_cue(self._machine.decode_step(target.step))
+        return all(one.path != target.path for one in self._list_cued(fault.choice.target, cue))
 
     def continue_routines(
         self, state: State, candidates: list[Candidate], tracker: Tracker
