@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import compress, count, takewhile
+from itertools import compress, count
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -131,9 +131,13 @@ class Walker:
         self._stepper = Stepper(self.machine, self.cued, self._coverage)
         self._selector = Selector(plan, self._coverage)
         self._strikes = StrikePlanner(self._stepper)
-        self._corpus, self._length = Corpus(), Length(plan.depth, finishes_work=finishes_work)
+        self._length = Length(plan.depth, finishes_work=finishes_work)
+        #: All runs, and those in which no component fails and no call times out.
+        self._corpus, self._clean_corpus = Corpus(), Corpus()
         #: The numbers of the runs that were cut off while the spec had work left.
         self.cut_off: set[int] = set()
+        #: Whether the plan's runs were used up while they still covered something new.
+        self.needs_more_runs = False
 
     def list_uncovered(self) -> tuple[Point, ...]:
         """Return the points that no run has passed so far."""
@@ -160,6 +164,10 @@ class Walker:
             coverage.begin_run(probes or {})
             self._selector.begin_run(self.tried, random, has_waiting_code=tracker.can_wait)
             start = self._plan_run() or self._derive_run(random) or _Start(random.choice(initial))
+            if (
+                start.cues or start.prefix
+            ):  # the later requests of a planned run should be valid too
+                start = start._replace(parent=start.parent or self._select_parent(random))
             self._set_pace(random, is_planned=bool(start.cues))
             taken = list(self._walk(start, tracker))
             run = PassingRun(start.first, [one.step for one in taken])
@@ -168,6 +176,7 @@ class Walker:
                 self._sampled.keep_start(run.first)
             self.tried, idle = self.tried + 1, 0 if is_new else idle + (not start.cues)
             yield run, is_new
+        self.needs_more_runs = idle < _PATIENCE
 
     def omit_steps(self, run: PassingRun, omitted: range, tracker: Tracker) -> PassingRun:
         """Return a run without some steps, and without the later ones that are then not allowed."""
@@ -188,15 +197,16 @@ class Walker:
         """Learn from a finished run. Return whether it has a new feature."""
         self._length.end_run()
         self._strikes.record(start.first, taken)
-        met = {}
+        met, has_failures = {}, any(one.candidate.is_failure for one in taken)
         if self._boundaries:
             steps, paths = [one.step for one in taken], [one.candidate.path for one in taken]
-            has_failures = any(one.candidate.is_failure for one in taken)
             known = start.count_repeated(taken)
             met = self._boundaries.record(
                 start.first, steps, paths, known, has_failures=has_failures
             )
-        return self._corpus.add(start.first, taken, met)
+        if not (has_failures or any(one.candidate.is_impatient for one in taken)):
+            self._clean_corpus.add(start.first, taken, met, self._coverage.row_writes)
+        return self._corpus.add(start.first, taken, met, self._coverage.row_writes)
 
     def _plan_run(self) -> _Start | None:
         """Return the beginning of a run to an operation that is to fail, or to a boundary, if one is due."""
@@ -210,17 +220,18 @@ class Walker:
         return _Start(first, cues[1:]) if self._admit_start(first) else None
 
     def _derive_run(self, random: SplitMix) -> _Start | None:
-        """Return the beginning of an earlier run, up to any failure that this run is not to have."""
-        generator, (least, most) = Random(random.number()), _FRESH_SHARES  # noqa: S311
-        uncovered = len(self._coverage.uncovered) / max(len(self.points), 1)
-        if generator.random() < min(max(uncovered, least), most):
-            return None
-        parent = self._corpus.select_parent(generator)
+        """Return the beginning of an earlier run, unless this one is to start from scratch."""
+        parent = self._select_parent(random)
         if parent is None or not self._admit_start(parent.first):
             return None
-        may_fail = self._selector.has_random_failures
-        prefix = takewhile(lambda one: may_fail or not one.candidate.is_failure, parent.prefix)
-        return _Start(parent.first, (), parent, list(prefix))
+        return _Start(parent.first, (), parent, parent.prefix)
+
+    def _select_parent(self, random: SplitMix) -> Parent | None:
+        generator, (least, most) = Random(random.number()), _FRESH_SHARES  # noqa: S311
+        uncovered = len(self._coverage.uncovered) / max(len(self.points), 1)
+        is_fresh = generator.random() < min(max(uncovered, least), most)
+        corpus = self._corpus if self._selector.has_random_failures else self._clean_corpus
+        return None if is_fresh else corpus.select_parent(generator)
 
     def _admit_start(self, first: State) -> bool:
         self.machine.admit([first])
@@ -242,7 +253,7 @@ class Walker:
     def _walk(self, start: _Start, tracker: Tracker) -> Iterator[TakenStep]:
         """Yield the steps of one run. It is random after the given steps that it can follow."""
         state, values = start.first, self.machine.decode(start.first)
-        turns: Counter[tuple[int, int]] = Counter()  # by action and actor
+        turns: Counter[Hashable] = Counter()  # by decision and actor
         is_given, faults = True, 0
         for number in count():
             poll()
@@ -254,7 +265,7 @@ class Walker:
             if (taken := self._select(state, number, given, tracker, faults)) is None:
                 return
             is_given = taken is given
-            source = taken.choice.action, taken.actor
+            source = taken.decision, taken.actor
             if start.parent and not is_given:
                 taken = self._inherit(start.parent, state, taken, turns[source], tracker)
             turns[source] += 1

@@ -12,7 +12,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
 from dsmc.analyses.testgen.ports import DATABASE
-from dsmc.analyses.testgen.probes import Probe
+from dsmc.analyses.testgen.probes import BRANCH, Probe
 from dsmc.analyses.testgen.steps import list_acting
 from dsmc.backends.python.machine import RawStep, TracedStep
 from dsmc.checker.coverage.instrument import Instrument
@@ -63,8 +63,12 @@ class Candidate(NamedTuple):
     victims: Sequence[int]
     goals: Sequence[_Goal]
     actor: int
-    #: Does a component fail in it, as when a connection is lost or a call times out?
+    #: Does a component fail in it, as when a connection is lost or a call of the code times out?
     is_failure: bool
+    #: Does a call of a role without code time out? Then its requests overlap, or are repeated.
+    is_impatient: bool
+    #: What it shares with its alternatives: the `either` of a thread, or else its action.
+    decision: tuple[str, int]
 
     @property
     def is_component_fault(self) -> bool:
@@ -95,6 +99,10 @@ class Coverage:
     def begin_run(self, probes: Mapping[str, Probe]) -> None:
         """Forget the last run. The probes show which rows the code under test reads."""
         self._probes = probes
+        self._callers = {probe.role for probe in probes.values() if probe.port}
+        self._eithers = {text: (BRANCH, p.either) for text, p in probes.items() if p.kind == BRANCH}
+        #: How often the run has changed a row.
+        self.row_writes = 0
         #: The variable with the committed rows, for each mark at the beginning of a database statement.
         self._tables = {
             text: f"{probe.port.instance}.rows"
@@ -115,27 +123,41 @@ class Coverage:
     def make_candidates(self, steps: Iterable[tuple[Choice, RawStep]]) -> Iterator[Candidate]:
         """Yield the steps that fail no assertion, with the goals that they would cover now."""
         for choice, step in steps:
-            _, labels, events, _ = step
-            marks = frozenset((kind, text) for kind, _, _, text in events)
-            if any(kind == "assert" for kind, _ in marks):
-                continue
-            action, reads = self._system.actions[choice.action], self._reads[choice.action]
-            path = self._paths.setdefault((choice.action, marks), len(self._paths))
-            if path == len(self._passed):
-                self._passed.append(self._instrument.list_passed(action, marks))
-            nodes, origin = list_acting(self._system, action, labels), action.origin
-            writes = (w for n in nodes for w in self._writes[n].values() if w.variable in reads)
-            latest = (self._latest.get(node) for node in nodes or [choice.actor])
-            goals = [_Goal(earlier, path) for earlier in (*latest, *writes)]
-            victims = nodes if (origin.interrupted_by or origin.fault) in STOPPING else ()
-            actor = nodes[0] if len(nodes) == 1 else choice.actor
-            is_failure = bool(origin.component_fault) or any(
-                kind == s.DESCRIBE and s.is_failure(types[0]) for kind, _, types, _ in events
-            )
-            if is_failure:
-                times = min(self._repetitions[path], MOST_TIMEOUTS)
-                goals.append(_Goal(_Repetition(path, times), path))
-            yield Candidate(choice, step, origin, path, victims, goals, actor, is_failure)
+            marks = frozenset((kind, text) for kind, _, _, text in step[2])
+            if all(kind != "assert" for kind, _ in marks):
+                path = self._paths.setdefault((choice.action, marks), len(self._paths))
+                if path == len(self._passed):
+                    action = self._system.actions[choice.action]
+                    self._passed.append(self._instrument.list_passed(action, marks))
+                yield self._make_candidate(choice, step, path)
+
+    def _make_candidate(self, choice: Choice, step: RawStep, path: int) -> Candidate:
+        _, labels, events, _ = step
+        action, reads = self._system.actions[choice.action], self._reads[choice.action]
+        nodes, origin = list_acting(self._system, action, labels), action.origin
+        writes = (w for n in nodes for w in self._writes[n].values() if w.variable in reads)
+        latest = (self._latest.get(node) for node in nodes or [choice.actor])
+        goals = [_Goal(earlier, path) for earlier in (*latest, *writes)]
+        fails = bool(origin.component_fault) or any(
+            kind == s.DESCRIBE and s.is_failure(types[0]) for kind, _, types, _ in events
+        )
+        if fails:
+            times = min(self._repetitions[path], MOST_TIMEOUTS)
+            goals.append(_Goal(_Repetition(path, times), path))
+        concerns_code = origin.kind is y.Kind.FAULT or origin.role in self._callers
+        eithers = (self._eithers[text] for *_, text in events if text in self._eithers)
+        return Candidate(
+            choice,
+            step,
+            origin,
+            path,
+            victims=nodes if (origin.interrupted_by or origin.fault) in STOPPING else (),
+            goals=goals,
+            actor=nodes[0] if len(nodes) == 1 else choice.actor,
+            is_failure=fails and concerns_code,
+            is_impatient=fails and not concerns_code,
+            decision=next(eithers, ("action", choice.action)),
+        )
 
     def is_new(self, candidate: Candidate) -> bool:
         """Return whether a step covers a new goal."""
@@ -191,6 +213,7 @@ class Coverage:
                 keys = t.values(t.parts(self._system.variable(name).type)[0])
                 rows = zip(keys, before[name], after[name], strict=True)
                 changed = (key for key, old, new in rows if old != new)
+                self.row_writes += 1
                 writes.update(dict.fromkeys(changed, _Write(name, path)))
 
     def _list_read_rows(self, step: TracedStep) -> Iterator[_Write]:

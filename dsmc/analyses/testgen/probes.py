@@ -59,6 +59,8 @@ class Probe(NamedTuple):
     #: The meaning of a `PORT`, and the role whose code has it.
     port: Port | None = None
     role: str = ""
+    #: A number that the branches of one `either` share.
+    either: int = 0
 
 
 class Prober:
@@ -187,7 +189,8 @@ class Prober:
             probed = s.map_parts(statement, lambda e: e, self._probe_branches)
             if not isinstance(probed, s.Choose):
                 return probed
-            marks = (self._mark(Probe(BRANCH, (), branch=n), ()) for n in itertools.count())
+            first = Probe(BRANCH, (), either=len(self.probes))
+            marks = (self._mark(first._replace(branch=n), ()) for n in itertools.count())
             return replace(probed, branches=tuple((next(marks), *one) for one in probed.branches))
 
         return tuple(map(probe, block))

@@ -27,7 +27,7 @@ _CYCLE = (
 #: A run considers faults in one of so many steps. Otherwise their budgets would be spent at the start.
 _FAULT_INTERVALS = (1, 4, 16)
 #: One of so many runs is *serial*: it follows a request to its end before it turns to the next.
-_SERIAL_INTERVAL = 3
+_SERIAL_INTERVAL = 2
 #: In one of so many steps, a serial run takes any step.
 _SWITCH_INTERVAL = 16
 
@@ -45,9 +45,15 @@ class Selector:
         self._random, self._faults = random, _CYCLE[number % len(_CYCLE)]
         if self._faults is _Faults.AIMED and not self._can_fail:
             self._faults = _Faults.NODES
+        #: A crash costs waiting code a whole request, so only half as many of its runs have such faults.
+        self._has_node_faults = self._faults in (_Faults.NODES, _Faults.RANDOM) and not (
+            has_waiting_code and random.below(2)
+        )
         self._schedule = SCHEDULERS[self._plan.scheduler](random, self._plan.depth)
         self._interval = random.choice(_FAULT_INTERVALS)
         self._is_serial = random.below(_SERIAL_INTERVAL) == 0
+        #: Whether the roles without code wait for each answer that will come.
+        self._is_patient = self._is_serial or random.below(2) == 0
         #: Whether the budget for crashes is saved for the end of a handler.
         self._saves_crashes = has_waiting_code and number % 2 == 1
         #: The action and the actor of each candidate for the last step.
@@ -88,7 +94,7 @@ class Selector:
         if candidate.is_component_fault:
             is_aimed = self._faults is _Faults.AIMED and self._coverage.is_untaken(candidate)
             return is_aimed or self._faults is _Faults.RANDOM
-        if candidate.origin.kind is Kind.FAULT and self._faults in (_Faults.NONE, _Faults.AIMED):
+        if candidate.origin.kind is Kind.FAULT and not self._has_node_faults:
             return False
         return not (candidate.victims and self._saves_crashes) or self._coverage.is_new(candidate)
 
@@ -107,11 +113,15 @@ class Selector:
     def _is_wanted(self, candidate: Candidate) -> bool:
         if candidate.is_component_fault:
             return self._coverage.is_untaken(candidate)
+        if candidate.is_impatient and self._is_patient:
+            return False
         if candidate.is_failure and self._faults in (_Faults.NONE, _Faults.NODES):
             return False
         return self._coverage.is_new(candidate) or bool(self._coverage.list_aims(candidate))
 
     def _is_postponed(self, candidate: Candidate, *, is_calm: bool) -> bool:
+        if candidate.is_impatient:
+            return self._is_patient
         if candidate.is_failure:
             return is_calm or self._faults is not _Faults.RANDOM
         return is_calm and bool(candidate.origin.fault)

@@ -35,6 +35,8 @@ class StrikePlanner:
         self._approaches: dict[int, Approach] = {}
         #: The fewest earlier faults with which a run has found nothing more that strikes an action.
         self._exhausted: dict[int, int] = {}
+        #: The most faults after which a run could still have had another.
+        self._spare = 0
         #: For each action, those of the faults that have struck it or have had no effect on it.
         self._tried: dict[int, set[int]] = defaultdict(set)
         #: The path of each timeout that has occurred, with its count.
@@ -76,7 +78,7 @@ class StrikePlanner:
         pending = (
             one
             for action, one in self._approaches.items()
-            if one.faults < self._exhausted.get(action, math.inf)
+            if one.faults < self._exhausted.get(action, math.inf) and one.faults <= self._spare
         )
         best = min(pending, key=lambda one: (one.faults, -len(one.steps)), default=None)
         self._planned = None
@@ -90,6 +92,8 @@ class StrikePlanner:
     ) -> Candidate | None:
         """Return a fault that strikes a step for the first time. The run has had so many `faults`."""
         action, stepper = target.choice.action, self._stepper
+        if any(one.is_component_fault for one in candidates):
+            self._spare = max(self._spare, faults)
         tried = set() if target is self._planned else self._tried[action]
         new = [
             one for one in candidates if one.is_component_fault and one.choice.action not in tried

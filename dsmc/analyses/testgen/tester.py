@@ -164,6 +164,11 @@ class Tester:
         if doubt:
             raise AdapterError(f"the code cannot be compared with the spec: {doubt}")
 
+    @property
+    def needs_more_runs(self) -> bool:
+        """Whether the runs were used up while they still covered something new."""
+        return self._walker.needs_more_runs
+
     def save_failure(self, model: str) -> SavedRun:
         """Return the failing run in a form that a later test can replay."""
         assert self.failure is not None

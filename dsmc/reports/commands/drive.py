@@ -57,6 +57,8 @@ def build_document(report: DriveReport) -> Document:
     if target.ignore:
         notes.append(f"not compared: {', '.join(target.ignore)}")
     if not report.trace:
+        if report.needs_more_runs:
+            notes.append("recent runs still covered something new, so more `--runs` may find more")
         if report.cut_off:
             cut = f"cut off with work left: {many(report.cut_off, 'run')}"
             notes.append(Alert(f"{cut}; if that work can end, give a larger `--depth`", "yellow"))

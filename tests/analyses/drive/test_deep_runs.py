@@ -63,6 +63,7 @@ def test_the_verdict_says_that_code_was_not_reached(drive):
     result = drive(text, "LIMIT = 999" + COUNT, "--depth=9")
     assert result.exit_code == 0
     assert "not covered: 1 part of the spec)" in result.stdout
+    assert "more `--runs` may find more" in result.stdout
     assert "cut off with work left: 5 runs" in result.stdout
     assert drive(text, "LIMIT = 999" + COUNT, "--require-coverage").exit_code == 0
 
@@ -170,6 +171,23 @@ role A {{ on Request(d) {{
     check(text, {"on_request": on_request}, min_runs=200)
     assert seen["invalid"] < seen.total() / 2
     assert seen["second"] >= 5
+
+
+@pytest.mark.slow
+def test_a_run_inherits_the_branches_of_a_thread(check):
+    stages = "".join(f"either {{ db.write(1, {n}) }} or {{ stop }}\n" for n in range(8))
+    text = f"{DATABASE}use db: Database<1..1, 0..7>\nrole A {{ process {{ {stages} }} }}"
+    ends = []
+
+    def process(self):
+        for n in range(8):
+            if self.node.choose():
+                return
+            self.node.stub("db").write(1, n)
+        ends.append(n)
+
+    report = check(text, {"process": process}, min_runs=100)
+    assert len(ends) > report.runs / 10  # by chance, one of 256
 
 
 @pytest.mark.slow

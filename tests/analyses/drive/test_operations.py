@@ -107,7 +107,7 @@ def step(r):
     return {"result": r["outcomes"][0]["result"]} if r["op"] == "callback" else {}
 """
     result = drive(SHOP, told, "--role", "Shop")
-    assert "conforms (not compared: bank, db)" in result.stdout
+    assert "conforms (not compared: bank, db" in result.stdout
     table = """
 def step(r):
     global is_new

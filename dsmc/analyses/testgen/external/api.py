@@ -85,6 +85,7 @@ class DriveReport(Frozen):
     omissions: Omissions
     #: How many of the runs ended while the spec had work left.
     cut_off: int = 0
+    needs_more_runs: bool = False
 
     @property
     def lacks_coverage(self) -> bool:
@@ -147,6 +148,7 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
         tester.is_confirmed,
         tester.list_omissions(),
         tester.cut_off,
+        tester.needs_more_runs,
     )
 
 
