@@ -24,7 +24,7 @@ from dsmc.analyses.testgen.length import SHORT_RUN, Length
 from dsmc.analyses.testgen.pacing import Pacer
 from dsmc.analyses.testgen.probes import Probe
 from dsmc.analyses.testgen.selection import Selector
-from dsmc.analyses.testgen.stepper import Stepper
+from dsmc.analyses.testgen.stepper import Source, Stepper
 from dsmc.analyses.testgen.steps import mark_choices
 from dsmc.analyses.testgen.strikes import StrikePlanner
 from dsmc.backends.python.enumeration import is_too_wide
@@ -294,7 +294,9 @@ class Walker:
         selector, passes = self._selector, partial(self._stepper.passes, state)
         if given and not selector.aims_faults:
             return given
-        candidates = list(filter(self._length.allows, self._stepper.list_candidates(state)))
+        sources = [Source.COMPONENT_FAULTS] if given and not tracker.busy else selector.sources
+        candidates = self._stepper.list_candidates(state, sources)
+        candidates = list(filter(self._length.allows, candidates))
         if self._boundaries:
             allowed = self._pacer.allow([(one.choice, one.step) for one in candidates])
             candidates = list(compress(candidates, allowed))

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
-from itertools import count
+from itertools import compress, count
+from operator import is_not
 from typing import Any, NamedTuple
 
 from dsmc.analyses.testgen.cues import Cue, Decision, make_cue, make_start_cue
@@ -248,17 +249,20 @@ class ConcolicTracer:
         self._codes: dict[str, Code] = {}
         self._init, self._reported = self._compiler.compile_init(), reported.values
         observers = {observer.variable for observer in system.observers}
-        self._visible = [(n, v) for n, v in enumerate(system.variables) if v.name not in observers]
+        self._visible = {
+            n: v.type for n, v in enumerate(system.variables) if v.name not in observers
+        }
+        self._names = [v.name for v in system.variables]
         #: The run so far, and its last state with terms and without them.
         self._prefix = Prefix((), Condition(), ())
         self._state: Sequence[t.Value] = ()
-        self._concrete: dict[str, t.Value] = {}
+        self._concrete: Sequence[t.Value] = ()
 
     def start(self, first: State) -> TracedComparisons:
         """Begin a run."""
         defaults = (t.default(variable.type) for variable in self._machine.system.variables)
         self._prefix, self._state = Prefix((), Condition(), ()), (*defaults, self._reported)
-        self._concrete = {}
+        self._concrete = self._state
         return self._follow(self._init, make_start_cue(self._machine.starts[first]), first)
 
     def take(self, step: TracedStep) -> TracedComparisons:
@@ -286,15 +290,17 @@ class ConcolicTracer:
         return self._codes[action.name]
 
     def _follow(self, code: Code, cue: Cue, target: State) -> TracedComparisons:
-        explorer, wanted = self._explorer, self._machine.decode(target)
-        old, self._concrete = self._concrete, wanted
+        explorer = self._explorer
+        wanted = list(map(self._machine.decode(target).__getitem__, self._names))
+        changed = _find_changes(self._concrete, wanted)
+        self._concrete = wanted
 
         def run() -> None:
             explorer.begin_path(self._prefix, cue)
             if (result := code(self._state)) and all(
-                make_concrete(v.type, result[0][n], explorer.values) == wanted[v.name]
-                for n, v in self._visible
-                if result[0][n] is not self._state[n] or wanted[v.name] is not old.get(v.name)
+                make_concrete(self._visible[n], result[0][n], explorer.values) == wanted[n]
+                for n in changed | _find_changes(self._state, result[0])
+                if n in self._visible
             ):
                 self._prefix, self._state = explorer.copy_prefix(), result[0]
                 raise _MatchedError
@@ -303,12 +309,14 @@ class ConcolicTracer:
             explorer.explore(self._prefix.condition, run)
             # The symbolic engine cannot execute the step, so the run goes on from its concrete result.
             self._prefix = self._prefix._replace(cues=(*self._prefix.cues, cue))
-            self._state = (
-                *(wanted[v.name] for v in self._machine.system.variables),
-                self._reported,
-            )
+            self._state = (*wanted, self._reported)
             return TracedComparisons((), self._prefix)
         return TracedComparisons(explorer.comparisons, self._prefix)
+
+
+def _find_changes(old: Sequence[t.Value], new: Sequence[t.Value]) -> set[int]:
+    """Return the positions at which two states may differ."""
+    return set(compress(count(), map(is_not, old, new)))
 
 
 def _list_integers(of: t.Type, value: t.Value) -> Iterator[int]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.analyses.testgen.steps import CHOICE, INTERNAL_CHOICE
@@ -15,7 +14,6 @@ from dsmc.engine.machine import State
 from dsmc.engine.simulate import Choice
 from dsmc.ir import types as t
 from dsmc.ir.names import written
-from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
 from dsmc.ir.width import WideChoices, has_wide_integer
 
@@ -86,11 +84,8 @@ class CuedMachine(PythonMachine):
         self, state: State, action: Action, values: WideValues
     ) -> list[tuple[Choice, RawStep]]:
         """Return the steps of an action for some wide values."""
-        steps: list[RawStep] = []
-        self._wide_values, number = values, self._number(action)
-        with suppress(RangeError):
-            self.raw_actions[number](state, steps, [(), (), ""])
-        return [(Choice(number, self._actor(number, one[1]), one[3]), one) for one in steps]
+        self._wide_values = values
+        return self.list_choices(state, [self._number(action)])
 
     def follow_start(self, cue: Cue) -> State | None:
         """Return the initial state that is most like that of a cue, if there is one."""

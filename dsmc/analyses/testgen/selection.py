@@ -6,6 +6,7 @@ import enum
 from collections.abc import Callable, Sequence
 
 from dsmc.analyses.testgen.goals import Candidate, Coverage
+from dsmc.analyses.testgen.stepper import Source
 from dsmc.engine.simulate import SCHEDULERS, Plan
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.system import Kind
@@ -66,6 +67,14 @@ class Selector:
         return self._faults is _Faults.RANDOM
 
     @property
+    def sources(self) -> list[Source]:
+        """Where the candidates for this run must come from."""
+        sources = [Source.SPEC, Source.NODE_FAULTS] if self._has_node_faults else [Source.SPEC]
+        if self._faults in (_Faults.AIMED, _Faults.RANDOM) or not self._can_fail:
+            sources.append(Source.COMPONENT_FAULTS)
+        return sources
+
+    @property
     def aims_faults(self) -> bool:
         """Whether this run aims the faults of components at operations."""
         return self._faults is _Faults.AIMED
@@ -94,8 +103,6 @@ class Selector:
         if candidate.is_component_fault:
             is_aimed = self._faults is _Faults.AIMED and self._coverage.is_untaken(candidate)
             return is_aimed or self._faults is _Faults.RANDOM
-        if candidate.origin.kind is Kind.FAULT and not self._has_node_faults:
-            return False
         return not (candidate.victims and self._saves_crashes) or self._coverage.is_new(candidate)
 
     def _prefer(self, candidates: list[Candidate], *, is_calm: bool) -> list[Candidate]:

@@ -2,20 +2,36 @@
 
 from __future__ import annotations
 
+import enum
+from collections.abc import Iterable
 from functools import lru_cache
 
 from dsmc.analyses.testgen.activations import Tracker
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
 from dsmc.analyses.testgen.goals import Candidate, Coverage
-from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
-from dsmc.engine.simulate import Choice
 from dsmc.ir import system as y
 from dsmc.ir.stmt import EMIT
 
 #: The kinds of events that a test compares, even if their step changes no variable.
 _OUTPUTS = (EMIT, "send")
+
+
+class Source(enum.Enum):
+    """Where a step comes from. Faults are costly to list, and most runs need only some."""
+
+    SPEC = enum.auto()
+    NODE_FAULTS = enum.auto()  # including those of the network
+    COMPONENT_FAULTS = enum.auto()
+
+
+def _find_source(origin: y.Origin) -> Source:
+    if origin.kind is not y.Kind.FAULT:
+        return Source.SPEC
+    is_in_component = origin.faultless_kind or origin.component_fault
+    return Source.COMPONENT_FAULTS if is_in_component else Source.NODE_FAULTS
 
 
 class Stepper:
@@ -28,8 +44,14 @@ class Stepper:
             for number, decide in machine.state_deciders.items()
             if not isinstance(machine.system.properties[number], y.Reachable | y.Fires)
         ]
+        #: The numbers of the actions from each source.
+        self._actions: dict[Source, list[int]] = {source: [] for source in Source}
+        for number, action in enumerate(machine.system.actions):
+            self._actions[_find_source(action.origin)].append(number)
         # A state is expanded to see whether it is a deadlock, and again for the next step.
-        self._list_steps = lru_cache(1)(self._compute_steps)
+        self._list_steps = lru_cache(1)(
+            lambda state, source: machine.list_choices(state, self._actions[source])
+        )
 
     def list_starts(self) -> list[State]:
         """Return the initial states that violate no property, with the values that are sampled now."""
@@ -41,11 +63,12 @@ class Stepper:
         failed = any(event.kind == "assert" for event in self._machine.starts[state])
         return not failed and self._is_good(state)
 
-    def list_candidates(self, state: State) -> list[Candidate]:
+    def list_candidates(self, state: State, sources: Iterable[Source]) -> list[Candidate]:
         """Return the steps that fail no assertion. One without any effect must cover a new goal."""
+        steps = (step for source in sources for step in self._list_steps(state, source))
         return [
             one
-            for one in self._coverage.make_candidates(self._list_steps(state))
+            for one in self._coverage.make_candidates(steps)
             if one.choice.target != state
             or any(kind in _OUTPUTS for kind, *_ in one.step[2])
             or self._coverage.is_new(one)
@@ -84,12 +107,8 @@ class Stepper:
         actions = self._machine.system.actions
         return any(
             choice.target != state and actions[choice.action].origin.kind.is_work
-            for choice, _ in self._list_steps(state)
+            for choice, _ in self._list_steps(state, Source.SPEC)
         )
-
-    def _compute_steps(self, state: State) -> list[tuple[Choice, RawStep]]:
-        steps: list[RawStep] = []
-        return list(zip(self._machine.choices(state, steps), steps, strict=True))
 
     def _list_cued(self, state: State, cue: Cue) -> list[Candidate]:
         step = self._cued.follow(state, cue)

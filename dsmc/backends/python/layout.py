@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from bisect import bisect_right
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from dsmc.backends.codec import Register, decode, encode, entry_shift, low, mask, width
@@ -15,8 +16,6 @@ from dsmc.ir.types import Type, Value
 
 #: Most values of a state are those of many others: so many of each variable are remembered.
 _REMEMBERED = 1 << 10
-#: The states of a run are decoded several times, so this many are remembered whole.
-_RECENT_STATES = 256
 #: Generated code keeps more tuples than this in one list. With a variable for each, every action would
 #: name them all, and the code would be quadratic in the number of message types.
 MOST_NAMED = 48
@@ -42,7 +41,9 @@ class Layout:
         self.width = offset
         self.has_box_list = len(self.boxed) > MOST_NAMED
         self._plain = {v.name: _plain(v.type) for v in system.variables}
-        self._recent: dict[State, dict[str, Value]] = {}
+        self._offsets = [offset for _, _, offset in self.packed]
+        #: The number that was decoded last, with the values of the fixed variables in it.
+        self._last: tuple[int, dict[str, Value]] | None = None
 
     @cached_property
     def _codes(self) -> list[tuple[str, int, int, int]]:
@@ -75,20 +76,25 @@ class Layout:
 
     def decode(self, state: State) -> dict[str, Value]:
         """The plain values of a state."""
-        if (values := self._recent.get(state)) is None:
-            if len(self._recent) >= _RECENT_STATES:
-                self._recent.clear()
-            values = self._recent[state] = self._decode(state)
-        return values.copy()
-
-    def _decode(self, state: State) -> dict[str, Value]:
         word, *boxes = state if isinstance(state, tuple) else (state,)
-        found: dict[str, Value] = {}
-        for name, offset, bits, least in self._codes:
-            found[name] = self._plain[name]((word >> offset & bits) + least)
+        last = self._last
+        fixed = last[1].copy() if last else {}
+        for name, offset, bits, least in (
+            self._list_changed(word ^ last[0]) if last else self._codes
+        ):
+            fixed[name] = self._plain[name]((word >> offset & bits) + least)
+        self._last, found = (word, fixed), fixed.copy()
         for (name, _), box in zip(self.boxed, boxes, strict=True):
             found[name] = self._plain[name](box)
         return found
+
+    def _list_changed(self, difference: int) -> Iterator[tuple[str, int, int, int]]:
+        """Yield the `_codes` of the variables that have some bits. Few change in one step of a run."""
+        difference &= (1 << self.width) - 1
+        while difference:
+            number = bisect_right(self._offsets, difference.bit_length() - 1) - 1
+            yield self._codes[number]
+            difference &= (1 << self._offsets[number]) - 1
 
     def encode(self, values: dict[str, Value]) -> State:
         """The state of plain values."""

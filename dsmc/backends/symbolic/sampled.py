@@ -215,13 +215,16 @@ class SampledMachine(PythonMachine):
         return [n for n, v in enumerate(self.system.variables) if v.name not in observers]
 
     @cached_property
+    def _names(self) -> list[str]:
+        return [v.name for v in self.system.variables]
+
+    @cached_property
     def _wide_actions(self) -> list[int]:
         return [n for n, action in enumerate(self.system.actions) if chooses_widely(action)]
 
     def _decode_values(self, state: State) -> Values:
-        values = self.decode(state)
         return (
-            *(values[v.name] for v in self.system.variables),
+            *map(self.decode(state).__getitem__, self._names),
             t.default(self._symbolic.types[-1]),
         )
 

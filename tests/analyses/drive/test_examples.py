@@ -99,7 +99,7 @@ def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
     result = run(RAFT, "-D", "TERMS=3", "--out", tmp_path, "--", *command)
     picture = (tmp_path / "etcd_raft/mismatch.svg").read_text(encoding="utf-8")
     assert result.exit_code == 1
-    assert "differs from the spec in step 3" in picture
+    assert "differs from the spec in step 4" in picture
     assert ".voted is null" in picture
     assert all(line in result.stdout for line in find_blocks("drive", "text")[-1].splitlines())
 
