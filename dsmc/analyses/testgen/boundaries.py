@@ -57,6 +57,8 @@ class _Goal(NamedTuple):
 
     site: Site
     side: int
+    #: Whether the operands depend on several choices, such as a balance after an earlier request.
+    is_combined: bool
     path: int | None = None
     origin: int | None = None
     tests: frozenset[tuple[Site, bool]] = frozenset()
@@ -115,14 +117,18 @@ class BoundaryPlanner:
                 if len(form) > 1 and offset and comparison.outcome:
                     self.distances[abs(offset)] = None
                 origin = origins[min(unpack_form(form))] if after and form else None
-                place, end = _Goal(comparison.site, 0, path, origin), after
+                place, end = (
+                    _Goal(comparison.site, 0, _is_combined(comparison), path, origin),
+                    after,
+                )
                 if after and form and comparison.outcome is None:
                     quotient, later = max(unpack_form(form)), (one for one, _ in traced[number:])
                     tests, end = _find_tests(quotient, later) or (place.tests, after)
                     place = place._replace(tests=tests)
                 for goal, lead, is_met in _list_goals(comparison, end, place):
                     if is_met:
-                        met[goal] = met[_Goal(goal.site, goal.side)] = len(lead.prefix.cues) - 1
+                        anywhere = _Goal(goal.site, goal.side, goal.is_combined)
+                        met[goal] = met[anywhere] = len(lead.prefix.cues) - 1
                     else:
                         leads.setdefault((goal, lead.size), lead)
         for (goal, _), lead in leads.items():
@@ -182,6 +188,11 @@ class BoundaryPlanner:
         return None
 
 
+def _is_combined(comparison: Comparison) -> bool:
+    origins, unknowns = comparison.before.condition.origins, unpack_form(comparison.difference.form)
+    return sum(isinstance(origins[one], Choice) for one in unknowns) > 1
+
+
 def _build_query(lead: _Lead) -> tuple[Constraint, ...]:
     """Return the target of a lead, after the constraints of its run that bear on it."""
     connected = select_connected(lead.prefix.condition.constraints, lead.target.form)
@@ -220,7 +231,7 @@ def _list_goals(
             is_met = target.is_true_of(after.values)
             yield place._replace(side=side), _Lead(after, target), is_met
         else:
-            yield _Goal(site, side), _Lead(before, target), False
+            yield _Goal(site, side, place.is_combined), _Lead(before, target), False
 
 
 def _list_targets(difference: Linear) -> Iterator[tuple[int, Constraint]]:

@@ -12,14 +12,14 @@ import math
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import compress, count
+from itertools import compress, count, takewhile
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
 from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Driven, Tracker
-from dsmc.analyses.testgen.corpus import Corpus, Parent, TakenStep
+from dsmc.analyses.testgen.corpus import Corpus
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
-from dsmc.analyses.testgen.goals import Candidate, Coverage
+from dsmc.analyses.testgen.goals import Candidate, Coverage, TakenStep
 from dsmc.analyses.testgen.length import SHORT_RUN, Length
 from dsmc.analyses.testgen.pacing import Pacer
 from dsmc.analyses.testgen.probes import Probe
@@ -27,6 +27,7 @@ from dsmc.analyses.testgen.selection import Selector
 from dsmc.analyses.testgen.stepper import Source, Stepper
 from dsmc.analyses.testgen.steps import mark_choices
 from dsmc.analyses.testgen.strikes import StrikePlanner
+from dsmc.analyses.testgen.variation import Parent
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen, replace
@@ -53,6 +54,8 @@ _RANDOM_INTERVAL = 3
 #: The share of random runs without a parent is that of the uncovered points, within these limits. Until
 #: some request has been valid, the values of a parent only hinder.
 _FRESH_SHARES = (0.1, 0.75)
+#: So many runs without failures may have a parent with some, whose requests no other run may have.
+_UNCLEAN_SHARE = 0.25
 #: One of so many runs takes wide values of any size. The others advance them gradually.
 _FREE_INTERVAL = 3
 
@@ -197,14 +200,14 @@ class Walker:
         """Learn from a finished run. Return whether it has a new feature."""
         self._length.end_run()
         self._strikes.record(start.first, taken)
-        met, has_failures = {}, any(one.candidate.is_failure for one in taken)
+        met, has_failures = {}, not all(one.candidate.is_clean for one in taken)
         if self._boundaries:
             steps, paths = [one.step for one in taken], [one.candidate.path for one in taken]
             known = start.count_repeated(taken)
             met = self._boundaries.record(
                 start.first, steps, paths, known, has_failures=has_failures
             )
-        if not (has_failures or any(one.candidate.is_impatient for one in taken)):
+        if not has_failures:
             self._clean_corpus.add(start.first, taken, met, self._coverage.row_writes)
         return self._corpus.add(start.first, taken, met, self._coverage.row_writes)
 
@@ -224,13 +227,16 @@ class Walker:
         parent = self._select_parent(random)
         if parent is None or not self._admit_start(parent.first):
             return None
-        return _Start(parent.first, (), parent, parent.prefix)
+        may_fail = self._selector.has_random_failures
+        prefix = takewhile(lambda one: may_fail or one.candidate.is_clean, parent.prefix)
+        return _Start(parent.first, (), parent, list(prefix))
 
     def _select_parent(self, random: SplitMix) -> Parent | None:
         generator, (least, most) = Random(random.number()), _FRESH_SHARES  # noqa: S311
         uncovered = len(self._coverage.uncovered) / max(len(self.points), 1)
         is_fresh = generator.random() < min(max(uncovered, least), most)
-        corpus = self._corpus if self._selector.has_random_failures else self._clean_corpus
+        is_any = self._selector.has_random_failures or generator.random() < _UNCLEAN_SHARE
+        corpus = self._corpus if is_any else self._clean_corpus
         return None if is_fresh else corpus.select_parent(generator)
 
     def _admit_start(self, first: State) -> bool:

@@ -71,9 +71,22 @@ class Candidate(NamedTuple):
     decision: tuple[str, int]
 
     @property
+    def is_clean(self) -> bool:
+        """Whether no component fails in it, and no call times out."""
+        return not (self.is_failure or self.is_impatient)
+
+    @property
     def is_component_fault(self) -> bool:
         """Whether it is a failure that need never happen, unlike the timeout of a call to a dead server."""
         return self.is_failure and self.origin.kind is y.Kind.FAULT and not self.victims
+
+
+class TakenStep(NamedTuple):
+    """A step of a run, with the features that `Coverage.record` has returned for it."""
+
+    candidate: Candidate
+    step: TracedStep
+    features: Sequence[Hashable]
 
 
 class Coverage:

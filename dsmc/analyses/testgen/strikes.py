@@ -13,8 +13,7 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.corpus import TakenStep
-from dsmc.analyses.testgen.goals import MOST_TIMEOUTS, Candidate
+from dsmc.analyses.testgen.goals import MOST_TIMEOUTS, Candidate, TakenStep
 from dsmc.analyses.testgen.stepper import Stepper
 from dsmc.engine.machine import State
 
