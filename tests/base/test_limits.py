@@ -1,5 +1,6 @@
 """Polled cancellation, and the resources that it measures."""
 
+import mmap
 import signal
 import threading
 import time
@@ -82,7 +83,10 @@ def test_memory_limit_leaves_room_to_report():
     blocks = []
 
     def allocate():
-        blocks.append(b"x" * (200 << 20))
+        # The heap might reuse pages that earlier tests have left resident.
+        blocks.append(block := mmap.mmap(-1, 200 << 20))
+        for _ in range(200):
+            block.write(b"x" * (1 << 20))
         work()
 
     with enforce(memory=1):
