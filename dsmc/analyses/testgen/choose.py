@@ -167,11 +167,10 @@ class Walker:
             coverage.begin_run(probes or {})
             self._selector.begin_run(self.tried, random, has_waiting_code=tracker.can_wait)
             start = self._plan_run() or self._derive_run(random) or _Start(random.choice(initial))
-            if (
-                start.cues or start.prefix
-            ):  # the later requests of a planned run should be valid too
+            if start.cues or start.prefix:
+                # The later requests of a planned run should be valid too.
                 start = start._replace(parent=start.parent or self._select_parent(random))
-            self._set_pace(random, is_planned=bool(start.cues))
+            self._set_pace(random, is_planned=bool(start.cues or start.parent))
             taken = list(self._walk(start, tracker))
             run = PassingRun(start.first, [one.step for one in taken])
             is_new = self._record(start, taken) or coverage.count_goals() > known
@@ -207,9 +206,10 @@ class Walker:
             met = self._boundaries.record(
                 start.first, steps, paths, known, has_failures=has_failures
             )
+        weight = 0 if self._pacer.has_stalled else 1 + self._coverage.row_writes
         if not has_failures:
-            self._clean_corpus.add(start.first, taken, met, self._coverage.row_writes)
-        return self._corpus.add(start.first, taken, met, self._coverage.row_writes)
+            self._clean_corpus.add(start.first, taken, met, weight)
+        return self._corpus.add(start.first, taken, met, weight)
 
     def _plan_run(self) -> _Start | None:
         """Return the beginning of a run to an operation that is to fail, or to a boundary, if one is due."""

@@ -42,12 +42,12 @@ class Corpus:
         first: State,
         steps: Sequence[TakenStep],
         boundaries: Mapping[Hashable, int],
-        writes: int,
+        weight: int,
     ) -> bool:
         """Record a run, and return whether it has a new feature.
 
-        The `boundaries` that it meets, each after some number of steps, are features too. `writes` counts
-        its changes of rows.
+        The `boundaries` that it meets, each after some number of steps, are features too. The `weight`
+        multiplies its merit; with 0, it is never a parent.
         """
         lengths = dict(boundaries)
         for length, step in enumerate(steps, 1):
@@ -56,7 +56,7 @@ class Corpus:
         is_new = not lengths.keys() <= self._entries.keys()
         self._uses.update(lengths.keys())
         # A run whose requests are all valid has only somewhat more features, but should be far likelier.
-        merit = len(lengths) ** 2 * (1 + writes)
+        merit = len(lengths) ** 2 * weight
         for feature, length in lengths.items():
             if feature not in self._entries or self._entries[feature].merit < merit:
                 self._entries[feature] = _Entry(first, steps, length, merit)
@@ -64,9 +64,9 @@ class Corpus:
 
     def select_parent(self, random: Random) -> Parent | None:
         """Return a run to derive the next one from, if there is any."""
-        if not self._entries:
-            return None
         weights = [one.merit / self._uses[key] ** 2 for key, one in self._entries.items()]
+        if not any(weights):
+            return None
         (feature,) = random.choices(list(self._entries), weights)
         self._uses[feature] += 1
         first, steps, length, _ = self._entries[feature]

@@ -55,6 +55,11 @@ class Pacer:
         #: For each action that is stuck, the steps that it has taken since.
         self._stuck_steps: dict[_Source, int] = {}
 
+    @property
+    def has_stalled(self) -> bool:
+        """Whether the run has kept taking an action that is stuck, such as a clock at its maximum."""
+        return any(steps >= _MOST_STUCK_STEPS for steps in self._stuck_steps.values())
+
     def allow(self, steps: Sequence[tuple[Choice, RawStep]]) -> list[bool]:
         """Return for each step from a state whether the run may take it."""
         measured = [((one.action, one.actor), self._measure(step)) for one, step in steps]
@@ -75,9 +80,9 @@ class Pacer:
         least, most = min(sizes), max(sizes)
         span = most.distance - least.distance
         self._widest[source] = max(self._widest[source], span)
-        if span * _STUCK_RATIO >= self._widest[source] or not self._drops_stuck:
+        if span * _STUCK_RATIO >= self._widest[source]:
             self._stuck_steps.pop(source, None)
-        elif self._stuck_steps.setdefault(source, 0) >= _MOST_STUCK_STEPS:
+        elif self._stuck_steps.setdefault(source, 0) >= _MOST_STUCK_STEPS and self._drops_stuck:
             return -1
         if self._stride is None:
             return most.distance

@@ -174,6 +174,22 @@ role A {{ on Request(d) {{
 
 
 @pytest.mark.slow
+def test_a_request_is_repeated_with_one_field_counted_up(check):
+    text = """record Order { id: 1..30, item: 1..30 }
+role A { var n: 0..3 = 0
+  action place(order in Order) when n < 3 { n += 1 } }"""
+    runs = []
+
+    def place(self, order):
+        self.data[len(self.data)] = order["id"], order["item"]
+        if len(self.data) == 3:
+            runs.append(list(self.data.values()))
+
+    check(text, {"place": place}, runs=20)
+    assert any(rest == [(id + 1, item), (id + 2, item)] for (id, item), *rest in runs)
+
+
+@pytest.mark.slow
 def test_a_run_inherits_the_branches_of_a_thread(check):
     stages = "".join(f"either {{ db.write(1, {n}) }} or {{ stop }}\n" for n in range(8))
     text = f"{DATABASE}use db: Database<1..1, 0..7>\nrole A {{ process {{ {stages} }} }}"

@@ -67,7 +67,7 @@ def handle(r):
 
 @pytest.mark.slow
 def test_handlers_that_overlap_or_crash_after_a_call_conform(drive):
-    text, options = SHOP + "faults { restart Shop at most 1 }", ["--role", "Shop", "--runs", 30]
+    text, options = SHOP + "faults { restart Shop at most 1 }", ["--role", "Shop", "--runs", 80]
     end = "assert {'resume', ('crash', 'db.write')} <= seen"
     result = drive(text, STUBS + SERVE, *options, "--json", end=end)
     (report,) = json.loads(result.stdout)

@@ -298,7 +298,7 @@ def test_a_callback_returns_or_throws(drive, text, role, right, reason):
     code = "def step(r):\n    return {} if r['op'] != 'callback' else "
     result = drive(text, code + right, "--role", role)
     assert result.exit_code == 0, result.output
-    assert reason in drive(text, code + "{'result': True}", "--role", role).stdout
+    assert reason in drive(text, code + "{'result': True}", "--role", role, "--runs=20").stdout
 
 
 WRITER = """import "std/database.dsm"
