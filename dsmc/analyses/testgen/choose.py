@@ -122,7 +122,8 @@ class Walker:
             from dsmc.backends.symbolic import randomised
 
             self._sampled = randomised.AdvancingMachine(system, plan.seed)
-        self.machine, self.cued = self._sampled or PythonMachine(system), CuedMachine(system)
+        self.machine = self._sampled or PythonMachine(system)
+        self.cued = CuedMachine(system, self.machine)
         self._pacer = Pacer(system, SHORT_RUN if finishes_work else plan.depth)
         self._boundaries: BoundaryPlanner | None = None
         if list_wide_choices(system):

@@ -9,13 +9,16 @@ from typing import Any, NamedTuple, TypeAlias
 from dsmc.analyses.testgen.steps import CHOICE, INTERNAL_CHOICE
 from dsmc.backends.codec import Register, encode
 from dsmc.backends.python.access import ValueLister
+from dsmc.backends.python.generate import generate_traced
 from dsmc.backends.python.machine import Event, PythonMachine, RawStep, TracedStep
+from dsmc.base.caching import cached_property
+from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.engine.simulate import Choice
 from dsmc.ir import types as t
 from dsmc.ir.names import written
 from dsmc.ir.system import Action, System
-from dsmc.ir.width import WideChoices, has_wide_integer
+from dsmc.ir.width import WideChoices, chooses_widely, has_wide_integer
 
 #: Returns the value of a wide choice, given its name, its type, and how many of that name precede it
 #: in the step. None stands for the lowest value.
@@ -63,12 +66,30 @@ def make_start_cue(events: Sequence[Event]) -> Cue:
 
 
 class CuedMachine(PythonMachine):
-    """A machine in which each wide choice takes one given value."""
+    """A machine in which each wide choice takes one given value.
 
-    def __init__(self, system: System) -> None:
+    It borrows the code of all other actions from a `twin` for the same system, if it has one.
+    """
+
+    def __init__(self, system: System, twin: PythonMachine | None = None) -> None:
         super().__init__(system, self._sample)
+        self._twin = twin
         self._wide_values: WideValues = Cue(None, (), ()).find_wide_value
         self._restarts = 0
+
+    @cached_property
+    def _traced(self) -> dict[str, Any]:
+        actions, twin = self.system.actions, self._twin
+        borrowed = {
+            n: code
+            for n, code in enumerate(twin.raw_actions if twin else ())
+            if not chooses_widely(actions[n])
+        }
+        kept = (replace(one, body=()) if n in borrowed else one for n, one in enumerate(actions))
+        system = replace(self.system, actions=tuple(kept))
+        names = self._compiled(generate_traced(system, self.layout, self._pool))
+        names["actions"] = [borrowed.get(n, own) for n, own in enumerate(names["actions"])]
+        return names
 
     def count_samples(self) -> int:
         """See `PythonMachine`."""
@@ -85,7 +106,7 @@ class CuedMachine(PythonMachine):
     ) -> list[tuple[Choice, RawStep]]:
         """Return the steps of an action for some wide values."""
         self._wide_values = values
-        return self.list_choices(state, [self._number(action)])
+        return list(self.generate_choices(state, [self._number(action)]))
 
     def follow_start(self, cue: Cue) -> State | None:
         """Return the initial state that is most like that of a cue, if there is one."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable
-from functools import lru_cache
 
 from dsmc.analyses.testgen.activations import Tracker
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
@@ -14,6 +13,7 @@ from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.stmt import EMIT
+from dsmc.ir.width import chooses_widely
 
 #: The kinds of events that a test compares, even if their step changes no variable.
 _OUTPUTS = (EMIT, "send")
@@ -48,14 +48,13 @@ class Stepper:
         self._actions: dict[Source, list[int]] = {source: [] for source in Source}
         for number, action in enumerate(machine.system.actions):
             self._actions[_find_source(action.origin)].append(number)
-        # A state is expanded to see whether it is a deadlock, and again for the next step.
-        self._list_steps = lru_cache(1)(
-            lambda state, source: machine.list_choices(state, self._actions[source])
-        )
+        actions = machine.system.actions
+        work = (n for n, action in enumerate(actions) if action.origin.kind.is_work)
+        #: The numbers of the actions that are work. Those that sample are costly, and come last.
+        self._work = sorted(work, key=lambda n: chooses_widely(actions[n]))
 
     def list_starts(self) -> list[State]:
         """Return the initial states that violate no property, with the values that are sampled now."""
-        self._list_steps.cache_clear()
         return list(filter(self.may_start, self._machine.initial()[0]))
 
     def may_start(self, state: State) -> bool:
@@ -65,7 +64,9 @@ class Stepper:
 
     def list_candidates(self, state: State, sources: Iterable[Source]) -> list[Candidate]:
         """Return the steps that fail no assertion. One without any effect must cover a new goal."""
-        steps = (step for source in sources for step in self._list_steps(state, source))
+        steps = self._machine.generate_choices(
+            state, (n for one in sources for n in self._actions[one])
+        )
         return [
             one
             for one in self._coverage.make_candidates(steps)
@@ -104,11 +105,8 @@ class Stepper:
 
     def has_work(self, state: State) -> bool:
         """Return whether a step other than a request or a fault can change a state."""
-        actions = self._machine.system.actions
-        return any(
-            choice.target != state and actions[choice.action].origin.kind.is_work
-            for choice, _ in self._list_steps(state, Source.SPEC)
-        )
+        steps = self._machine.generate_choices(state, self._work)
+        return any(choice.target != state for choice, _ in steps)
 
     def _list_cued(self, state: State, cue: Cue) -> list[Candidate]:
         step = self._cued.follow(state, cue)

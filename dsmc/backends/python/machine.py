@@ -289,8 +289,10 @@ class PythonMachine:
         steps = self.list_raw_steps(state, found)
         return [Choice(n, self._actor(n, labels), target) for n, labels, _, target in steps]
 
-    def list_choices(self, state: State, actions: Iterable[int]) -> list[tuple[Choice, RawStep]]:
-        """Return the steps from a state that have a result, for the actions of some numbers."""
+    def generate_choices(
+        self, state: State, actions: Iterable[int]
+    ) -> Iterator[tuple[Choice, RawStep]]:
+        """Yield the steps from a state that have a result, for the actions of some numbers."""
         steps: list[RawStep] = []
         functions = self.raw_actions
         for number in actions:
@@ -298,7 +300,9 @@ class PythonMachine:
                 functions[number](state, steps, [(), (), ""])
             except RangeError:
                 pass
-        return [(Choice(one[0], self._actor(one[0], one[1]), one[3]), one) for one in steps]
+            for step in steps:
+                yield Choice(number, self._actor(number, step[1]), step[3]), step
+            steps.clear()
 
     def list_raw_steps(
         self, state: State, found: list[RawStep] | None = None, by: Action | None = None
