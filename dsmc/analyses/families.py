@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_variant
-from dsmc.checker.results import Result
+from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
@@ -40,6 +40,8 @@ class Cell(Frozen):
     note: str = ""
     #: It, or the guarantee from which it follows, holds only vacuously.
     is_vacuous: bool = False
+    #: Why that is unknown, if it is.
+    vacuity_doubt: str = ""
 
 
 class Family(Frozen):
@@ -57,7 +59,7 @@ class Family(Frozen):
         implied: dict[str, Cell] = {}
         for title, weaker in self.members:
             if by := implied.get(title):
-                cells.append(Cell(title, Verdict.HOLDS, by=by.guarantee, is_vacuous=by.is_vacuous))
+                cells.append(replace(by, guarantee=title, by=by.guarantee, result=None, note=""))
                 continue
             cells.append(check(title, len(self.members) - len(cells)))
             if cells[-1].verdict is Verdict.HOLDS:
@@ -72,8 +74,8 @@ class Family(Frozen):
 
 
 def is_vacuous(result: Result) -> bool:
-    """Return whether a property holds only because nothing happens that could violate it."""
-    return result.vacuity is not None and result.vacuity.whole
+    """Return whether a property is known to hold only vacuously. See also `Result.vacuous`."""
+    return result.vacuous is Vacuous.YES
 
 
 def list_families(history: History) -> list[Family]:
@@ -154,4 +156,11 @@ class FamilyChecker:
             for one in self.report.results:
                 if is_time_passes(one.prop) and one.verdict is not Verdict.HOLDS:
                     return Cell(title, Verdict.UNKNOWN, note=f"{one.name} is {one.word}")
-        return Cell(title, worst.verdict, worst, note=worst.note, is_vacuous=is_vacuous(worst))
+        return Cell(
+            title,
+            worst.verdict,
+            worst,
+            note=worst.note,
+            is_vacuous=is_vacuous(worst),
+            vacuity_doubt=worst.vacuity_doubt,
+        )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import enum
+
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE
@@ -15,6 +17,14 @@ from dsmc.traces.runs.validate import Artefact
 
 #: The note of a verdict whose run is validated, until it is replaced by one with a trace.
 UNEXPLAINED = "the run is validated, but the check stopped before it had a trace"
+
+
+class Vacuous(enum.Enum):
+    """The result of a test for vacuity. That test is a search of its own, which a limit can stop."""
+
+    NO = "no"
+    UNKNOWN = "unknown"
+    YES = "yes"
 
 
 class Result(Frozen):
@@ -43,6 +53,15 @@ class Result(Frozen):
     faultless: Trace | None = None
     #: What to change in the spec, if the violation looks like a mistake in a declaration.
     hint: str = ""
+    #: For a property that holds, why it is unknown whether it holds only vacuously.
+    vacuity_doubt: str = ""
+
+    @property
+    def vacuous(self) -> Vacuous:
+        """Whether the property holds only because nothing happens that could violate it."""
+        if self.vacuity is not None and self.vacuity.whole:
+            return Vacuous.YES
+        return Vacuous.UNKNOWN if self.vacuity_doubt else Vacuous.NO
 
     @property
     def shown(self) -> Trace | None:

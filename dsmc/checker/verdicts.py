@@ -94,6 +94,14 @@ def add_vacuity(results: Iterable[Result], found: Mapping[str, Vacuity]) -> tupl
     return tuple(replace(r, vacuity=found[r.name]) if r.name in found else r for r in results)
 
 
+def add_vacuity_doubts(results: Iterable[Result], doubts: Mapping[str, str]) -> tuple[Result, ...]:
+    """Record, for the named properties, why it is unknown whether they hold vacuously."""
+    return tuple(
+        replace(result, vacuity_doubt=doubts[result.name]) if result.name in doubts else result
+        for result in results
+    )
+
+
 def has_counterexample(results: Iterable[Result]) -> bool:
     """Return whether a run violates a property, other than a law or a scenario."""
     violated = (r.prop for r in results if r.verdict is Verdict.VIOLATED and not is_witness(r.prop))

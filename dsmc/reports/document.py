@@ -123,6 +123,8 @@ def outcome(result: Result, *, expected: bool = False) -> str:
         f" in {result.steps} step{'s' * (result.steps != 1)}" if result.steps is not None else ""
     )
     vacuous = f", {click.style(result.vacuity.text, fg='yellow')}" if result.vacuity else ""
+    if result.vacuity_doubt:
+        vacuous += f", {click.style('perhaps vacuously', fg='yellow')}"
     note = result.note or ("" if result.shortest else "may not be the shortest")
     return f"{word}{steps}{vacuous}" + (f" ({note})" if note else "")
 

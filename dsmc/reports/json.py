@@ -233,9 +233,15 @@ def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:
         "steps": r.steps,
         "note": r.note,
         "vacuity": _vacuity(r.vacuity),
+        **describe_vacuity_doubt(r.vacuity_doubt),
         "trace": trace_data(r.trace) if r.trace is not None and with_trace else None,
         **({"faultless": trace_data(r.faultless)} if r.faultless and with_trace else {}),
     }
+
+
+def describe_vacuity_doubt(doubt: str) -> dict[str, str]:
+    """Return the key that says why a test for vacuity has no result, or nothing if it has one."""
+    return {"vacuity_unknown": doubt} if doubt else {}
 
 
 def _vacuity(vacuity: Vacuity | None) -> dict[str, Any] | None:

@@ -26,6 +26,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, Report, check_variant, program_of
 from dsmc.checker.limited import report_unknown
+from dsmc.checker.results import Vacuous
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
@@ -96,6 +97,7 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
         checker.is_interrupted,
         one_way,
         list_inferences(program, (one.promise for one in requirements if one.promise)),
+        perhaps_one_way=tuple(checker.perhaps_one_way),
     )
 
 
@@ -142,6 +144,8 @@ class _Checker:
         self._jobs: dict[str, Job] = {}
         self.reports: dict[tuple[_Group, str], Report] = {}
         self.is_interrupted = False
+        #: The broadcasts for which a limit kept `list_one_way` from an answer.
+        self.perhaps_one_way: list[str] = []
 
     def list_one_way(self, requirements: Iterable[Requirement]) -> tuple[str, ...]:
         """Return the broadcasts whose senders do not deliver their own messages even without faults."""
@@ -152,6 +156,8 @@ class _Checker:
                 result = self._find(one, (one,), [Faults(())]).result
                 if result.verdict is Verdict.VIOLATED or is_vacuous(result):
                     found.append(one.promise.history)
+                elif result.verdict is Verdict.UNKNOWN or result.vacuous is Vacuous.UNKNOWN:
+                    self.perhaps_one_way.append(one.promise.history)
         return tuple(found)
 
     def build_rows(self, groups: Sequence[_Group], partitions: Partitions) -> list[Row]:
@@ -161,8 +167,8 @@ class _Checker:
             for one in group:
                 baseline = self._find(one, group, [Faults(partitions.others)])
                 alone = None
-                is_lost = baseline.result.verdict is Verdict.VIOLATED
-                if is_lost and one.is_availability and one.is_decisive and partitions.others:
+                may_be_lost = baseline.result.verdict is not Verdict.HOLDS
+                if may_be_lost and one.is_availability and one.is_decisive and partitions.others:
                     alone = self._find_partitioned(one, group, replace(partitions, others=()))
                 rows.append(
                     Row(one, baseline, self._find_partitioned(one, group, partitions), alone)
@@ -195,7 +201,9 @@ class _Checker:
                 break
         if unknown:
             return unknown
-        result = min((found.result for found in holding), key=is_vacuous)
+        # One set of faults under which the property is not vacuous is enough.
+        best_first = (Vacuous.NO, Vacuous.UNKNOWN, Vacuous.YES)
+        result = min(holding, key=lambda found: best_first.index(found.result.vacuous)).result
         return Finding(result, tuple(found.faults[0] for found in holding))
 
     def check(self, group: _Group, faults: Faults) -> Report:
@@ -244,6 +252,9 @@ class _Checker:
             cell = checker.check(history, title, 1)
             assert checker.report is not None
             self.is_interrupted = checker.report.interrupted
+            if cell.vacuity_doubt:
+                stopped = cell.vacuity_doubt
+                return Cell(title, Verdict.UNKNOWN, note=stopped)
             stopped = checker.report.statistics.stopped if cell.verdict is Verdict.UNKNOWN else ""
             return cell
 

@@ -11,7 +11,7 @@ from dsmc.analyses.families import Cell, is_vacuous
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.checker.api import Report, program_of
-from dsmc.checker.results import Result
+from dsmc.checker.results import Result, Vacuous
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.pitfalls import warn_of_guarantees
@@ -75,9 +75,9 @@ class Row(Frozen):
 
     @property
     def evidence(self) -> Verdict:
-        """The verdict on which the class may rest. A vacuous one is unknown."""
+        """The verdict on which the class may rest. One that is or may be vacuous is unknown."""
         result = (self.alone or self.partitioned).result
-        return _UNKNOWN if is_vacuous(result) else result.verdict
+        return result.verdict if result.vacuous is Vacuous.NO else _UNKNOWN
 
 
 class Kept(Frozen):
@@ -110,11 +110,15 @@ class Table(Frozen):
     one_way: tuple[str, ...] = ()
     #: The statements that were taken as requests and as refusals.
     inferences: tuple[Inference, ...] = ()
+    #: The broadcasts that may be `one_way`, so that it is unknown which rows decide the class.
+    perhaps_one_way: tuple[str, ...] = ()
 
     @property
     def cap_class(self) -> Class | None:
         """The class, unless it would rest on an unknown, vacuous or missing result."""
-        return None if self.partitions.scope is Scope.NONE else find_class(self.rows)
+        if self.partitions.scope is Scope.NONE or self.perhaps_one_way:
+            return None
+        return find_class(self.rows)
 
     @property
     def keeps(self) -> list[Kept]:
@@ -171,7 +175,7 @@ def find_class(rows: Sequence[Row]) -> Class | None:
     consistency = [row for row in decisive if not row.availability]
     verdicts = [row.evidence for row in consistency]
     if available is _VIOLATED:
-        verdicts = [_HOLDS if _has_stand_in(row, rows) else row.evidence for row in consistency]
+        verdicts = [_judge_with_stand_ins(row, rows) for row in consistency]
     consistent = _combine(verdicts)
     if available in (None, _UNKNOWN) or consistent in (None, _UNKNOWN):
         return None
@@ -179,16 +183,26 @@ def find_class(rows: Sequence[Row]) -> Class | None:
         return Class.CP if consistent is _HOLDS else Class.NEITHER
     if consistent is _VIOLATED or _are_replicas(decisive):
         return Class.AP
-    return Class.CP if any(r.availability and r.kept is _VIOLATED for r in rows) else Class.BOTH
+
+    # A partition may still cost progress that is not decisive, such as that of a declared guarantee.
+    progress = [row for row in rows if row.availability and row.without.verdict is not _VIOLATED]
+    kept = _combine(row.kept for row in progress)
+    if kept is _UNKNOWN:
+        return None
+    return Class.CP if kept is _VIOLATED else Class.BOTH
 
 
-def _has_stand_in(row: Row, rows: Sequence[Row]) -> bool:
-    """Does the spec declare another strong guarantee of the same history, and does that hold?"""
+def _judge_with_stand_ins(row: Row, rows: Sequence[Row]) -> Verdict:
+    """Return whether a guarantee holds, or another strong one of the same history in its place."""
+    verdicts = {row.evidence}
     for other in rows:
-        is_strong = other.requirement.needs_coordination and other.evidence is _HOLDS
-        if is_strong and _get_history(other) == _get_history(row):
-            return True
-    return False
+        is_of_same_history = _get_history(other) == _get_history(row)
+        is_strong = other.requirement.needs_coordination and not is_vacuous(other.during)
+        if is_of_same_history and is_strong:
+            verdicts.add(other.evidence)
+    if _HOLDS in verdicts:
+        return _HOLDS
+    return _UNKNOWN if _UNKNOWN in verdicts else _VIOLATED
 
 
 def _get_history(row: Row) -> str:
@@ -279,8 +293,12 @@ def _summarise_ap(rows: Sequence[Row]) -> str:
 def _explain_missing_class(rows: Sequence[Row], scope: Scope) -> str:
     if names := [row.name for row in rows if is_vacuous(row.during)]:
         return f"no class: the result of {' and '.join(names)} is vacuous"
+    if names := [row.name for row in rows if row.during.vacuous is Vacuous.UNKNOWN]:
+        return f"no class: it is unknown whether the result of {' and '.join(names)} is vacuous"
     if scope is Scope.NONE:
         return "no class: there are no nodes that a partition could separate"
     consistent = _combine(row.evidence for row in rows if not row.availability)
     available = _combine(row.evidence for row in rows if row.availability)
+    if consistent is not None and available is not None:
+        return _OPEN.summary
     return _OUTCOMES.get((consistent, available), _OPEN).summary

@@ -47,6 +47,7 @@ from dsmc.checker.subject import Subject, subject
 from dsmc.checker.verdicts import (
     Evidence,
     add_vacuity,
+    add_vacuity_doubts,
     build_results,
     end_at_first,
     find_result,
@@ -94,6 +95,8 @@ class VacuityReview(Frozen):
     vacuous: Mapping[str, Vacuity] = {}
     notes: tuple[str, ...] = ()
     unmet: tuple[Surprise, ...] = ()
+    #: The properties that may be wholly vacuous, each with what stopped its test.
+    doubts: Mapping[str, str] = {}
 
 
 Reviewer: TypeAlias = Callable[[Check, Decided], VacuityReview]
@@ -236,10 +239,12 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
     review = (
         reviewer(replace(check, statistics=statistics), decided) if reviewer else VacuityReview()
     )
+    results = add_vacuity(results, review.vacuous)
+    results = add_vacuity_doubts(results, review.doubts)
     return Report(
         check.job,
         own.system,
-        add_vacuity(results, review.vacuous),
+        results,
         statistics,
         review.unmet,
         (*decision.notes, *dict.fromkeys((*notes, *decision.remarks)), *review.notes),

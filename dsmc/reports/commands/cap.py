@@ -16,7 +16,7 @@ from dsmc.ir import system as y
 from dsmc.ir.history import Promise
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Cell, Document, Table, build_cell, title
-from dsmc.reports.json import of_job
+from dsmc.reports.json import describe_vacuity_doubt, of_job
 from dsmc.traces.render.json import as_data as trace_data
 
 
@@ -80,6 +80,8 @@ def _list_notes(table: cap.Table) -> list[str]:
         notes.append(
             f"senders do not deliver their own messages in {name}, so only its declared guarantees count"
         )
+    for name in table.perhaps_one_way:
+        notes.append(f"it is unknown whether senders deliver their own messages in {name}")
     if table.shared and table.cap_class in (cap.Class.AP, cap.Class.BOTH):
         notes.append(f"a partition does not cut access to {', '.join(table.shared)}")
     if table.cap_class is cap.Class.BOTH and table.partitions.scope is not Scope.DECLARED:
@@ -95,6 +97,8 @@ def _explain_row(row: cap.Row) -> Iterator[str]:
     for result in (row.without, row.during):
         if result.vacuity:
             yield f"{result.name} holds, {result.vacuity.text}"
+        if result.vacuity_doubt:
+            yield f"it is unknown whether {result.name} holds vacuously: {result.vacuity_doubt}"
         if result.note:
             yield f"{result.name}: {result.note}"
     if row.during.verdict is Verdict.VIOLATED:
@@ -172,6 +176,7 @@ def _describe_finding(finding: cap.Finding) -> dict[str, Any]:
         "note": result.note,
         "trace": None if result.trace is None else trace_data(result.trace),
         "vacuous": is_vacuous(result),
+        **describe_vacuity_doubt(result.vacuity_doubt),
         "faults": [faults.text for faults in finding.faults if faults.text or is_violation],
     }
 

@@ -14,7 +14,7 @@ from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Cell, Document, Table, build_cell, title
-from dsmc.reports.json import of_job
+from dsmc.reports.json import describe_vacuity_doubt, of_job
 from dsmc.traces.render.json import as_data as trace_data
 
 
@@ -60,6 +60,9 @@ def _strongest(row: Row) -> str:
             for cell in row.cells
             if cell.is_vacuous or (cell.result and cell.result.vacuity)
         }
+        for cell in row.cells:
+            if cell.vacuity_doubt:
+                vacuous[cell.guarantee] = " (perhaps vacuously)"
         names = [name + vacuous.get(name, "") for name in row.strongest]
         return click.style(", ".join(names), fg="yellow" if vacuous else "green")
     return (
@@ -93,6 +96,11 @@ def _list_vacuous(rows: Sequence[Row]) -> list[str]:
                 lines.append(
                     f"  {cell.guarantee} of {row.history} holds, {cell.result.vacuity.text}"
                 )
+            if cell.result and cell.vacuity_doubt:
+                lines.append(
+                    f"  it is unknown whether {cell.guarantee} of {row.history} holds vacuously:"
+                    f" {cell.vacuity_doubt}"
+                )
     return list(dict.fromkeys(lines))
 
 
@@ -104,7 +112,7 @@ def as_data(matrix: Matrix) -> dict[str, Any]:
         return {
             "guarantee": one.guarantee, "verdict": one.verdict.value, "follows_from": one.by or None,
             "note": one.note, "trace": None if trace is None else trace_data(trace),
-            "vacuous": one.is_vacuous,
+            "vacuous": one.is_vacuous, **describe_vacuity_doubt(one.vacuity_doubt),
         }  # fmt: skip
 
     return {
