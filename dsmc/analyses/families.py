@@ -98,12 +98,14 @@ def state_guarantee(program: Program, history: History, title: str) -> Promise:
     """Return the guarantee with a title such as `available majority`: the spec's own, or a new one."""
     word, *variants = title.split()
     name = "_".join([word, *variants])
+    parts = declarations.list_parts(find_subject(history), word, variants)
     for promise in program.promises:
-        if (promise.history, promise.guarantee, {*promise.words}) == (
-            history.name,
-            word,
-            {*variants},
-        ):
+        if promise.history != history.name:
+            continue
+        is_same = promise.guarantee == word and {*promise.words} == {*variants}
+        # A conjunction can have a name of its own, as `atomicity` has.
+        has_same_parts = len(parts) > 1 and find_parts(program, promise) == parts
+        if is_same or has_same_parts:
             return promise
     taken = {*program.declared, *(promise.property for promise in program.promises)}
     if len(program.histories) > 1 or name in taken:

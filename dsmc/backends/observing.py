@@ -229,8 +229,8 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             is_global = GLOBAL in observer.promise.words
             whole = Broadcast(other, map(Name, observer.members), is_global=is_global)
             return PerKey(whole) if PER_KEY in observer.promise.words else whole
-        case "commit", _:
-            return AtomicCommit(map(Name, observer.members), observer.promise.words)
+        case "commit", other:
+            return AtomicCommit(map(Name, observer.members), observer.promise.words, other)
         case "saga", _:
             (of,) = observer.history.methods[0].asks
             steps = [plain(of, step) for step in t.values(of)] if isinstance(of, t.Enum) else []

@@ -84,8 +84,10 @@ SETTINGS = {
         faults { restart Peer at most 2 between steps; pause Outsider at most 1 }
         """,
         [
-            f"atomic_commit(h{words})"
-            for words in ("", ", ac1", ", ac2", ", ac3", ", ac4", ", ac5", ", ac3, ac5, recovered")
+            "atomicity(h)",
+            "atomic_commit(h)",
+            *(f"atomic_commit(h, ac{number})" for number in range(1, 6)),
+            "atomic_commit(h, ac3, ac5, recovered)",
         ],
         definitions.is_safe_commit,
         definitions.is_complete_commit,

@@ -383,6 +383,11 @@ def is_atomic_commit(recorder, record, variants):
     return all(rules[name] for name in [v for v in variants if v in rules] or rules)
 
 
+@ALWAYS(("commit", "atomicity"))
+def is_atomic_decision(recorder, record, variants):
+    return is_atomic_commit(recorder, record, ("ac1", "ac2", "ac4"))
+
+
 @AT_REST(("commit", "atomic_commit"))
 def has_decided(recorder, record, correct):
     decisions = list_events(record, "decide")

@@ -137,6 +137,8 @@ def is_safe_commit(history, group, name, words):
         "ac3": all(e.value for e in decisions) or has_cause or not is_unanimous,
         "ac4": True not in conflicts,
     }
+    if name == "atomicity":
+        del conditions["ac3"]
     return all(conditions.get(part, True) for part in words or conditions)
 
 

@@ -34,11 +34,12 @@ def list_declarations(subject: Subject, *families: Family) -> tuple[Declaration,
 
 def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tuple[Declaration, ...]:
     """Return the declarations whose conjunction a spec states as `name(h, words…)`."""
-    named = [one for one in list_declarations(subject) if name in (one.name, *one.synonyms)]
+    declared = list_declarations(subject)
+    named = [one for one in declared if name in (one.name, *one.synonyms)]
     if chosen := tuple(one for one in named if one.variant in words):
         return chosen
     plain = next(one for one in named if not one.variant)
-    return tuple(one for one in named if one.variant in plain.parts) or (plain,)
+    return tuple(one for one in declared if one.variant in plain.parts) or (plain,)
 
 
 def list_implied(subject: Subject, title: str) -> tuple[str, ...]:

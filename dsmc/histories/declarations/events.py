@@ -106,6 +106,11 @@ DECLARATIONS = (
         needs=(_SEND, _OWN_SEND),
         is_temporal=True,
     ),
+    _commit(
+        "atomicity",
+        "All decisions agree and are final, and commit requires unanimous yes votes: ac1, ac2 and ac4",
+        parts=("ac1", "ac2", "ac4"),
+    ),
     _commit("atomic_commit", "ac1 to ac4", parts=("ac1", "ac2", "ac3", "ac4")),
     _commit("atomic_commit ac1", "All decisions agree"),
     _commit("atomic_commit ac2", "Commit requires unanimous yes votes"),

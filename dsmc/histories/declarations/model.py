@@ -75,7 +75,7 @@ class Declaration(Frozen):
     is_temporal: bool = False
     #: The words that change its meaning without naming a variant, such as `recovered`.
     modifiers: tuple[str, ...] = ()
-    #: The variants whose conjunction it is.
+    #: The variants whose conjunction it is. They may belong to another guarantee of the same subject.
     parts: tuple[str, ...] = ()
     synonyms: tuple[str, ...] = ()
     #: Its safety part forbids giving up, so it counts as availability and not as consistency.

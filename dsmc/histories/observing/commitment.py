@@ -50,15 +50,17 @@ class Ballot(Frozen):
 
 
 class AtomicCommit:
-    """Checks the named conditions of atomic commitment, or else AC1 to AC4. The `members` vote.
+    """Checks the named conditions of atomic commitment, or else all those of the `guarantee`.
 
-    Agreement (AC1), validity (AC2) and irrevocability (AC4) are safety. Non-triviality (AC3) forbids
-    an abort without a cause, and termination (AC5) forbids blocking.
+    The `members` vote. Agreement (AC1), validity (AC2) and irrevocability (AC4) are safety.
+    Non-triviality (AC3) forbids an abort without a cause, and termination (AC5) forbids blocking.
     """
 
-    def __init__(self, members: Iterable[Value], parts: tuple[str, ...]) -> None:
+    def __init__(
+        self, members: Iterable[Value], parts: tuple[str, ...], guarantee: str = "atomic_commit"
+    ) -> None:
         self._members = tuple(members)
-        self._parts = {part.variant for part in list_parts(Subject.COMMIT, "atomic_commit", parts)}
+        self._parts = {part.variant for part in list_parts(Subject.COMMIT, guarantee, parts)}
         self.initial: ObserverState = Ballot()
         self.undecided_reason = ""
 

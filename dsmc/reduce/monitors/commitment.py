@@ -6,6 +6,7 @@ the monitor unchanged too.
 
 from __future__ import annotations
 
+from dsmc.histories.declarations import Subject, list_parts
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -41,7 +42,9 @@ class CommitMonitor(Monitor):
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """See `Monitor`. The first monitor ignores faults, so that they can still be reduced."""
-        parts = frozenset(observer.promise.words or ("ac1", "ac2", "ac3", "ac4"))
+        promise = observer.promise
+        declared = list_parts(Subject.COMMIT, promise.guarantee, promise.words)
+        parts = frozenset(promise.words or (part.variant for part in declared))
         has_faults = any(occasion.kind == FAULT for occasion in observer.occasions)
         return [parts, parts | {FAULT}] if has_faults else [parts]
 
