@@ -23,6 +23,8 @@ SLOW = re.compile(
     r"|watch|manual|nested_patterns|request_cancel_refuse|inferred_json"
     r"|notation.*|punctual|alternatives|integers_64|products|long_delays|prove_learnt|stored_mismatch"
     r"|abandoned_requests|history_initial|manual_and_codes"
+    r"|shared_steps|month_in_ms|seven_nodes|prove_(options|stated)|protocol_(py|js)|history_numbers"
+    r"|examples_and_codes|stored_(order|nested_log|scenarios)"
 )
 
 
@@ -38,6 +40,8 @@ def list_cases():
 def test_command(release, command, code, pattern, tmp_path):
     if "graph.py" in command and not shutil.which("dot"):  # that client runs `dot`
         pytest.skip("Graphviz is not installed")
+    if "-- node " in command and not shutil.which("node"):
+        pytest.skip("Node.js is not installed")
     path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
     done = subprocess.run(
         ["bash", "-c", command],
