@@ -17,7 +17,7 @@ from dsmc.checker.results import Result, Surprise
 from dsmc.checker.run.incidents import warn_of_proof
 from dsmc.checker.tolerance.pins import add_pins
 from dsmc.checker.unused import TIME_AND_MEMORY, list_unused
-from dsmc.checker.verdicts import add_vacuity
+from dsmc.checker.verdicts import add_vacuity, add_vacuity_doubts
 from dsmc.engine.outcome import Limits, Statistics, Verdict
 from dsmc.engine.stop import INTERRUPTED, Cause, cause_of
 from dsmc.engine.time_left import TimeLeft
@@ -90,9 +90,10 @@ def prove(
         unmet, _, interrupted = accept_earlier_counts(job, proof.surprises, options)
         proof = replace(proof, surprises=unmet, interrupted=interrupted)
     review = review_vacuity(_as_report(proof), options.limits.with_left(seconds_left()))
+    results = add_vacuity(proof.results, review.vacuous)
     return replace(
         proof,
-        results=add_vacuity(proof.results, review.vacuous),
+        results=add_vacuity_doubts(results, review.doubts),
         notes=review.notes,
         warnings=(*proof.warnings, *review.warnings),
         interrupted=review.interrupted,

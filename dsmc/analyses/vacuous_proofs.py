@@ -18,6 +18,7 @@ from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.coverage.vacuity import Asked, Vacuity, probed
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
+from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.run.incidents import report_failed_proof, warn_of_proof
 from dsmc.checker.run.invariants import find_invariant
@@ -46,6 +47,8 @@ class Review(NamedTuple):
     notes: tuple[str, ...]
     warnings: tuple[Diagnostic, ...]
     interrupted: bool
+    #: The properties that may be wholly vacuous, each with the reason why that is unknown.
+    doubts: dict[str, str]
 
 
 def review_vacuity(report: Report, limits: Limits) -> Review:
@@ -60,8 +63,13 @@ def review_vacuity(report: Report, limits: Limits) -> Review:
             reviewer.review()
     if caught.reason and holding:
         reviewer.notes.append(f"the tests for vacuity are incomplete: {caught.reason}")
+        reviewer.doubts |= dict.fromkeys(reviewer.untested, caught.reason)
     return Review(
-        reviewer.vacuous, tuple(reviewer.notes), tuple(runner.warnings), runner.interrupted
+        reviewer.vacuous,
+        tuple(reviewer.notes),
+        tuple(runner.warnings),
+        runner.interrupted,
+        reviewer.doubts,
     )
 
 
@@ -72,6 +80,8 @@ class _Reviewer:
         self._report, self._job, self._limits, self._holding = report, report.job, limits, holding
         self.runner = Runner(limits)
         self.vacuous: dict[str, Vacuity] = {}
+        self.doubts: dict[str, str] = {}
+        self.untested = set(holding)
         self.notes: list[str] = []
         #: The probes that some run decides, and those that none does.
         self._reached: set[int] = set()
@@ -82,11 +92,14 @@ class _Reviewer:
         guarantees = {name for promise in program.promises for name in promise.list_names()}
         if others := [name for name in self._holding if name not in guarantees]:
             self._review_antecedents(derive(self._job, properties=others).system)
+            self.untested -= set(others)
         check = Check(self._job, Options(limits=self._limits), self.runner)
         decided = Decided(program, report.system, report.results, report.statistics)
         found = find_vacuous_guarantees(check, decided)
         self.vacuous |= found.vacuous
+        self.doubts |= found.doubts
         self.notes += found.notes
+        self.untested.clear()
 
     def _review_antecedents(self, system: y.System) -> None:
         with_probes = probed(system)
@@ -99,7 +112,9 @@ class _Reviewer:
             if vacuity := with_probes.vacuity(number, self._excluded.__contains__):
                 self.vacuous[name] = vacuity
             if not all(map(self._is_decided, claims)):
-                self.notes.append(f"it is unknown whether {name} holds vacuously: {_UNDECIDED}")
+                self.notes.append(explain_vacuity_doubt(name, _UNDECIDED))
+                if with_probes.may_be_vacuous(number, self._reached):
+                    self.doubts[name] = _UNDECIDED
 
     def _is_decided(self, claim: Sequence[Asked]) -> bool:
         is_vacuous = any(one.probe is None or one.probe in self._excluded for one in claim)

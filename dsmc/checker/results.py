@@ -88,6 +88,11 @@ class Result(Frozen):
         return self.own or name_verdict(self.prop, self.verdict)
 
 
+def explain_vacuity_doubt(name: str, doubt: str) -> str:
+    """Return the note on a property whose test for vacuity has no result."""
+    return f"it is unknown whether {name} holds vacuously: {doubt}"
+
+
 def name_verdict(prop: y.Property, verdict: Verdict) -> str:
     """Return the word for a verdict that fits the kind of property."""
     if isinstance(prop, y.Reachable | y.Fires):

@@ -32,7 +32,7 @@ from dsmc.checker.ledger import (
 )
 from dsmc.checker.options import Options, Report
 from dsmc.checker.recording import limit_recording
-from dsmc.checker.results import UNEXPLAINED, Result
+from dsmc.checker.results import UNEXPLAINED, Result, Vacuous
 from dsmc.checker.subject import Subject
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.outcome import Run, Verdict
@@ -51,6 +51,7 @@ _DOUBTS = {Artefact.MISSING_STEP, Artefact.MISSING_ARRIVAL}
 _INCONCLUSIVE = "some histories are inconclusive"
 _ENDED_EARLY = "the search ended when all other properties were decided"
 _UNDECIDED = "the search ended before it was decided"
+_NOT_EXERCISED = "it was proved before a run that exercises it was found"
 #: The stops that no longer matter once the first violation is known, if only that was requested.
 _SUPERSEDED = set(Cause) - {Cause.INTERRUPTED, Cause.LOST_TRACE}
 SPURIOUS = "the only counterexample found may be spurious: it merges identical messages"
@@ -91,7 +92,10 @@ def list_omitted(ledger: Ledger, own: Evidence) -> tuple[Result, ...]:
 
 def add_vacuity(results: Iterable[Result], found: Mapping[str, Vacuity]) -> tuple[Result, ...]:
     """Mark the named properties, which hold, as vacuous."""
-    return tuple(replace(r, vacuity=found[r.name]) if r.name in found else r for r in results)
+    return tuple(
+        replace(r, vacuity=found[r.name], vacuity_doubt="") if r.name in found else r
+        for r in results
+    )
 
 
 def add_vacuity_doubts(results: Iterable[Result], doubts: Mapping[str, str]) -> tuple[Result, ...]:
@@ -298,7 +302,11 @@ class Evidence:
             notes.append(PROBABILISTIC)
         note = "; ".join(filter(None, notes))
         vacuity = self.probed.vacuity(number, self._searched.proved.__contains__)
-        return Result(prop, verdict, note=note, vacuity=vacuity)
+        result = Result(prop, verdict, note=note, vacuity=vacuity)
+        may_be_vacuous = self.probed.may_be_vacuous(number, reached=self._searched.with_run)
+        if may_be_vacuous and result.vacuous is not Vacuous.YES:
+            return replace(result, vacuity_doubt=_NOT_EXERCISED)
+        return result
 
     def _conclude(self, number: int) -> Entry:
         """Return the search's entry, or `Open` if it decides nothing or its run may be spurious."""

@@ -235,8 +235,9 @@ def test_a_coarse_proof_leaves_vacuity_to_the_exact_search(monkeypatch):
     text = f"{WIDE}invariant idle {{ (n == 9 and x > 500 and y > 500) implies x > 400 }}\n"
     assert check_with(Kind.COARSE, text, monkeypatch)[1]["idle"].vacuity
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
-    report, _ = check_with(Kind.COARSE, text, monkeypatch)
-    assert any("may hold vacuously" in note for note in report.notes)
+    report, results = check_with(Kind.COARSE, text, monkeypatch)
+    assert results["idle"].vacuity_doubt
+    assert any("unknown whether idle holds vacuously" in note for note in report.notes)
 
 
 def test_a_failed_audit_gives_a_warning_and_no_proof(monkeypatch):

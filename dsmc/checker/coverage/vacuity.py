@@ -7,7 +7,7 @@ fair run of which it is true. No search goes on for the sake of a probe.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
@@ -84,6 +84,11 @@ class Probed(Frozen):
         if not claims:
             return Vacuity((_SAYS_NOTHING,), whole=True)
         return Vacuity(reasons, whole=None not in first) if reasons else None
+
+    def may_be_vacuous(self, number: int, reached: Container[int]) -> bool:
+        """Return whether a property is wholly vacuous if no further probe can be `reached`."""
+        at_worst = self.vacuity(number, lambda probe: probe not in reached)
+        return at_worst is not None and at_worst.whole
 
 
 def probed(system: y.System) -> Probed:

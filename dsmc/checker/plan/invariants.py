@@ -37,10 +37,13 @@ class InvariantFinder:
         self.found = yield Proving(self._open - pause.decided, turn.work)
         if self._query.error in self.found.ledger.proved:  # so no later search can void the proofs
             yield Announcement(self.found)
-        return Gain(self.found.ledger)
+        # The probes that it reached need no trace, so the search must not wait to shorten them.
+        ledger = self.found.ledger
+        return Gain(ledger.select(ledger.proved))
 
     def conclude(self, found: Outcome) -> Outcome:
         """Add the proofs to an outcome. They come last, because no doubt about a reduction touches them."""
         self._open -= found.ledger.decided
-        notes = (*found.notes, *self.found.notes)
-        return replace(found, ledger=self.found.ledger + found.ledger, notes=notes)
+        own = self.found.ledger
+        open_probes = self._query.probes - found.ledger.decided
+        return replace(found, ledger=own.select(own.proved | open_probes) + found.ledger)

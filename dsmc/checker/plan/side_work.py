@@ -228,8 +228,7 @@ class Scheduler:
         stop = find_stop(self._query, needed - found.ledger.decided, self._gained)
         if stop is not None and (cause in _GIVEN_UP if stop else cause is not Cause.INTERRUPTED):
             found = found.with_stop(stop)
-        unsure = self._list_unsure_probes() & needed - found.ledger.decided
-        found = totals.add_coarse_proof(found, self._proof, may_be_vacuous=bool(unsure))
+        found = totals.add_coarse_proof(found, self._proof)
         self._proof = skip_search()
         doubts, self._doubts = self._doubts, []
         return found.add(self.ledger.select(self.ledger.runs)).doubt(*doubts)

@@ -14,7 +14,6 @@ from dsmc.engine.stop import RESUMABLE
 from dsmc.reduce.interface import Reduced, describe, list_switches
 
 _BREADTH_FIRST = "depth-first search does not end on an unbounded channel: searched breadth-first"
-_VACUITY = "a property may hold vacuously: no run was found that exercises it; `--vacuity error` decides that"
 _COARSE = "the counts are those of a coarse search, and include states that may be unreachable"
 
 
@@ -108,12 +107,12 @@ def add_reductions(found: Outcome, part: Reduced) -> Outcome:
     return replace(found, statistics=statistics)
 
 
-def add_coarse_proof(found: Outcome, coarse: Outcome, *, may_be_vacuous: bool) -> Outcome:
+def add_coarse_proof(found: Outcome, coarse: Outcome) -> Outcome:
     """Add the proofs that only a coarse search has. If they have ended the exact one, report its counts."""
     proofs = coarse.ledger.select(coarse.ledger.proved - found.ledger.decided)
     if not proofs.entries:
         return found
-    found = replace(found.add(proofs), notes=(*found.notes, *[_VACUITY] * may_be_vacuous))
+    found = found.add(proofs)
     if found.statistics.stopped:
         return found
     s = coarse.statistics

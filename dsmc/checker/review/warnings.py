@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
 from dsmc.base.budget import hurry
@@ -52,8 +52,12 @@ def _generate(
     results: tuple[Result, ...],
     check: Check | None = None,
     variants: Iterable[System] = (),
+    on_undecided: Callable[[str], None] = lambda _: None,
 ) -> Iterator[Diagnostic]:
-    """The cheap ones come first. The `check` is given if the results are of the job's own program."""
+    """The cheap ones come first. The `check` is given if the results are of the job's own program.
+
+    `on_undecided` receives a note on each warning that was neither confirmed nor refuted.
+    """
     from dsmc.checker.review.hazards.examination import (
         examine_lassos,
         examine_program,
@@ -74,6 +78,8 @@ def _generate(
         )
         for system in variants:
             yield from examine_variant(program, system)
+    for note in dict.fromkeys(searches.undecided):
+        on_undecided(note)
 
 
 def _advise(job: Job, program: Program, results: Iterable[Result]) -> Iterator[Diagnostic]:
@@ -125,7 +131,12 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                 configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     waits = examine_waits(check, is_relied_on=is_relied_on)
-                    found.extend(_generate(report.job, report.results, check))
+                    undecided: list[str] = []
+                    found.extend(
+                        _generate(report.job, report.results, check, on_undecided=undecided.append)
+                    )
+                    if is_relied_on:  # these warnings only qualify a proof
+                        report = replace(report, notes=(*report.notes, *undecided))
                     rest = examine_rest(
                         report.job, report.results, report.system, fair=options.fair, cache=cache
                     )

@@ -8,14 +8,11 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import overtime
 from dsmc.checker.audit.lemmas import audit_invariant
 from dsmc.checker.findings import Outcome, skip_search
-from dsmc.checker.ledger import record_invariant
+from dsmc.checker.ledger import record_invariant, record_runs
 from dsmc.checker.plan.requests import Proving, Query
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
+from dsmc.engine.outcome import NOT_TOLD
 from dsmc.search.invariants.api import Learnt, Task, learn_invariant
-
-_MAY_BE_VACUOUS = (
-    "a property may hold vacuously: the proof neither reached nor excluded one of its conditions"
-)
 
 
 class Proof(NamedTuple):
@@ -58,7 +55,7 @@ def run_proof(machine: PythonMachine, query: Query, request: Proving) -> Proof:
     reasons = dict.fromkeys(learnt.reasons[number] for number in unproved)
     if learnt.certificate is None:
         return Proof(skip_search(), f"not proved: {'; '.join(reasons or learnt.reasons.values())}")
-    notes = (_MAY_BE_VACUOUS,) * bool(probes - learnt.proved - learnt.decided)
-    found = Outcome(record_invariant(learnt.certificate), skip_search().statistics, notes=notes)
+    reached_probes = record_runs(dict.fromkeys(probes & learnt.decided, NOT_TOLD))
+    found = skip_search().add(record_invariant(learnt.certificate) + reached_probes)
     names = ", ".join(query.names[number] for number in sorted(learnt.proved - probes))
     return Proof(found, "; ".join((f"proved {names or 'that a property is vacuous'}", *reasons)))

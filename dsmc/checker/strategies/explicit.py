@@ -35,7 +35,7 @@ from dsmc.checker.plan.requests import Query, follow
 from dsmc.checker.plan.side_work import Task
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_check, plan_variants
-from dsmc.checker.results import Result, Surprise, refuse_no_start
+from dsmc.checker.results import Result, Surprise, Vacuous, explain_vacuity_doubt, refuse_no_start
 from dsmc.checker.run.announcing import Announcer
 from dsmc.checker.run.hunts import count_most_faults
 from dsmc.checker.run.runner import Runner
@@ -241,13 +241,19 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
     )
     results = add_vacuity(results, review.vacuous)
     results = add_vacuity_doubts(results, review.doubts)
+    doubts = [
+        explain_vacuity_doubt(result.name, result.vacuity_doubt)
+        for result in results
+        if result.vacuous is Vacuous.UNKNOWN
+    ]
+    vacuity_notes = dict.fromkeys((*review.notes, *doubts))
     return Report(
         check.job,
         own.system,
         results,
         statistics,
         review.unmet,
-        (*decision.notes, *dict.fromkeys((*notes, *decision.remarks)), *review.notes),
+        (*decision.notes, *dict.fromkeys((*notes, *decision.remarks)), *vacuity_notes),
         decision.reported.is_cached,
         interrupted=check.runner.interrupted,
         omitted=list_omitted(ledger, own),

@@ -55,5 +55,9 @@ def _code(table: Table) -> int:
     from dsmc.engine.outcome import Verdict
 
     findings = [one for row in table.rows for one in (row.baseline, row.partitioned, row.alone)]
-    is_unknown = any(one and one.result.verdict is Verdict.UNKNOWN for one in findings)
+    results = [finding.result for finding in findings if finding]
+    is_unknown = any(result.verdict is Verdict.UNKNOWN for result in results)
+    if table.cap_class is None:
+        may_be_vacuous = any(result.vacuity_doubt for result in results)
+        is_unknown = is_unknown or may_be_vacuous or bool(table.perhaps_one_way)
     return LIMIT if is_unknown or table.interrupted else OK

@@ -9,6 +9,7 @@ from dsmc.analyses.cap import table as cap
 from dsmc.analyses.cap.partitions import Scope
 from dsmc.analyses.families import is_vacuous
 from dsmc.base.frozen import replace
+from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.topology import list_nodes
@@ -98,7 +99,7 @@ def _explain_row(row: cap.Row) -> Iterator[str]:
         if result.vacuity:
             yield f"{result.name} holds, {result.vacuity.text}"
         if result.vacuity_doubt:
-            yield f"it is unknown whether {result.name} holds vacuously: {result.vacuity_doubt}"
+            yield explain_vacuity_doubt(result.name, result.vacuity_doubt)
         if result.note:
             yield f"{result.name}: {result.note}"
     if row.during.verdict is Verdict.VIOLATED:

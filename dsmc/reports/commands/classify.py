@@ -10,6 +10,7 @@ import click
 
 from dsmc.analyses import families
 from dsmc.analyses.classify import Matrix, Row
+from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis, find_basis
@@ -97,10 +98,8 @@ def _list_vacuous(rows: Sequence[Row]) -> list[str]:
                     f"  {cell.guarantee} of {row.history} holds, {cell.result.vacuity.text}"
                 )
             if cell.result and cell.vacuity_doubt:
-                lines.append(
-                    f"  it is unknown whether {cell.guarantee} of {row.history} holds vacuously:"
-                    f" {cell.vacuity_doubt}"
-                )
+                name = f"{cell.guarantee} of {row.history}"
+                lines.append(f"  {explain_vacuity_doubt(name, cell.vacuity_doubt)}")
     return list(dict.fromkeys(lines))
 
 

@@ -47,10 +47,15 @@ def find_impossible(
         return
     doubtful = set() if sample.complete else unseen & list_possible(machine.system)
     impossible = [faults[number] for number in unseen - doubtful]
-    if (never := searches.find_unviolated(machine, doubtful)) is not None:
-        impossible += [faults[number] for number in never]
-    elif not machine.system.watched:
-        impossible += _search_merged(program, [faults[number] for number in doubtful], searches)
+    sought = {number: faults[number] for number in sorted(doubtful)}
+    never = searches.find_impossible_faults(machine, sought)
+    if never is None and not machine.system.watched:
+        never = _search_merged(program, list(sought.values()), searches)
+    if never is None:
+        for fault in sought.values():
+            searches.note_undecided_fault(fault, "messages in flight grow without bound")
+    else:
+        impossible += never
     for fault in impossible:
         reason = _REASONS.get(FAULTS[fault.name].takes, "no reachable state enables it")
         yield Diagnostic(
@@ -62,7 +67,7 @@ def find_impossible(
         )
 
 
-def _search_merged(program: Program, chosen: list[Fault], searches: Searches) -> list[Fault]:
+def _search_merged(program: Program, chosen: list[Fault], searches: Searches) -> list[Fault] | None:
     """Return the faults that do not occur even if identical messages are merged and duplicated.
 
     That over-approximates everything but the length of a queue, on which `reorder` depends.
@@ -71,4 +76,4 @@ def _search_merged(program: Program, chosen: list[Fault], searches: Searches) ->
     merged = with_copies(program, kinds)
     chosen = [fault for fault in chosen if fault.name != "reorder"]
     system, faults = instrument_faults(lower(merged), merged.faults, chosen)
-    return [faults[n] for n in searches.find_unviolated(build_machine(system), set(faults)) or ()]
+    return searches.find_impossible_faults(build_machine(system), faults)

@@ -113,7 +113,7 @@ def confirm(
     """Yield the warnings whose safe form, if any, violates a property that holds as written.
 
     `known` has the properties to compare, with what is known of them as written. If the comparison
-    reaches its limit, the static estimate decides.
+    reaches its limit, a likely pitfall gets its warning, and any other a note.
     """
     for suspect in suspects:
         differs = _compare(suspect, known, searches) if suspect.safe_form else True
@@ -139,5 +139,10 @@ def _compare(suspect: Suspect, known: Sequence[Result], searches: Searches) -> b
     if any(verdicts[name] is Verdict.HOLDS for name in violated):
         return True
     same = [r.verdict in (Verdict.HOLDS, verdicts[name]) for name, r in results.items()]
-    is_decided = all(result.verdict is not Verdict.UNKNOWN for result in results.values())
-    return False if all(same) and is_decided else None
+    reasons = [result.note for result in results.values() if result.verdict is Verdict.UNKNOWN]
+    if reasons and not suspect.likely:
+        warning = suspect.warning
+        searches.undecided.append(
+            f"it is unknown whether warning {warning.code} applies at {warning.span}: {reasons[0]}"
+        )
+    return False if all(same) and not reasons else None

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.checker.coverage.faults import describe_fault
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import Purpose, Request, Traits, choose_options
@@ -17,7 +18,7 @@ from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import Cause, raise_stop
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
-from dsmc.ir.protocol import Program
+from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Property
 
 
@@ -30,17 +31,35 @@ class Searches:
         #: The options on which the answers depend.
         self.options = choose_options(request, Purpose.IMPOSSIBLE_FAULTS)
         self._rechecked: dict[Program, Report | None] = {}
+        #: A note on each warning that a budget has kept from being confirmed or refuted.
+        self.undecided: list[str] = []
 
-    def find_unviolated(self, machine: PythonMachine, assertions: set[int]) -> set[int] | None:
-        """Return those of the assertions that certainly hold; None if channels grow without bound."""
-        if not assertions:
-            return set()
-        probes = Probes(machine, frozenset(assertions))
+    def find_impossible_faults(
+        self, machine: PythonMachine, faults: Mapping[int, Fault]
+    ) -> list[Fault] | None:
+        """Return the faults that certainly never occur; None if channels grow without bound.
+
+        Each fault is given under the number of the assertion that it violates when it occurs.
+        """
+        if not faults:
+            return []
+        probes = Probes(machine, frozenset(faults))
         found = run_nested(self._parent, probes, Purpose.IMPOSSIBLE_FAULTS)
         _pass_on_limit(found.statistics)
         if found.statistics.cause is Cause.UNBOUNDED_CHANNEL:
             return None
-        return set() if machine.error in found.ledger.runs else assertions & found.ledger.proved
+        if machine.error in found.ledger.runs:
+            return []  # a fault may lie behind the range error, which the check reports
+        for number, fault in faults.items():
+            if number not in found.ledger.decided:
+                self.note_undecided_fault(fault, found.statistics.stopped)
+        return [fault for number, fault in faults.items() if number in found.ledger.proved]
+
+    def note_undecided_fault(self, fault: Fault, reason: str) -> None:
+        """Record that no run with a fault was found, although there may be one."""
+        self.undecided.append(
+            f"it is unknown whether the fault `{describe_fault(fault)}` can occur: {reason}"
+        )
 
     def recheck(
         self, rewrite: Rewrite | None, properties: Collection[Property]

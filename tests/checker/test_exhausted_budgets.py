@@ -1,0 +1,236 @@
+"""A nested check that has no budget is unknown, and its caller reads that as neither yes nor no."""
+
+import pytest
+
+from dsmc.analyses.cap import Class, cap
+from dsmc.analyses.classify import classify
+from dsmc.base.frozen import replace
+from dsmc.checker import nested
+from dsmc.checker.api import Options, check, check_variant, load
+from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.nested.purposes import Purpose, choose_options
+from dsmc.checker.results import Vacuous
+from dsmc.checker.tolerance.search import find_tolerance
+from dsmc.engine.outcome import Limits, Verdict
+from dsmc.reduce.plan import NO_REDUCTIONS
+from dsmc.reports.commands.check import report_text
+from dsmc.reports.json import result_as_data
+
+TESTED = set()
+
+
+def exhausts(*purposes):
+    """Give a test the fixture `exhaust`, whose call takes away the budget of these purposes."""
+    TESTED.update(purposes)
+    names = "-".join(purpose.name for purpose in purposes)
+    return pytest.mark.parametrize("exhaust", [purposes], indirect=True, ids=[names])
+
+
+@pytest.fixture
+def exhaust(request, monkeypatch):
+    stopped = set()
+
+    def choose(asked, purpose):
+        options = choose_options(asked, purpose)
+        if purpose not in request.param:
+            return options
+        stopped.add(purpose)
+        # A limit of zero would mean no limit, so the search may store its initial state.
+        limits = replace(options.limits, states=1)
+        return replace(options, limits=limits, hunt=False, reductions=NO_REDUCTIONS)
+
+    yield lambda: monkeypatch.setattr(nested, "choose_options", choose)
+    assert stopped == set(request.param), "the test ran no check with this purpose"
+
+
+@pytest.fixture
+def job(spec):
+    return lambda text: load(spec(text))[0]
+
+
+def test_every_purpose_is_tested():
+    assert set(Purpose) == TESTED
+
+
+#: The last action never runs, which only a search shows.
+COUNTER = """spec counter
+message M
+role A {
+  var n: 0..9 = 0
+  action count when n < 8 { n += 2 }
+  action tell when n == 3 { send M to A }
+  on M { n := 0 }
+}
+invariant even { A.n > 6 implies A.n == 8 }
+"""
+#: A restart lets the node count twice.
+FORGETFUL = """spec forgetful
+role A {
+  var n: 0..3 = 0
+  stable total: 0..4 = 0
+  action count when n < 3 and total < 4 { n += 1; total += 1 }
+}
+faults { restart A at most 1 }
+invariant once { A.total < 4 }
+"""
+#: An AP store in which no session both writes and reads.
+STORE = """spec store
+message Put
+history reg: register<0..1> = 0
+role Writer { on start { begin reg.write(1); send Put to Reader; end reg.write } }
+role Reader {
+  var value: 0..1 = 0
+  var reads: 0..2 = 0
+  on Put { value := 1 }
+  action read when reads < 2 { reads += 1; begin reg.read; end reg.read -> value }
+}
+guarantee read_your_writes(reg)
+"""
+
+
+@exhausts(Purpose.ORIGINAL)
+def test_the_verdict_is_unknown(exhaust, job):
+    exhaust()
+    assert check(job(COUNTER)).result("even").verdict is Verdict.UNKNOWN
+
+
+@exhausts(Purpose.PLANNED)
+def test_an_approximation_proves_nothing(exhaust, job):
+    flood = job(COUNTER.replace("when n == 3", ""))
+    assert check(flood).result("even").verdict is Verdict.HOLDS
+    exhaust()
+    assert check(flood).result("even").verdict is Verdict.UNKNOWN
+
+
+@exhausts(Purpose.ANALYSIS)
+def test_a_design_gets_no_class_and_no_guarantee(exhaust, job):
+    exhaust()
+    table = cap(job(STORE), Options())
+    assert (table.cap_class, table.keeps) == (None, [])
+
+
+@exhausts(Purpose.TOLERANCE)
+def test_no_fault_budget_is_tolerated_or_refuted(exhaust, job):
+    exhaust()
+    found = find_tolerance(job(FORGETFUL), Options(), check_variant, None, Purpose.TOLERANCE)
+    profile = found.profiles[0]
+    assert profile.unknown
+    assert not profile.largest
+    assert not profile.smallest
+
+
+@exhausts(Purpose.EXPECTED_TOLERANCE)
+@pytest.mark.parametrize("claim", ["tolerates {}", "never holds"])
+def test_an_expected_tolerance_is_neither_met_nor_missed(exhaust, job, claim):
+    exhaust()
+    report = check(job(f"{FORGETFUL}model m {{ expect once {claim} }}"))
+    assert [surprise.unknown for surprise in report.surprises] == [True]
+
+
+@exhausts(Purpose.SMALLER)
+def test_no_smaller_instance_is_decided(exhaust, job):
+    large = job("""spec large
+    const N = 8
+    role A[N] { var n: 0..9 = 0; action count when n < 8 { n += 2 } }
+    invariant even { forall a in A: a.n != 7 }
+    """)
+    options = Options(limits=Limits(states=20_000), reductions=NO_REDUCTIONS)
+    assert any(instance.is_decided for instance in check(large, options).smaller)
+    exhaust()
+    assert not any(instance.is_decided for instance in check(large, options).smaller)
+
+
+@exhausts(Purpose.FAULTS)
+def test_a_fault_may_be_needed(exhaust, job):
+    exhaust()
+    (need,) = check(job(FORGETFUL)).result("once").trace.needs
+    assert need.text.startswith("may need")
+
+
+@exhausts(Purpose.VACUITY)
+def test_a_guarantee_is_perhaps_vacuous(exhaust, job):
+    assert check(job(STORE)).result("read_your_writes").vacuous is Vacuous.YES
+    exhaust()
+    report = check(job(STORE))
+    result = report.result("read_your_writes")
+    assert result.vacuous is Vacuous.UNKNOWN
+    assert "limit" in result_as_data(result)["vacuity_unknown"]
+    assert "perhaps vacuously" in report_text(report)
+
+
+@pytest.mark.slow
+@exhausts(Purpose.VACUITY)
+def test_cap_keeps_no_guarantee_that_may_be_vacuous(exhaust, job):
+    exhaust()
+    # A value that is forgotten breaks the stronger guarantees, which would hide this one.
+    flickering = STORE.replace("-> value }", "-> value; value := 0 }")
+    table = cap(job(flickering), Options())
+    assert table.cap_class is Class.AP
+    assert "read_your_writes" not in table.summary
+    assert "read_your_writes" in [cell.guarantee for cell in table.remainders[0].undecided]
+
+    cells = [cell for row in classify(job(flickering), Options()).rows for cell in row.cells]
+    assert "read_your_writes" in [cell.guarantee for cell in cells if cell.vacuity_doubt]
+
+
+@exhausts(Purpose.ANTECEDENTS, Purpose.COVERED)
+def test_strict_vacuity_and_coverage_are_neither_met_nor_missed(exhaust, job):
+    exhaust()
+    surprises = check(job(COUNTER), Options(strict=True)).surprises
+    assert all(surprise.unknown for surprise in surprises)
+    assert surprises[0].expected == "even holds non-vacuously"
+    assert any("tell" in surprise.expected for surprise in surprises)
+
+
+@exhausts(Purpose.HANDLERS)
+def test_a_handler_is_not_certainly_unused(exhaust, job):
+    options = Options(handler_coverage=True)
+    assert check(job(COUNTER), options).unused_handlers.certain
+    exhaust()
+    assert not check(job(COUNTER), options).unused_handlers.certain
+
+
+@exhausts(Purpose.IMPOSSIBLE_FAULTS)
+def test_a_fault_may_be_impossible_also_in_a_cached_check(exhaust, job, monkeypatch, tmp_path):
+    monkeypatch.setattr("dsmc.checker.review.hazards.sample.SAMPLE_STEPS", 1)
+    lossy = job(COUNTER + "faults { lose M at most 1 }")
+    assert "D816" in [warning.code for warning in check(lossy).warnings]
+    exhaust()
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    for _ in range(2):
+        report = check(lossy, cache=cache)
+        assert "D816" not in [warning.code for warning in report.warnings]
+        assert "it is unknown whether the fault `lose M" in report_text(report)
+
+
+@exhausts(Purpose.PITFALLS)
+def test_a_pitfall_may_apply(exhaust, job):
+    early = job("""spec early
+    message M
+    role A { start { send M to B } }
+    role B { var got: bool = false; on M { got := true } }
+    faults { crash A at most 1 }
+    quiescent arrives { B.got }
+    """)
+    assert "D806" in [warning.code for warning in check(early).warnings]
+    exhaust()
+    assert "it is unknown whether warning D806 applies" in report_text(check(early))
+
+
+@exhausts(Purpose.WAITS)
+def test_a_wait_may_be_unreachable(exhaust, job):
+    exhaust()
+    text = COUNTER.replace("on M", "process { await n == 8; if n == 3 { sleep 1 } }\non M")
+    codes = {warning.code for warning in check(job(text)).warnings}
+    assert codes & {"D845", "D846"} == {"D846"}
+
+
+@exhausts(Purpose.EARLIER_COUNTS)
+def test_a_count_may_be_that_of_an_earlier_release(exhaust, job):
+    exhaust()
+    counted = job("""spec counted
+    role A { var n: 0..2 = 0; process { n := 1; if forall k in 1..2: k > 0 { n := 2 } } }
+    invariant small { A.n < 3 }
+    model m { expect states 99 }
+    """)
+    assert [surprise.unknown for surprise in check(counted).surprises] == [True]
