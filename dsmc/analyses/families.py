@@ -20,12 +20,16 @@ from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
-from dsmc.ir.history import History, Promise
+from dsmc.ir.history import RECOVER, History, Promise
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import is_time_passes
 
-_UNORDERED = (declarations.Family.OTHER, declarations.Family.CONVERGENCE)
+_UNORDERED = (
+    declarations.Family.OTHER,
+    declarations.Family.CONVERGENCE,
+    declarations.Family.RECOVERY,
+)
 _WORST_FIRST = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
 
 
@@ -82,6 +86,9 @@ def list_families(history: History) -> list[Family]:
     """Return the families of a history. A guarantee that is comparable to no other is its own family."""
     titles: dict[str, list[str]] = {}
     for one in list_applicable(history):
+        lacks_recovery = one.family is declarations.Family.RECOVERY and not history.method(RECOVER)
+        if one.stands_for or lacks_recovery:
+            continue
         if one.family is not declarations.Family.ANOMALY and not one.parts:
             name = one.title if one.family in _UNORDERED else one.family.value
             titles.setdefault(name, []).append(one.title)

@@ -28,6 +28,7 @@ from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, MisuseError, ObserverState
 from dsmc.histories.observing.observers import Observer as Remembers
 from dsmc.histories.observing.recorded import SessionObserver
+from dsmc.histories.observing.recovery import Atomicity, Durability, Rows
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
@@ -40,6 +41,7 @@ from dsmc.ir.history import (
     INITIAL,
     MOST,
     PER_KEY,
+    RECOVER,
     UNDECIDED,
     History,
     Occasion,
@@ -148,6 +150,9 @@ def build_event(
 ) -> HistoryEvent:
     """An event with what it is about. A map is a register for each key, the first that it is asked."""
     node, thread = map(plain, types[:2], told[:2])
+    if method == RECOVER and kind == "does":
+        rows = _list_rows(history, types[2], told[2])
+        return HistoryEvent(kind, (node, thread), None, method, rows)
     said = (
         Typed
         if history.definition is not None
@@ -165,6 +170,18 @@ def build_event(
         of, *values = values
     value = values[0] if len(values) == 1 else tuple(values) or None
     return HistoryEvent(kind, (node, thread), of, method, value)
+
+
+def _list_rows(history: History, of: Type, recovered: t.Value) -> Rows:
+    """Return the keys and values that a map or a partial map has."""
+    key_type, slot_type = t.parts(of)
+    rows = {}
+    for key, slot in zip(t.values(key_type), recovered, strict=True):
+        if not t.is_entry(slot_type):
+            rows[key] = plain(slot_type, slot, history.options)
+        elif slot[0]:
+            rows[key] = plain(t.parts(slot_type)[0], slot[1], history.options)
+    return frozenset((plain(key_type, key, history.options), value) for key, value in rows.items())
 
 
 #: A numbering that a search still uses must be found again after other searches evict it from the cache.
@@ -244,6 +261,10 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             )
         case "replicas", _:
             return StrongConvergence()
+        case "transactions", "atomicity":
+            return Atomicity(_find_initial_value(observer.history))
+        case "transactions", "durability":
+            return Durability(_find_initial_value(observer.history))
         case "transactions", other:
             recorder = _recorder(observer.history, timed=other.startswith(("strict", "strong")))
             return TransactionObserver(recorder, other)
@@ -260,12 +281,14 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
 @functools.lru_cache(64)
 def _recorder(history: History, *, timed: bool) -> TransactionRecorder:
     """Shared by all that is promised of a history."""
-    start = (
-        None
-        if history.type is None
-        else plain(history.type, history.start or (0,), history.options)
-    )
-    return TransactionRecorder(start, timed=timed)
+    return TransactionRecorder(_find_initial_value(history), timed=timed)
+
+
+def _find_initial_value(history: History) -> Value:
+    """Return the value with which every key of a history of transactions starts."""
+    if history.type is None:
+        return None
+    return plain(history.type, history.start or (0,), history.options)
 
 
 __getattr__ = forward(__name__, "dsmc.backends.python.machine", "numbered")

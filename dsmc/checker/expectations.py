@@ -11,6 +11,7 @@ from dsmc.checker.coverage.count import Passed
 from dsmc.checker.results import Result, Surprise, name_verdict
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.engine.stop import Cause, cause_of
+from dsmc.frontend.guarantees import suggest_members
 from dsmc.frontend.project import Job
 from dsmc.frontend.sizes import TOO_LARGE
 from dsmc.frontend.syntax import ast
@@ -22,6 +23,7 @@ from dsmc.frontend.typecheck.models import (
     ExpectProperty,
     ExpectTolerance,
 )
+from dsmc.histories.declarations import expand_guarantee
 from dsmc.ir import system as y
 from dsmc.ir.system import Property, System
 
@@ -53,7 +55,7 @@ def _promised(item: ast.Declaration) -> tuple[str, ...]:
     """How the name of a guarantee's property begins."""
     match item:
         case ast.Guarantee(name):
-            return (name,)
+            return expand_guarantee(name)
         case ast.NoAnomaly(name):
             return (f"no_{name}",)
         case _:
@@ -77,7 +79,7 @@ PropertyNode = (
 
 def _no_property(e: ExpectProperty | ExpectTolerance, known: list[str]) -> Diagnostic:
     message = f"the spec has no property `{e.name}`"
-    help = did_you_mean(e.name, known)
+    help = suggest_members(e.name) or did_you_mean(e.name, known)
     if e.name.lower() in ("all", "every", "everything", "properties", "invariants"):
         help = "write `expect all hold`, or name one property in each `expect`"
     return Diagnostic("D407", message, e.span, "", help)

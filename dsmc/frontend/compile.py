@@ -8,6 +8,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raise_interpreter_limits
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.guarantees import suggest_members
 from dsmc.frontend.hints import improve_hints, warn_of_comments
 from dsmc.frontend.lower import lower
 from dsmc.frontend.pitfalls import find_pitfalls
@@ -85,6 +86,5 @@ def executable(program: Program, chosen: tuple[str, ...]) -> Program:
 
 def _no_property(name: str, known: list[str]) -> Diagnostic:
     listed = f"its properties are {', '.join(known)}" if known else "it has no properties"
-    return Diagnostic(
-        "D704", f"there is no property `{name}`", NOWHERE, "", did_you_mean(name, known) or listed
-    )
+    help = suggest_members(name) or did_you_mean(name, known) or listed
+    return Diagnostic("D704", f"there is no property `{name}`", NOWHERE, "", help)

@@ -3,18 +3,25 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.histories.declarations import Declaration, Family, Need, Subject, list_parts
+from dsmc.histories.declarations import (
+    Declaration,
+    Family,
+    Need,
+    Subject,
+    expand_guarantee,
+    list_parts,
+)
 from dsmc.ir import expr as x
 from dsmc.ir.fresh import code_of
-from dsmc.ir.history import CANCEL, REFUSE, REQUEST, History, Method, Promise
+from dsmc.ir.history import CANCEL, RECOVER, REFUSE, REQUEST, History, Method, Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.stmt import Event, walk
 
 _SUBJECTS = {subject.value: subject for subject in Subject}
 #: The operations of built-in objects that change nothing.
 _READS = ("read", "get", "contains")
-#: The events that observers never see, and that are therefore no methods of a history.
-_FOR_AVAILABILITY = {Subject.REPLICAS: (REQUEST,), Subject.TRANSACTIONS: (CANCEL, REFUSE)}
+#: The events that a history's declaration does not add to its methods. Observers see only `recover`.
+_FURTHER_EVENTS = {Subject.REPLICAS: (REQUEST,), Subject.TRANSACTIONS: (CANCEL, REFUSE, RECOVER)}
 _REQUEST = Need("no update is requested", "does", (REQUEST,))
 
 
@@ -40,6 +47,14 @@ def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
     return parts
 
 
+def suggest_members(name: str) -> str:
+    """Return the hint for using a name such as `acid` as a property. It is empty for other names."""
+    members = expand_guarantee(name)
+    if members == (name,):
+        return ""
+    return f"`{name}` stands for several properties, so name each: {', '.join(members)}"
+
+
 def is_temporal(program: Program, promise: Promise) -> bool:
     """Return whether a guarantee becomes a temporal property rather than an observer."""
     return any(part.is_temporal for part in find_parts(program, promise))
@@ -55,13 +70,19 @@ def has_quiescent_part(program: Program, promise: Promise) -> bool:
 
 def list_recordable(history: History) -> list[Method]:
     """Return all operations or events that a spec can record in a history."""
-    names = _FOR_AVAILABILITY.get(find_subject(history), ())
+    further = _FURTHER_EVENTS.get(find_subject(history), ())
+    names = [name for name in further if history.method(name) is None]
     return [*history.methods, *(Method(name, (), None) for name in names)]
 
 
 def is_update_request(event: Event) -> bool:
     """Return whether an event is the `request` of a history of replicas."""
     return (event.kind, event.method) == ("does", REQUEST)
+
+
+def is_recovery(event: Event) -> bool:
+    """Return whether an event is a store's `recover`, which belongs to no client or transaction."""
+    return (event.kind, event.method) == ("does", RECOVER)
 
 
 def has_requests(program: Program, history: str) -> bool:

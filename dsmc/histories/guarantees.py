@@ -59,7 +59,9 @@ def _describe(one: Declaration) -> Known:
 
 
 _RECORDED = (Subject.OPERATIONS, Subject.TRANSACTIONS)
-KNOWN = tuple(_describe(one) for one in DECLARATIONS if one.subject in _RECORDED and one.meaning)
+KNOWN = tuple(
+    _describe(one) for one in DECLARATIONS if one.subject in _RECORDED and one.family in _KINDS
+)
 
 
 def named(word: str) -> tuple[Known, ...]:

@@ -28,6 +28,9 @@ PER_KEY, GLOBAL = "per_key", "global"
 #: The events that only `available` tells apart: a request for an update of replicas, an abort that the
 #: client wants, and one that refuses it.
 REQUEST, CANCEL, REFUSE = "request", "cancel", "refuse"
+#: The event with which a store lists its rows after recovery. It is among the methods of a history only
+#: if the spec records it, and the type of its argument differs from event to event.
+RECOVER = "recover"
 #: The built-in methods whose last argument has a value type of the history.
 _TAKE_VALUES = ("write", "put", "enqueue", "add", "send", "apply", "show")
 
@@ -93,6 +96,11 @@ class History(Node):
         """The method of that name."""
         return next((m for m in self.methods if m.name == name), None)
 
+    def get_row_types(self) -> tuple[Type, Type]:
+        """Return the types of the keys and the values of a history of transactions."""
+        key, value = next(method.asks for method in self.methods if method.name == "write")
+        return key, value
+
 
 class Promise(Node):
     """A guarantee of a history; `words` say which form of it. `property` is its name as a property."""
@@ -104,6 +112,8 @@ class Promise(Node):
     doc: str = ""
     #: The declared properties whose names the quiescent part would otherwise have.
     taken: frozenset[str] = frozenset()
+    #: The guarantee in the spec that stands for this one and others, such as `acid`.
+    stated_by: str = ""
 
     def name_quiescent_part(self) -> str:
         """Return the name of the property for what the guarantee requires of quiescent states."""

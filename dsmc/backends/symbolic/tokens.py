@@ -23,6 +23,7 @@ from dsmc.backends.symbolic.operations import (
 from dsmc.backends.symbolic.paths import Number, UnsupportedError
 from dsmc.base.source import Span
 from dsmc.ir import types as t
+from dsmc.ir.history import RECOVER
 from dsmc.ir.system import Observer, System
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import is_wide_integer
@@ -63,6 +64,11 @@ class Reported:
     def _list_wide_types(self, observer: Observer) -> list[t.Int]:
         given = (of for occasion in observer.occasions for of in occasion.types[2:])
         parts = dict.fromkeys(part for of in given for part in t.inside(of))
+        if any(occasion.method == RECOVER for occasion in observer.occasions):
+            # The keys of a recovered map are its positions, which tokens cannot replace.
+            key_type, _ = observer.history.get_row_types()
+            for part in t.inside(key_type):
+                parts.pop(part, None)
         return [of for of in parts if isinstance(of, t.Int) and is_wide_integer(of, self._narrow)]
 
     def get_types(self, name: str, event: int) -> tuple[Type, ...]:

@@ -734,6 +734,14 @@ CODES: dict[str, Page] = {
         "Symbols or a role must have as many values as the concrete type that stands for them. Set the"
         " constant that gives their number. A role can stand only for a role, symbols or an enum.",
     ),
+    "D617": Page(
+        "a recovery needs a map",
+        "`tx.recover(rows)` records what a store has after recovery. It takes a map from the keys of"
+        " the history to its values, or a partial map if the store has only some keys. It names no"
+        " client, because it is no part of a transaction.",
+        "history tx: transactions<1..2, bool>\nrole Store { on start { tx.recover(false) } }",
+        "history tx: transactions<1..2, bool>\nrole Store { on start { tx.recover([1: false]) } }",
+    ),
     # ------------------------------------------------------------ files, the command line
     "D701": Page(
         "cannot read file", "The file does not exist, or you do not have permission to read it."

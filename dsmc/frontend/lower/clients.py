@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.source import Source, Span
-from dsmc.frontend.guarantees import is_update_request
+from dsmc.frontend.guarantees import is_recovery, is_update_request
 from dsmc.frontend.lower.build import node_type
 from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.ir import expr as x
@@ -25,7 +25,7 @@ class Clients:
         self._program = program
         self.events = [
             st for block in _code(program) for st in s.walk(block)
-            if isinstance(st, s.Event) and st.history == history
+            if isinstance(st, s.Event) and st.history == history and not is_recovery(st)
         ]  # fmt: skip
         self._recorders = list_recorders(program, history)
         requesting = set()

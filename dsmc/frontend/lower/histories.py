@@ -8,13 +8,20 @@ and `convergent` variables of their own and a property of whole runs; no `Event`
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import find_parts, has_quiescent_part, is_temporal, is_update_request
+from dsmc.frontend.guarantees import (
+    find_parts,
+    has_quiescent_part,
+    is_recovery,
+    is_temporal,
+    is_update_request,
+)
 from dsmc.frontend.lower.available import Availability
 from dsmc.frontend.lower.build import as_node, evaluate_for_errors
 from dsmc.frontend.lower.clients import Clients
 from dsmc.frontend.lower.convergent import Convergence
 from dsmc.frontend.lower.occurrences import Occurrence, OccurrenceFlags
 from dsmc.frontend.lower.recorders import list_recorders
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -172,6 +179,7 @@ class _Histories:
             self._told(event, about, promise, variable)
             for name in concerned for promise, variable in self._observing.get(name, ())
             if event.kind != RECOVERED or RECOVERED in promise.words
+            if not is_recovery(event) or judges_recoveries(promise.guarantee)
         ]  # fmt: skip
         checks = () if told else evaluate_for_errors(event.args, self._fresh)
         if event.kind != RECOVERED:
@@ -197,6 +205,6 @@ def _types(event: s.Event, of: History) -> tuple[t.Type, ...]:
     if method is None:
         return ()
     if event.kind in ("begin", "does"):
-        destinations = event.args[len(method.asks) :]
-        return (*method.asks, *(one.type for one in destinations))
+        further = event.args[len(method.asks) :]  # destinations, or recovered rows
+        return (*method.asks, *(one.type for one in further))
     return (method.answers,) if event.kind == "end" and method.answers is not None else ()

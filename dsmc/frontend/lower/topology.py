@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from dsmc.base.frozen import Frozen
-from dsmc.frontend.guarantees import is_update_request
+from dsmc.frontend.guarantees import is_recovery, is_update_request
 from dsmc.frontend.lower.clients import is_invocation
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, list_kinds
 from dsmc.ir import expr as x
@@ -122,7 +122,8 @@ class _Roles:
 
     def _list_events(self, role: t.Role) -> list[s.Event]:
         events = [event for routine in self.list_routines(role) for event in routine.events]
-        return [e for e in events if e.history in self._histories and not is_update_request(e)]
+        own = [event for event in events if event.history in self._histories]
+        return [event for event in own if not is_update_request(event) and not is_recovery(event)]
 
     def _list_sends(self, role: t.Role) -> list[Sending]:
         return [send for routine in self.list_routines(role) for send in routine.sends]

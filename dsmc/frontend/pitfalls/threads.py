@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Note
+from dsmc.frontend.guarantees import is_recovery
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -79,7 +80,7 @@ def check_holders(program: Program) -> Iterator[Diagnostic]:
 
 def _list_events(history: str, *blocks: s.Block) -> list[s.Event]:
     events = (st for block in blocks for st in s.walk(block) if isinstance(st, s.Event))
-    return [event for event in events if event.history == history]
+    return [event for event in events if event.history == history and not is_recovery(event)]
 
 
 def _split(event: s.Event) -> tuple[x.Expr, x.Expr]:

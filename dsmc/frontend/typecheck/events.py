@@ -9,14 +9,14 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, messages
+from dsmc.frontend.typecheck import expressions, messages, recovery
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import CANCEL, REFUSE, History, Method
+from dsmc.ir.history import CANCEL, RECOVER, REFUSE, History, Method
 from dsmc.ir.types import Type
 
 
@@ -90,6 +90,11 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
             help=f"write `begin {of.name}.{method.name}({asks})`, and `end {of.name}.{method.name}`",
         )  # fmt: skip
         return ()
+    if method.name == RECOVER:
+        if method not in of.methods:
+            scope.histories[of.name] = replace(of, methods=(*of.methods, method))
+        rows = recovery.check_rows(scope, of, call, replace(env, ghost=True))
+        return (_event(scope, of, "does", method, env, thread, (rows,)),)
     asked = tuple(t.parts(method.asks[0])) if of.has_keys else method.asks
     plain = [a for a in given if not isinstance(a, ast.NamedArgument)]
     named_last = [a for a in given[-1:] if isinstance(a, ast.NamedArgument)]

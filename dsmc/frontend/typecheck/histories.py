@@ -9,7 +9,7 @@ from dsmc.frontend.typecheck import constants, defaults, definitions, events, ty
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarantees, kept_keys
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
-from dsmc.histories.declarations import DECLARATIONS
+from dsmc.histories.declarations import DECLARATIONS, expand_guarantee
 from dsmc.ir import types as t
 from dsmc.ir.history import ANY_ORDER, PER_KEY, RECOVERED, History, Promise
 from dsmc.ir.types import Type
@@ -127,13 +127,16 @@ def begun(scope: Scope, of: History) -> History:
 def promises(scope: Scope, items: list[tuple[Node, str]]) -> tuple[Promise, ...]:
     """The guarantees of a spec, each with the text above it."""
     asked = [(node, doc) for node, doc in items if isinstance(node, ast.Guarantee | ast.NoAnomaly)]
-    names = [name for name, _ in {(node.name, _history(node)) for node, _ in asked}]
+    stated = [(name, node, doc) for node, doc in asked for name in expand_guarantee(node.name)]
+    names = [name for name, _ in {(name, _history(node)) for name, node, _ in stated}]
     found: dict[str, Promise] = {}
-    for node, doc in asked:
-        made = _promise(scope, node, doc, several=names.count(node.name) > 1)
+    for name, node, doc in stated:
+        made = _promise(scope, node, name, doc, several=names.count(name) > 1)
         if made is not None and (made.property in found or made.property in scope.declared):
+            whole = made.stated_by or found.get(made.property, made).stated_by
             scope.problems.add(
                 "D202", node.span, f"a property named `{made.property}` already exists",
+                label=f"`{whole}` includes `{name}`" if whole else "",
                 help="declare each guarantee once, and do not reuse its name for another property",
             )  # fmt: skip
         elif made is not None:
@@ -148,7 +151,7 @@ def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
 
 
 def _promise(
-    scope: Scope, node: ast.Guarantee | ast.NoAnomaly, doc: str, *, several: bool
+    scope: Scope, node: ast.Guarantee | ast.NoAnomaly, guarantee: str, doc: str, *, several: bool
 ) -> Promise | None:
     names = [a.ident.text for a in node.arguments if isinstance(a, ast.Name)]
     if not names or len(names) != len(node.arguments):
@@ -167,8 +170,9 @@ def _promise(
     if of is None or not _is_known(scope, node, of, words):  # or the history has a mistake
         return None
     no = ["no"] if isinstance(node, ast.NoAnomaly) else []
-    name = "_".join([*no, node.name, *words, *([history] if several else [])])
-    return Promise(name, node.name, history, tuple(words), doc).at(node.span)
+    name = "_".join([*no, guarantee, *words, *([history] if several else [])])
+    stated_by = "" if guarantee == node.name else node.name
+    return Promise(name, guarantee, history, tuple(words), doc, stated_by=stated_by).at(node.span)
 
 
 def _is_known(

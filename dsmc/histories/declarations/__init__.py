@@ -17,6 +17,8 @@ __all__ = [
     "Family",
     "Need",
     "Subject",
+    "expand_guarantee",
+    "judges_recoveries",
     "list_declarations",
     "list_implied",
     "list_parts",
@@ -40,6 +42,20 @@ def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tupl
         return chosen
     plain = next(one for one in named if not one.variant)
     return tuple(one for one in declared if one.variant in plain.parts) or (plain,)
+
+
+def expand_guarantee(name: str) -> tuple[str, ...]:
+    """Return the guarantees that a name states: three for `acid`, and otherwise just itself."""
+    for declaration in DECLARATIONS:
+        if declaration.name == name and declaration.stands_for:
+            return declaration.stands_for
+    return (name,)
+
+
+def judges_recoveries(name: str) -> bool:
+    """Return whether a guarantee of transactions is about their `recover` events."""
+    declarations = list_declarations(Subject.TRANSACTIONS, Family.RECOVERY)
+    return any(declaration.name == name for declaration in declarations)
 
 
 def list_implied(subject: Subject, title: str) -> tuple[str, ...]:

@@ -30,6 +30,7 @@ class Family(Enum):
     #: The members of the remaining families imply nothing.
     ANOMALY = "anomaly"
     WORKLOAD = "workload"
+    RECOVERY = "recovery"
     OTHER = "other"
 
 
@@ -77,6 +78,8 @@ class Declaration(Frozen):
     modifiers: tuple[str, ...] = ()
     #: The variants whose conjunction it is. They may belong to another guarantee of the same subject.
     parts: tuple[str, ...] = ()
+    #: The guarantees that it states. Each becomes a property of its own, and it becomes none itself.
+    stands_for: tuple[str, ...] = ()
     synonyms: tuple[str, ...] = ()
     #: Its safety part forbids giving up, so it counts as availability and not as consistency.
     forbids_refusal: bool = False

@@ -1,4 +1,4 @@
-"""The isolation levels of transactions, and the anomalies whose absence can be required."""
+"""The guarantees of transactions: ACID, the isolation levels, and the absence of each anomaly."""
 
 from __future__ import annotations
 
@@ -14,7 +14,15 @@ _PREDICATE = Need("no transaction reads a predicate", "does", ("read_where",))
 _COMMITTED_ACCESS = Need(
     "no transaction commits after a read or write", "does", ("commit",), after=_ACCESS
 )
+_RECOVERY = Need("no store recovers", "does", ("recover",))
+_RECOVERY_AFTER_WRITE = Need("no store recovers after a write", "does", ("recover",), after=_WRITE)
+_RECOVERY_AFTER_COMMIT = Need(
+    "no store recovers after a commit", "does", ("recover",), after=_COMMIT
+)
 
+_recovery = partial(
+    Declaration, Subject.TRANSACTIONS, Family.RECOVERY, source="Härder and Reuter 1983"
+)
 _level = partial(
     Declaration,
     Subject.TRANSACTIONS,
@@ -201,6 +209,21 @@ DECLARATIONS = (
         "PL-3U: holds if pl_3 holds, and is violated if consistent_view is",
         _ADYA,
         synonyms=("pl_3u",),
+    ),
+    _recovery(
+        "atomicity",
+        "Each recovery reflects all or none of each transaction's writes, and none of an aborted one",
+        needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
+    ),
+    _recovery(
+        "durability",
+        "Each recovery reflects every transaction that has committed",
+        needs=(_RECOVERY, _WRITE, _COMMIT, _RECOVERY_AFTER_COMMIT),
+    ),
+    _recovery(
+        "acid",
+        "`atomicity`, `serializable` and `durability`, each as a property of that name",
+        stands_for=("atomicity", "serializable", "durability"),
     ),
     _availability(
         "available",

@@ -145,12 +145,9 @@ class TransactionRecorder:
             return log
         own = [tx for tx in log.transactions if tx.client == event.client]
         current = next((tx for tx in own if tx.status is None), None)
-        if event.method == "begin":
-            if current is not None:
-                raise MisuseError("a client begins a transaction before its last one has ended")
-            return self._begin(log, event.client, len(own))
+        reject_out_of_turn(event, is_open=current is not None)
         if current is None:
-            raise MisuseError(f"a client invokes `{event.method}` outside of a transaction")
+            return self._begin(log, event.client, len(own))
         if event.method == "commit":
             return self._update(log, current, status=Status.OK)
         if event.method == "abort":
@@ -293,6 +290,14 @@ class TransactionObserver:
         """Return the history after an event, and its verdict."""
         assert isinstance(state, TransactionLog)
         return self._check(self._recorder.build_history(self._recorder.step(state, event)))
+
+
+def reject_out_of_turn(event: HistoryEvent, *, is_open: bool) -> None:
+    """Raise `MisuseError` for a `begin` inside a transaction, and for any other event outside one."""
+    if event.method == "begin" and is_open:
+        raise MisuseError("a client begins a transaction before its last one has ended")
+    if event.method != "begin" and not is_open:
+        raise MisuseError(f"a client invokes `{event.method}` outside of a transaction")
 
 
 def _number_times(log: TransactionLog, tx: Tx) -> tuple[int, int | None]:

@@ -12,6 +12,7 @@ A protocol that serializes in another order rings the alarm, and is left to `dep
 
 from __future__ import annotations
 
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.histories.isolation.levels import SYNONYMS, implied
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -56,13 +57,16 @@ class TransactionMonitor(Monitor):
         write = observer.history.method("write")
         if observer.history.object != "transactions" or write is None:
             return False
+        if judges_recoveries(observer.promise.guarantee):
+            return False
         has_predicates = any(occasion.method == "read_where" for occasion in observer.occasions)
         return is_small(write.asks[0]) and t.fixed(write.asks[1]) and not has_predicates
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """See `Monitor`. The strongest level of the group is tried first, with one monitor for all."""
-        strongest = max(map(_level_of, group), key=(_COMMITTED, _SNAPSHOT, _SERIAL).index)
+        levels = [other for other in group if not judges_recoveries(other.promise.guarantee)]
+        strongest = max(map(_level_of, levels), key=(_COMMITTED, _SNAPSHOT, _SERIAL).index)
         return [frozenset({level}) for level in dict.fromkeys((strongest, _level_of(observer)))]
 
     def declare_state(self) -> None:

@@ -15,6 +15,7 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, cache_on_node, replace
 from dsmc.base.source import NOWHERE, Span
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -217,7 +218,8 @@ class _Asked:
             self._first_value(history.name, history.type, history.start, observed)
         if observer.promise.guarantee == "convergent" and (shown := history.method("show")):
             self._first_value(history.name, shown.asks[0], t.default(shown.asks[0]), observed)
-        if history.object == "transactions" and not _forbids_dirty_reads(observer):
+        judges_reads = not judges_recoveries(observer.promise.guarantee)
+        if history.object == "transactions" and judges_reads and not _forbids_dirty_reads(observer):
             text = f"`{observer.promise.guarantee}` may depend on whose aborted write is read"
             self._blame(observed, text, history.span)
         if history.definition is not None:

@@ -26,6 +26,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.plan import SWITCHES
+from dsmc.reports.acid import describe_acid, describe_partial_recoveries
 from dsmc.reports.basis import get_basis
 from dsmc.reports.document import (
     Alert,
@@ -328,6 +329,8 @@ def _build_verdicts(
     notes: list[str | Alert] = []
     if not rows and all(isinstance(p, NoError) or is_internal(p) for p in report.system.properties):
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
+    notes += describe_acid(report.system, report.results)
+    notes += describe_partial_recoveries(report.system)
     notes += [*covered, *filter(None, [_bounds(report.system)]), *basis]
     unmet = (s for s in report.surprises if job.expectations or not s.property)
     notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]

@@ -14,7 +14,7 @@ from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import REFUSE
+from dsmc.ir.history import RECOVER, REFUSE
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Action
 from dsmc.traces.record.data import TraceData
@@ -43,6 +43,7 @@ _WORDS = {
     "write": ("writes {} := {}", "write {} := {}"),
     "commit": ("commits", "commit"),
     "abort": ("aborts", "abort"),
+    RECOVER: ("recovers {}", "recover {}"),
     REFUSE: ("refuses the transaction", "refuse"),
     ("vote", True): ("votes yes", "vote yes"),
     ("vote", False): ("votes no", "vote no"),

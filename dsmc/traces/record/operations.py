@@ -14,7 +14,7 @@ from dsmc.histories.model import PENDING, Name, Operation, Status
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.transacting import Tx
 from dsmc.ir import types as t
-from dsmc.ir.history import History
+from dsmc.ir.history import RECOVER, History
 from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import CITED, CULPRIT, Bar, Tag
 from dsmc.traces.record.events import DOES, OPERATION_KINDS, Entry, Story, show_argument
@@ -133,6 +133,11 @@ class Transaction(Frozen):
         ended = last.step if last.method in ("commit", "abort") else None
         return Bar(first.lane, text, first.step, ended)
 
+    def label_entry(self, entry: Entry) -> str:
+        """Return the label of one of its events. `begin` gets its name, unless that is the node's."""
+        is_named = entry.method == "begin" and self.name != entry.node
+        return f"begin {self.name}" if is_named else entry.label
+
 
 def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
     """The transactions among the events of one history, in the order in which they began."""
@@ -145,6 +150,6 @@ def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
             current[client] = []
             found.append((Tx(client, begun[client]).name, current[client]))
             begun[client] += 1
-        if client in current:
+        if client in current and entry.method != RECOVER:
             current[client].append(entry)
     return [Transaction(name, tuple(events)) for name, events in found]

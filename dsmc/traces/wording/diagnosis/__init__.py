@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.histories import words
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.history import BROKEN, REQUEST, History
 from dsmc.ir.system import Property, Purpose, Quiescent, System
 from dsmc.traces.explanation.lasso import Claim
@@ -19,6 +20,7 @@ from dsmc.traces.record.operations import Recording, list_transactions
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
 from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request, list_refusals
 from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
+from dsmc.traces.wording.diagnosis.of_recovery import diagnose_recovery
 from dsmc.traces.wording.diagnosis.of_transactions import diagnose_transactions
 from dsmc.traces.wording.formulas import describe_claims
 
@@ -41,6 +43,8 @@ def diagnose(
         own = [e for e in list_entries(story) if e.history == observer.history.name]
         own = [e for e in own if (e.kind, e.method) != (DOES, REQUEST)]  # no observer sees it
         kind = observer.history.object if observer.history.definition is None else ""
+        if kind == "transactions" and judges_recoveries(observer.promise.guarantee):
+            return diagnose_recovery(trace, observer, story, own)
         if kind == "transactions":
             return diagnose_transactions(trace, observer, story, own)
         if kind in _OF_EVENTS:

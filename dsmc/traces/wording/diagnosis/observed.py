@@ -6,8 +6,9 @@ from collections.abc import Iterable
 
 from dsmc.backends.observing import build_event, plain
 from dsmc.backends.python.machine import numbered
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
-from dsmc.ir.history import FAULT, RECOVERED
+from dsmc.ir.history import FAULT, RECOVER, RECOVERED
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Observer
 from dsmc.traces.record.events import DOES, Entry, Story
@@ -29,6 +30,8 @@ def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEve
             what = HistoryEvent(FAULT, (None, 0))
         elif event.kind == DOES and of == history.name:
             what, count = build_event(history, DOES, method, event.types, event.values), count + 1
+            if method == RECOVER and not judges_recoveries(observer.promise.guarantee):
+                continue
         else:
             continue
         if (after := checker.step(memory, what)) is VIOLATED:

@@ -65,7 +65,7 @@ def diagnose_transactions(
         marks = _mark_dirty_read(involved)
     breach = replace(name_anomaly(shown), name=name_anomaly(verdict).name)
     tags = [
-        Tag(e.step, e.lane, _label(e, tx), marks.get(e, ""))
+        Tag(e.step, e.lane, tx.label_entry(e), marks.get(e, ""))
         for tx in transactions.values()
         for e in tx.entries
     ]
@@ -117,11 +117,6 @@ def _feeds(trace: TraceData, earlier: int, later: int) -> bool:
     targets = [one.target for one in first if one.target and one.target.variable not in no_data]
     sources = (source for access in second for source in access.sources)
     return earlier == later or any(one.overlaps(other) for one in sources for other in targets)
-
-
-def _label(entry: Entry, transaction: Transaction) -> str:
-    is_named = entry.method == "begin" and transaction.name != entry.node
-    return f"begin {transaction.name}" if is_named else entry.label
 
 
 def _list_labels(transaction: Transaction) -> tuple[str, ...]:
