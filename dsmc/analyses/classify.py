@@ -7,7 +7,7 @@ from __future__ import annotations
 from functools import partial
 from itertools import zip_longest
 
-from dsmc.analyses.families import Cell, Family, FamilyChecker, list_families, state_guarantee
+from dsmc.analyses.families import Cell, Family, FamilyChecker, list_families
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
@@ -20,7 +20,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
-from dsmc.frontend.guarantees import find_subject
+from dsmc.frontend.guarantees import find_subject, state_guarantee
 from dsmc.frontend.lower.convergent import ENDS
 from dsmc.frontend.pitfalls import has_partition, warn_of_guarantees
 from dsmc.frontend.project import Job

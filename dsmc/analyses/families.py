@@ -13,16 +13,14 @@ from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, time_limit
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.guarantees import find_parts, find_subject
+from dsmc.frontend.guarantees import find_subject, list_properties, state_guarantee
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
-from dsmc.ir.history import RECOVER, History, Promise
-from dsmc.ir.names import prime_until_unused
-from dsmc.ir.protocol import Program
+from dsmc.ir.history import RECOVER, History
 from dsmc.ir.system import is_time_passes
 
 _UNORDERED = (
@@ -99,32 +97,6 @@ def list_families(history: History) -> list[Family]:
             members.append((title, frozenset(declarations.list_implied(subject, title)) & {*group}))
         families.append(Family(name, tuple(sorted(members, key=lambda member: -len(member[1])))))
     return families
-
-
-def state_guarantee(program: Program, history: History, title: str) -> Promise:
-    """Return the guarantee with a title such as `available majority`: the spec's own, or a new one."""
-    word, *variants = title.split()
-    name = "_".join([word, *variants])
-    parts = declarations.list_parts(find_subject(history), word, variants)
-    for promise in program.promises:
-        if promise.history != history.name:
-            continue
-        is_same = promise.guarantee == word and {*promise.words} == {*variants}
-        # A conjunction can have a name of its own, as `atomicity` has.
-        has_same_parts = len(parts) > 1 and find_parts(program, promise) == parts
-        if is_same or has_same_parts:
-            return promise
-    taken = {*program.declared, *(promise.property for promise in program.promises)}
-    if len(program.histories) > 1 or name in taken:
-        name = prime_until_unused(f"{name}_{history.name}", taken)
-    return Promise(name, word, history.name, tuple(variants)).at(history.span)
-
-
-def list_properties(program: Program, promise: Promise) -> list[str]:
-    """Return the names of the properties that a guarantee becomes: its safety part comes first."""
-    parts = find_parts(program, promise)
-    has_both = any(part.safety for part in parts) and any(part.progress for part in parts)
-    return list(promise.list_names()) if has_both else [promise.property]
 
 
 def find_named_result(report: Report, name: str) -> Result:

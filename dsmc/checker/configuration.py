@@ -10,6 +10,7 @@ from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.lower.requests import Inference, is_majority, list_inferences
+from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
@@ -25,6 +26,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children
+from dsmc.ir.faults import SERVERS
 from dsmc.ir.names import written
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
@@ -63,6 +65,8 @@ class Configuration(Frozen):
     #: components assume of the procedures that nothing calls.
     defaults: frozenset[str] = frozenset()
     uncalled: frozenset[str] = frozenset()
+    #: How the fault `partition servers` regards each node, if the model has it.
+    partitioned_nodes: NodeNames | None = None
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -81,6 +85,7 @@ class Configuration(Frozen):
         parts = {
             "constants": ", ".join(f"{name} = {value}" for name, value in constants),
             "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
+            "nodes": self.partitioned_nodes.describe() if self.partitioned_nodes else "",
             **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
             **{one.property: one.nodes.describe() for one in self.majorities},
             **dict(line for one in self.inferences for line in _describe_inference(one)),
@@ -125,6 +130,7 @@ class Configuration(Frozen):
     def __str__(self) -> str:
         # These are too long for a row of a table.
         parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
+        parts.pop("nodes", None)
         return "; ".join(f"{name}: {text}" for name, text in parts.items())
 
 
@@ -138,6 +144,9 @@ def evaluate_configuration(job: Job) -> Configuration:
     if checked.program:
         inferences = list_inferences(checked.program, checked.program.promises)
         found = replace(found, inferences=inferences)
+        if any(SERVERS in fault.flags for fault in checked.program.faults):
+            nodes = find_cap_topology(checked.program).name_nodes()
+            found = replace(found, partitioned_nodes=nodes)
     if checked.assumptions:
         found = replace(found, uncalled=_list_uncalled(job))
     return replace(found, assumptions=checked.assumptions, majorities=majorities, punctual=punctual)

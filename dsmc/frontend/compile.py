@@ -11,6 +11,7 @@ from dsmc.base.source import NOWHERE
 from dsmc.frontend.guarantees import suggest_members
 from dsmc.frontend.hints import improve_hints, warn_of_comments
 from dsmc.frontend.lower import lower
+from dsmc.frontend.lower.servers import locate_servers
 from dsmc.frontend.pitfalls import find_pitfalls
 from dsmc.frontend.prelude.assertions import is_selected
 from dsmc.frontend.project import Job, Overrides, jobs_in
@@ -76,7 +77,8 @@ def unchosen(job: Job) -> Program:
     checked: Checked = check_spec(job.files, job.instance)
     if checked.program is None:
         raise Mistakes(improve_hints(checked.problems, job.files, job.instance))
-    return checked.program
+    # The servers depend on the properties, and must not change when a check selects or adds some.
+    return locate_servers(checked.program)
 
 
 def executable(program: Program, chosen: tuple[str, ...]) -> Program:

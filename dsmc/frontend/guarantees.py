@@ -14,6 +14,7 @@ from dsmc.histories.declarations import (
 from dsmc.ir import expr as x
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import CANCEL, RECOVER, REFUSE, REQUEST, History, Method, Promise
+from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.stmt import Event, walk
 
@@ -63,6 +64,32 @@ def is_temporal(program: Program, promise: Promise) -> bool:
 def has_quiescent_part(program: Program, promise: Promise) -> bool:
     """Return whether a guarantee requires something of quiescent states."""
     return any(part.progress and not part.is_temporal for part in find_parts(program, promise))
+
+
+def state_guarantee(program: Program, history: History, title: str) -> Promise:
+    """Return the guarantee with a title such as `available majority`: the spec's own, or a new one."""
+    word, *variants = title.split()
+    name = "_".join([word, *variants])
+    parts = list_parts(find_subject(history), word, variants)
+    for promise in program.promises:
+        if promise.history != history.name:
+            continue
+        is_same = promise.guarantee == word and {*promise.words} == {*variants}
+        # A conjunction can have a name of its own, as `atomicity` has.
+        has_same_parts = len(parts) > 1 and find_parts(program, promise) == parts
+        if is_same or has_same_parts:
+            return promise
+    taken = {*program.declared, *(promise.property for promise in program.promises)}
+    if len(program.histories) > 1 or name in taken:
+        name = prime_until_unused(f"{name}_{history.name}", taken)
+    return Promise(name, word, history.name, tuple(variants)).at(history.span)
+
+
+def list_properties(program: Program, promise: Promise) -> list[str]:
+    """Return the names of the properties that a guarantee becomes: its safety part comes first."""
+    parts = find_parts(program, promise)
+    has_both = any(part.safety for part in parts) and any(part.progress for part in parts)
+    return list(promise.list_names()) if has_both else [promise.property]
 
 
 # ---------------------------------------------------------------- operations and events

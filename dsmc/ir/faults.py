@@ -6,8 +6,10 @@ Each has a pass in `frontend/lower/`.
 from __future__ import annotations
 
 import enum
+from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen
+from dsmc.ir.types import Role
 
 
 class Takes(enum.Enum):
@@ -108,7 +110,7 @@ FAULTS: dict[str, FaultForm] = {
     ),
     "partition": FaultForm(
         Takes.NOTHING,
-        ("asymmetric", "heals"),
+        ("servers", "asymmetric", "heals"),
         "The nodes are split into groups that cannot exchange messages.",
         ("partition", "partitions"),
         Trait.MONOTONE | Trait.IN_ROUNDS,
@@ -139,7 +141,7 @@ FAULTS: dict[str, FaultForm] = {
     ),
     "flap": FaultForm(
         Takes.NOTHING,
-        ("asymmetric",),
+        ("servers", "asymmetric"),
         "A partition repeatedly forms and heals, up to the limit.",
         ("flapping partition", "flapping partitions"),
         Trait.MONOTONE | Trait.IN_ROUNDS,
@@ -235,6 +237,11 @@ def separated(
     )
 
 
+def number_nodes(roles: Iterable[Role]) -> frozenset[int]:
+    """Return the nodes of some roles as values of the type `Node`, as groups and cuts hold them."""
+    return frozenset(role.first + index for role in roles for index in range(role.size))
+
+
 def list_ends(cut: frozenset[tuple[int, int, int]]) -> frozenset[int]:
     """The nodes at either end of the links of a cut."""
     return frozenset(node for pair in cut for node in pair[1:])
@@ -252,6 +259,8 @@ OMISSIONS = (OMIT_SEND, OMIT_RECEIVE) = ("omit send", "omit receive")
 #: The faults that cut nodes off from each other.
 SEPARATING = tuple(name for name, form in FAULTS.items() if form.groups)
 PARTITION, FLAP = "partition", "flap"
+#: Their modifier that separates only servers, and leaves each client one of them.
+SERVERS = "servers"
 #: A node that says anything no longer does what its code says.
 BYZANTINE = "byzantine"
 #: Its modifiers.

@@ -10,6 +10,7 @@ from collections.abc import Container
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir.expr import FALSE, TRUE, Expr
+from dsmc.ir.faults import SERVERS
 from dsmc.ir.history import History, Promise
 from dsmc.ir.names import AT, DUE, FINISHED, prime_until_unused
 from dsmc.ir.stmt import Block, Pattern
@@ -211,6 +212,26 @@ class ComponentInstance(Node):
     name: str
 
 
+class QuorumClient(Frozen):
+    """A role of clients that send one request to all nodes of some server roles."""
+
+    role: Role
+    servers: tuple[Role, ...]
+
+
+class ServerSplit(Frozen):
+    """The roles that `partition servers` divides into two sides. All other nodes reach both sides."""
+
+    servers: tuple[Role, ...]
+    #: Each of their nodes joins a side that has one of the servers to which it sends.
+    quorum_clients: tuple[QuorumClient, ...] = ()
+
+    @property
+    def roles(self) -> tuple[Role, ...]:
+        """The roles whose nodes are on exactly one side."""
+        return (*self.servers, *(client.role for client in self.quorum_clients))
+
+
 class Fault(Node):
     """A line of the `faults` block, for one of its targets.
 
@@ -397,11 +418,17 @@ class Program(Frozen):
     #: True to leave out the behaviours that release 0.6.0 missed, for the same reason.
     keeps_earlier_states: bool = False
     recorders: frozenset[Recorder] = frozenset()
+    #: The nodes that `partition servers` separates, once they have been inferred.
+    server_split: ServerSplit | None = None
 
     @property
     def error_name(self) -> str:
         """The name of the implicit property `no_range_error`."""
         return prime_until_unused("no_range_error", self.declared)
+
+    def get_split(self, fault: Fault) -> ServerSplit | None:
+        """Return the nodes that a fault separates, if it has the word `servers`."""
+        return self.server_split if SERVERS in fault.flags else None
 
     def select_properties(self, names: Container[str]) -> Program:
         """Return the program with only these properties and the guarantees that they come from."""

@@ -9,7 +9,7 @@ is well typed.
 | Types, expressions | `values`, `datatypes`, `scopes`, `expressions` |
 | Imports, components, models | `declarations` |
 | Actions, roles, processes | `state`, `statements`, `processes`, `roles`, `messages`, `calls` |
-| Faults and time | `faults`, `timing`, `waits` |
+| Faults and time | `faults`, `servers`, `timing`, `waits` |
 | Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
 | Guarantees | `histories`, `guarantees`, `availability`, `aborts`, `updates`, `paths` |
 
@@ -19,6 +19,7 @@ It raises `Unsupported` for:
   enumerated and is not the key type of a map argument;
 * enumerating a type with more than 100,000 values;
 * a quorum inside `atomic`, a callback with a guard, and synchronous sends nested more than 12 deep;
+* `partition servers`, unless the spec has one role, two nodes, or one role of servers and its clients;
 * the causal models and session guarantees of queues, sets and locks.
 
 It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that retransmissions fill, and

@@ -12,6 +12,7 @@ from tests.reference import (
     processes,
     roles,
     scopes,
+    servers,
     transactions,
 )
 from tests.reference.dispatch import FAULTS, STATEMENTS, Unsupported, list_children, walk
@@ -29,7 +30,15 @@ from tests.reference.state import (
 )
 from tests.reference.values import Bag, Map, Seq, Variant, as_node, as_nodes, list_elements
 
-MODIFIERS = ("between steps", "asymmetric", "heals", "forging", "replaying", "from start")
+MODIFIERS = (
+    "between steps",
+    "servers",
+    "asymmetric",
+    "heals",
+    "forging",
+    "replaying",
+    "from start",
+)
 
 
 class Clause:
@@ -588,6 +597,8 @@ def list_partitions(clause, spec, state):
         return
     nodes = frozenset(spec.nodes)
     halves = [[half, nodes - half] for half in expressions.list_subsets(nodes)]
+    if "servers" in clause.modifiers:
+        halves = servers.list_splits(spec)
     heals = clause.kind == "flap" or "heals" in clause.modifiers
     for groups in [clause.groups] if clause.groups else halves:
         cut = separate(groups, "asymmetric" in clause.modifiers)

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from dsmc.analyses.cap.partitions import Faults, Partitions, Scope, find_partitions
-from dsmc.analyses.cap.requirements import Requirement, list_requirements, needs_coordination
 from dsmc.analyses.cap.table import Class, Finding, Kept, Remainder, Row, Table, find_class
 from dsmc.analyses.families import (
     Cell,
@@ -19,7 +18,6 @@ from dsmc.analyses.families import (
     find_named_result,
     is_vacuous,
     list_families,
-    state_guarantee,
 )
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -31,14 +29,14 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
-from dsmc.frontend.guarantees import find_history, find_subject
+from dsmc.frontend.cap_requirements import Requirement, list_requirements, needs_coordination
+from dsmc.frontend.guarantees import find_history, find_subject, state_guarantee
 from dsmc.frontend.lower.requests import list_inferences
-from dsmc.frontend.lower.topology import Topology, find_topology
+from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.ast import FaultClause
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Subject, list_declarations
-from dsmc.ir.access import of_property
 from dsmc.ir.history import History, Promise
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.system import Storage
@@ -69,7 +67,7 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
     requirements = list_requirements(program, one_way)
     if not requirements:
         raise Mistakes((_NO_PROPERTY,))
-    partitions = find_partitions(job, program, _find_topology(program, requirements))
+    partitions = find_partitions(job, program, find_cap_topology(program))
     groups = _group(requirements)
     for group in groups:
         checker.check(group, Faults(partitions.others))
@@ -99,15 +97,6 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
         list_inferences(program, (one.promise for one in requirements if one.promise)),
         perhaps_one_way=tuple(checker.perhaps_one_way),
     )
-
-
-def _find_topology(program: Program, requirements: Sequence[Requirement]) -> Topology:
-    """Only the decisive properties count, so that one about a bystander does not make it a server."""
-    decisive = [one for one in requirements if one.is_decisive]
-    histories = {one.promise.history for one in decisive if one.promise}
-    names = {one.name for one in decisive}
-    conditions = [e for prop in program.properties if prop.name in names for e in of_property(prop)]
-    return find_topology(program, histories, conditions)
 
 
 def _select_candidates(history: History, lost: str) -> Family:

@@ -6,13 +6,13 @@ import enum
 from collections.abc import Iterable, Sequence
 
 from dsmc.analyses.cap.partitions import Faults, Partitions, Scope
-from dsmc.analyses.cap.requirements import Requirement
 from dsmc.analyses.families import Cell, is_vacuous
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.checker.api import Report, program_of
 from dsmc.checker.results import Result, Vacuous
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.cap_requirements import Requirement
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.project import Job

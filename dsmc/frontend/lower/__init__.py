@@ -44,6 +44,7 @@ from dsmc.frontend.lower.roles import roles
 from dsmc.frontend.lower.scheduling import schedule
 from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.selection import lower_selection
+from dsmc.frontend.lower.servers import locate_servers
 from dsmc.frontend.lower.shared_steps import detach_shared_steps
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
@@ -68,7 +69,7 @@ def refinements(program: Program) -> Program:
 
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
-    infer_punctuality, note_recorders,
+    locate_servers, infer_punctuality, note_recorders,
     fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes,
     detach_shared_steps, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,

@@ -11,15 +11,8 @@ from dsmc.frontend.lower.routines import Routine, Routines, Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.protocol import Program
+from dsmc.ir.protocol import Program, QuorumClient
 from dsmc.ir.show import node_name
-
-
-class QuorumClient(Frozen):
-    """A role of clients that send one request to all nodes of some server roles."""
-
-    role: t.Role
-    servers: tuple[t.Role, ...]
 
 
 class NodeNames(Frozen):

@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.ir.faults import SEPARATING, list_ends, restrict_cut, separated
-from dsmc.ir.protocol import Fault, Program
+from dsmc.frontend.lower.servers import locate_servers
+from dsmc.ir.faults import SEPARATING, list_ends, number_nodes, restrict_cut, separated
+from dsmc.ir.protocol import Fault, Program, ServerSplit
 from dsmc.ir.system import Scenario, Take
 
 
 def check_partitions(program: Program) -> Iterator[Diagnostic]:
     """A `partition` step matches only a fault that cuts the same links; if `impossible`, among its nodes."""
+    program = locate_servers(program)
     faults = [fault for fault in program.faults if fault.name in SEPARATING]
     nodes = frozenset(range(sum(role.size for role in program.roles)))
     steps = ((p, st) for p in program.properties if isinstance(p, Scenario) for st in p.steps)
@@ -19,18 +21,44 @@ def check_partitions(program: Program) -> Iterator[Diagnostic]:
         match step:
             case Take("fault", "partition", _, (("cut", first), *_) as cuts):
                 among = list_ends(first) if scenario.impossible else nodes
-                if faults and not any(_can_cut(f, cut, among) for f in faults for _, cut in cuts):
+                matches = (_can_cut(program, f, cut, among) for f in faults for _, cut in cuts)
+                if faults and not any(matches):
                     yield Diagnostic(
                         "D812",
                         "no fault of this model forms this partition",
                         step.span,
                         "never matches, so the scenario is impossible whatever the protocol does",
-                        "put every node of every role in one of two groups, or declare a"
-                        " `partition` fault with exactly these groups",
+                        f"{_describe_groups(program.server_split)}, or declare a `partition`"
+                        " fault with exactly these groups",
                     )
 
 
-def _can_cut(fault: Fault, cut: frozenset[tuple[int, int, int]], nodes: frozenset[int]) -> bool:
+def _can_cut(
+    program: Program, fault: Fault, cut: frozenset[tuple[int, int, int]], nodes: frozenset[int]
+) -> bool:
     far = frozenset(to for _, sender, to in cut if sender == min(cut)[1])
-    formed = separated(fault.groups or (nodes - far, far), one_way="asymmetric" in fault.flags)
+    near = nodes - far
+    if split := program.get_split(fault):
+        members = number_nodes(split.roles)
+        near, far = near & members, far & members
+        unlisted = members - nodes  # these may be on either side
+        if not all(_has_servers(split, side, unlisted) for side in (near, far)):
+            return False
+    formed = separated(fault.groups or (near, far), one_way="asymmetric" in fault.flags)
     return bool(cut) and cut == restrict_cut(formed, nodes)
+
+
+def _has_servers(split: ServerSplit, side: frozenset[int], unlisted: frozenset[int]) -> bool:
+    """Can a side have a server, and one for each of its quorum clients, if unlisted nodes join it?"""
+    needed = [split.servers]
+    for client in split.quorum_clients:
+        if side & number_nodes([client.role]):
+            needed.append(client.servers)
+    return all((side | unlisted) & number_nodes(roles) for roles in needed)
+
+
+def _describe_groups(split: ServerSplit | None) -> str:
+    if split:
+        roles = ", ".join(role.name for role in split.roles)
+        return f"put exactly the nodes of {roles} in two groups, with a server in each"
+    return "put every node of every role in one of two groups"

@@ -31,6 +31,7 @@ from dsmc.ir.faults import (
     MISCONFIGURE,
     MUTATE,
     REPLAYING,
+    SERVERS,
     FaultForm,
     Takes,
 )
@@ -277,6 +278,9 @@ def _check_clauses(scope: Scope, line: Fault, clause: ast.FaultClause) -> bool:
             )
         elif name == wanted and len(parts) != 1:
             errors.append((clause.span, f"`{name}` needs one clause such as `{example}`", ""))
+    if SERVERS in line.flags and line.groups:
+        message = f"`{name} servers` tries every split of the servers, so it takes no groups"
+        errors.append((clause.span, message, "remove either `servers` or the groups"))
     if name == DRIFT and not _has_clocks(scope):
         help = "declare one in a role: `clock now: 0..8`"
         errors.append((clause.span, "`drift` requires a role with a clock or a timer", help))

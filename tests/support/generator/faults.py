@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir.faults import FAULTS, Takes
+from dsmc.ir.faults import FAULTS, SERVERS, Takes
 from tests.support.generator import constructs
 from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
@@ -47,7 +47,8 @@ def add_fault(draft, name=None):
     clause = [name, target, f"over {draft.choose('01')}" * (name == "cascade")]
     is_unlimited = name in _UNLIMITED and draft.chance(0.2)
     clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
-    clause += [word for word in form.words if draft.chance(0.35)]
+    # Added code or properties can change which roles are servers, so that word has a shape of its own.
+    clause += [word for word in form.words if word != SERVERS and draft.chance(0.35)]
     if name != "drift" and not is_unlimited:
         if draft.risk and draft.chance(0.4):
             clause.append(f"when {code.write_hazard()}")

@@ -7,16 +7,18 @@ What was in flight stays in flight.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, names_of, node_type, unique
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, internal, lit, read
-from dsmc.ir.faults import FLAP, SEPARATING, separated
+from dsmc.ir.faults import FLAP, SEPARATING, number_nodes, separated
 from dsmc.ir.names import CUT, FROM, TO, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Fault, Program, Step
+from dsmc.ir.protocol import Fault, Program, ServerSplit, Step
 from dsmc.ir.system import Fairness, Kind, Origin, Param, Purpose, Variable
 
 _NEW, _SIDE, _A, _B = own("new"), own("side"), own("a"), own("b")
@@ -40,7 +42,7 @@ def partition(program: Program) -> Program:
         name = unique(own("partition"), taken)
         budget = Budget(fault, counted)
         budgets += list(budget.variables)
-        steps.append(_split(name, fault, budget, cut, nodes, lasting))
+        steps.append(_split(name, fault, budget, cut, program, lasting))
     if any(map(_heals, faults)):
         steps.append(_heal(cut, lasting))
     return replace(
@@ -73,10 +75,10 @@ class _Lasting:
 
 
 def _split(
-    name: str, fault: Fault, budget: Budget, cut: Variable, nodes: t.NodeId, lasting: _Lasting
+    name: str, fault: Fault, budget: Budget, cut: Variable, program: Program, lasting: _Lasting
 ) -> Step:
     assert isinstance(cut.type, t.Set)
-    params, new = _choice(fault, nodes, cut.type)
+    params, new = _choice(fault, program, cut.type)
     differs = apply(Op.NE, new, read(cut))
     pair = x.Local(_NEW, cut.type)
     guard = conj(budget.left, fault.when, x.Let(_NEW, new, differs, t.BOOL) if params else differs)
@@ -91,27 +93,52 @@ def _split(
     return Step(name, params, None, guard, body, Fairness.NONE, origin).at(fault.span)
 
 
-def _choice(fault: Fault, nodes: t.NodeId, of: t.Set) -> tuple[tuple[Param, ...], x.Expr]:
+def _choice(fault: Fault, program: Program, of: t.Set) -> tuple[tuple[Param, ...], x.Expr]:
     """What can be chosen of a partition, and the pairs of nodes that it separates."""
     if fault.groups:
         return (), lit(separated(fault.groups, one_way="asymmetric" in fault.flags), of)
+    nodes = node_type(program)
     everyone = t.Set(nodes)
     side = x.Local(_SIDE, everyone)
     a, b = x.Local(_A, nodes), x.Local(_B, nodes)
     in_a, in_b = apply(Op.IN, a, side), apply(Op.IN, b, side)
-    empty = apply(Op.NE, side, lit(frozenset(), everyone))
+    members: x.Expr = x.whole(nodes)
+    where, first = apply(Op.NE, side, lit(frozenset(), everyone)), 0
+    if split := program.get_split(fault):
+        numbers = number_nodes(split.roles)
+        members, first = lit(numbers, everyone), min(numbers, default=0)
+        where = _require_servers(split, side, nodes)
     if "asymmetric" in fault.flags:
-        where = conj(empty, apply(Op.NE, side, x.whole(nodes)))
+        where = conj(where, apply(Op.NE, side, members))
         apart = conj(in_a, x.negation(in_b))
     else:  # the side without the first node: each split once
-        where = conj(empty, x.negation(apply(Op.IN, lit(0, nodes), side)))
+        where = conj(where, x.negation(apply(Op.IN, lit(first, nodes), side)))
         apart = apply(Op.NE, in_a, in_b)
-    binders = (
-        x.Binder(_A, nodes, x.whole(nodes), x.TRUE), x.Binder(_B, nodes, x.whole(nodes), apart)
-    )  # fmt: skip
+    binders = (x.Binder(_A, nodes, members, x.TRUE), x.Binder(_B, nodes, members, apart))
     pairs = x.Fold(x.Quantifier.SET, binders, x.Make(of.of, (a, b)), of)
-    subsets = x.Apply(Op.SUBSETS, (x.whole(nodes),), t.Set(everyone))
+    subsets = x.Apply(Op.SUBSETS, (members,), t.Set(everyone))
     return (Param(_SIDE, everyone, subsets, where),), pairs
+
+
+def _require_servers(split: ServerSplit, side: x.Expr, nodes: t.NodeId) -> x.Expr:
+    """Return the condition that both sides have a server, and each quorum client one that it uses.
+
+    It treats the nodes of a role alike, and the two sides too, as the symmetry reduction assumes.
+    """
+
+    def has_server(roles: Iterable[t.Role], is_inside: x.Expr) -> x.Expr:
+        servers = lit(number_nodes(roles), side.type)
+        is_there = apply(Op.EQ, apply(Op.IN, x.Local(_A, nodes), side), is_inside)
+        binder = x.Binder(_A, nodes, servers, x.TRUE)
+        return x.Fold(x.Quantifier.EXISTS, (binder,), is_there, t.BOOL)
+
+    conditions = [has_server(split.servers, x.TRUE), has_server(split.servers, x.FALSE)]
+    for client in split.quorum_clients:
+        if client.servers != split.servers:  # otherwise either side will do
+            binder = x.Binder(_B, nodes, lit(number_nodes([client.role]), side.type), x.TRUE)
+            is_served = has_server(client.servers, apply(Op.IN, x.Local(_B, nodes), side))
+            conditions.append(x.Fold(x.Quantifier.FORALL, (binder,), is_served, t.BOOL))
+    return conj(*conditions)
 
 
 def _heal(cut: Variable, lasting: _Lasting) -> Step:

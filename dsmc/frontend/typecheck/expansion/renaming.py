@@ -25,7 +25,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     Renamed,
     kinds,
 )
-from dsmc.ir.faults import FAULTS
+from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN
 
@@ -48,7 +48,7 @@ _REFERRING = (ast.Pick | ast.ForStatement | ast.LocalVariable | ast.LocalValue |
 _OPERATORS = frozenset((*(word for _, word in WRITTEN), "network", "signed", "suspects"))
 _FAULT_WORDS = frozenset(
     word for name, form in FAULTS.items() for words in (name, *form.words) for word in words.split()
-)
+) - {SERVERS}  # outside a partition, this may be the name of a role or a message
 
 
 class FieldOrVariable(ast.Ident):
@@ -411,8 +411,14 @@ class Renamer:
         parts, scope = list(self.rewrite(clause.parts)), Namespace(outer=self.scope)
         for end in ("from", "to"):
             scope.add(end, ast.Ident(end))
+        has_targets = clause.parts[0] not in map(ast.Word, SEPARATING)
         for place, word in enumerate(clause.parts):
-            if place and isinstance(word, ast.Word) and word.text not in _FAULT_WORDS:
+            if (
+                place
+                and has_targets
+                and isinstance(word, ast.Word)
+                and word.text not in _FAULT_WORDS
+            ):
                 parts[place] = replace(
                     word, text=self._look_up(word.text, word.span, _FAULT_TARGETS)
                 )

@@ -30,6 +30,7 @@ from tests.support.generator.shapes import (
     replication,
     schedules,
     steps,
+    stores,
     tallies,
     throws,
     timing,
@@ -172,6 +173,7 @@ SHAPES = {
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),
     "history": Shape(histories.write_history, 12),
+    "stores": Shape(stores.write_store, 2, additions=0),
     "availability": Shape(availability.write_availability, 4, additions=0.3),
     "late commits": Shape(transactions.write_late_commits, 2),
     "shared sessions": Shape(transactions.write_shared_sessions, 4, additions=0.4),

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator
 
-from dsmc.analyses.families import list_properties, state_guarantee
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.guarantees import find_history, find_parts, find_subject
+from dsmc.frontend.guarantees import (
+    find_history,
+    find_parts,
+    find_subject,
+    list_properties,
+    state_guarantee,
+)
 from dsmc.histories.declarations import Family, Subject, list_implied
 from dsmc.ir import system as y
 from dsmc.ir.access import reads

@@ -1,0 +1,55 @@
+"""Replicated registers whose clients use one server or all of them, under `partition servers`."""
+
+_FAULTS = (
+    "partition servers at most 1",
+    "partition servers at most 1",
+    "partition servers at most 2",
+    "partition servers at most 1 heals",
+    "partition servers asymmetric at most 1",
+    "flap servers at most 1",
+)
+
+
+def write_store(rng):
+    return f"{write_faultless_store(rng)}faults {{ {rng.choice(_FAULTS)} }}\n"
+
+
+def write_faultless_store(rng):
+    """A writer and a reader each ask one replica or all, and a replica may wait for its peer."""
+    size = rng.choice((1, 2, 2, 2, 2, 2))
+    on_put = ["reply Stored"] * 2
+    if size > 1:
+        on_put.append("broadcast Copy to others")
+
+    def ask(request):
+        node = rng.randint(1, size)
+        return rng.choice((f"broadcast {request} to Replica", f"send {request} to Replica.{node}"))
+
+    put = ask("Put")
+    acknowledgements = rng.randint(1, size) if put.startswith("broadcast") else 1
+    return f"""spec store
+message Put
+message Copy
+message Stored
+message Get
+message Got(v: 0..1)
+history h: register<0..1> = 0
+role Writer {{
+  var acks: 0..2 = 0
+  on start {{ begin h.write(1); {put} }}
+  on Stored when acks < {acknowledgements} {{ acks += 1; if acks == {acknowledgements} {{ end h.write }} }}
+}}
+role Replica[{size}] {{
+  var value: 0..1 = 0
+  on Put {{ value := 1; {rng.choice(on_put)} }}
+  on Copy {{ value := 1; send Stored to Writer }}
+  on Get {{ reply Got(value) }}
+}}
+role Reader {{
+  var done: bool = false
+  on start {{ begin h.read; {ask("Get")} }}
+  on Got(v) when not done {{ done := true; end h.read -> v }}
+}}
+guarantee linearizable(h)
+guarantee available(h)
+"""
