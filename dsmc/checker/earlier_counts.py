@@ -1,6 +1,6 @@
 """Accepts the counts that earlier releases gave, where they differ from today's.
 
-Release 0.6.0 missed some behaviours, and in release 0.4.0 a process took a step to test a constant condition
+Releases up to 0.7.0 missed some behaviours, and in 0.4.0 a process took a step to test a constant condition
 with a function, a set or a quantifier. An `expect` line may therefore state other numbers of states or steps
 than a check finds now. Such a line is compared with a further check, which lowers the spec in the earlier
 way. Verdicts never come from that check.
@@ -45,6 +45,11 @@ class _Release(NamedTuple):
 
 #: The newest first.
 _RELEASES = (
+    _Release(
+        "0.7.0",
+        "missed some `shared` steps of this spec",
+        lambda program: replace(program, misses_shared_steps=True),
+    ),
     _Release(
         "0.6.0",
         "missed some behaviours of this spec",

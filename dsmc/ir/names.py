@@ -88,6 +88,8 @@ SELF = "self"
 THREAD, THREAD_TYPE = own("thread"), own("Thread")
 #: The ends of a message, and a message, as they are chosen and as conditions speak of them.
 FROM, TO, MESSAGE = own("from"), own("to"), own("message")
+#: The node in whose place a `shared` step runs while that node is down.
+HOST = own("host")
 #: The place of a message in its queue.
 PLACE = own("place")
 #: How the name of what holds messages in flight begins.

@@ -210,6 +210,8 @@ class ComponentInstance(Node):
     """The name in a `use` line. The steps that a hidden component takes by itself have its place."""
 
     name: str
+    #: Whether the component comes from the standard library.
+    is_standard: bool = False
 
 
 class QuorumClient(Frozen):
@@ -420,6 +422,8 @@ class Program(Frozen):
     recorders: frozenset[Recorder] = frozenset()
     #: The nodes that `partition servers` separates, once they have been inferred.
     server_split: ServerSplit | None = None
+    #: True to run only those `shared` steps without a node that release 0.7.0 did, for its counts.
+    misses_shared_steps: bool = False
 
     @property
     def error_name(self) -> str:

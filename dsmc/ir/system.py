@@ -223,6 +223,8 @@ class Origin(Node):
     pace: Pace = Pace.FREE
     #: Is it the step that an `if` or `while` of a thread takes if its condition is false?
     is_false_edge: bool = False
+    #: Of a `shared` step that runs without a node: the roles whose nodes would otherwise take it.
+    hosts: tuple[str, ...] = ()
 
     @property
     def holds_time(self) -> bool:

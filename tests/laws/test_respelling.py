@@ -59,6 +59,7 @@ def plant(name, old, new):
         ("unsynced_log", "map-entries", set()),
         pytest.param("late_commit", "idle-user", set(), marks=pytest.mark.slow),
         ("endless_reader", "atomic", set()),
+        ("expiring_session", "emit-event", set()),
     ],
 )
 def test_a_verdict_stays_or_a_warning_names_the_cause(name, rewrite, excuses):

@@ -279,8 +279,9 @@ def is_enabled(arguments, context):
     target, wanted = (
         (target.function, target.arguments) if isinstance(target, ast.Call) else (target, ())
     )
+    unattended = list(roles.list_unattended(context.scope.spec, state))
     for node, action in find_actions(target, context):
-        if node and not (state.of(node).is_running and state.of(node).has_started):
+        if node and not (roles.can_take(state, node, action) or (node, action) in unattended):
             continue
         names = [name.text for binder in action.node.binders for name in binder.names]
         for run in roles.list_action_runs(processes.Run(context.scope.spec, state, node), action):

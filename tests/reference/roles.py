@@ -209,7 +209,8 @@ def list_action_runs(run, action):
     except RangeError:
         yield run.fork(has_failed=True)
         return
-    owner, subject = (None, action.name) if needs_no_node(action, run.node) else (run.node, action)
+    of_server = name_server_step(action, run.node)
+    owner, subject = (None, of_server) if of_server else (run.node, action)
     for context in choices:
         arguments = expressions.list_bound(node.binders, context)
         one = run.fork(is_shared=node.is_shared).note(Event("action", run.node, action, arguments))
@@ -267,30 +268,57 @@ def list_shared(role):
     return [one for one in role.list_routines(ast.Action, ast.Timeout) if one.node.is_shared]
 
 
-def needs_no_node(action, node):
-    """Is it a shared step whose effect is the same whichever node takes it?"""
+def list_effective_parts(action, role):
+    """Return the syntax that an action may run or evaluate, except its log lines."""
+    parts, codes = [], [action.scope.locate(action.node)]
+    for code in codes:
+        lines = (one for one in walk(code.node) if isinstance(one, ast.Emit | ast.Describe))
+        logged = {id(part) for line in lines for part in walk(line)}
+        for part in (one for one in walk(code.node) if id(one) not in logged):
+            parts.append(part)
+            callee = isinstance(part, ast.Call) and code.scope.resolve(part.function, role)
+            if isinstance(callee, scopes.Functions):
+                codes += [one for one in callee if one not in codes]
+            elif isinstance(callee, scopes.Procedure) and callee.body and callee.body not in codes:
+                codes.append(callee.body)
+    return parts
+
+
+def name_server_step(action, node):
+    """Identify a shared step that needs no node, and return None for any other.
+
+    A role that runs its own code for a callback has a step of its own.
+    """
     if not action.node.is_shared:
-        return False
+        return None
     own = {one.node.name.text for one in node.group.variables}
-    return not any(
+    parts = list_effective_parts(action, node.group)
+    if any(
         isinstance(part, ast.OwnNode | ast.OtherNodes | ast.Send | ast.Broadcast)
         or (isinstance(part, ast.Name) and part.ident.text in own)
-        for part in (*walk(action.node), *action.parts)
-    )
+        for part in parts
+    ):
+        return None
+    return action.name, frozenset(p.span for p in parts if not isinstance(p, ast.Block | ast.Skip))
 
 
-def list_unattended_runs(spec, state):
-    """Yield the runs of the shared steps that no node is there to take (design/components.md)."""
+def list_unattended(spec, state):
+    """Yield (node, action) for the shared steps that no node is there to take (design/components.md)."""
     hosts = defaultdict(list)
     for node in spec.nodes:
         for action in list_shared(node.group):
-            hosts[action.name].append((node, action))
+            if name := name_server_step(action, node):
+                hosts[name].append((node, action))
     for pairs in hosts.values():
-        node, action = pairs[0]
-        states = [state.of(host) for host, _ in pairs]
-        is_attended = any(one.status == "up" and one.has_started for one in states)
-        if not is_attended and needs_no_node(action, node):
-            yield from list_action_runs(Run(spec, state, node), action)
+        if not any(can_take(state, node, action) for node, action in pairs):
+            yield from pairs
+
+
+def can_take(state, node, action):
+    """Is the node able to take the action? A pause does not stop a shared one."""
+    own = state.of(node)
+    is_able = own.status == "up" if action.node.is_shared else own.is_running
+    return is_able and own.has_started
 
 
 def list_outcomes(runs):
@@ -306,7 +334,8 @@ def list_steps(spec, state):
     runs = [run for node in spec.nodes for run in list_node_runs(spec, state, node)]
     for action in spec.actions:
         runs += list_action_runs(Run(spec, state), action)
-    runs += list_unattended_runs(spec, state)
+    for node, action in list_unattended(spec, state):
+        runs += list_action_runs(Run(spec, state, node), action)
     steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
     steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
     return list(dict.fromkeys(histories.record_fault(spec, step).classify() for step in steps))

@@ -1365,6 +1365,16 @@ CODES: dict[str, Page] = {
         _FOLLOWER + "{ tx.abort } }\n}",
         _FOLLOWER + "{ tx.refuse } }\n}",
     ),
+    "D858": Page(
+        "a shared step needs its node",
+        "A `shared` action or timeout stands for a server, which goes on while its clients are down."
+        " But a step that sends a message, or uses `self` or a variable of its node, can run only"
+        " while that node is up. A property may hold only because the step stops with the node.",
+        "component C { var x: bool\n shared timeout t { x := true } }\n"
+        "role R { use c: C }\nfaults { crash R }",
+        "component C { shared var x: bool\n shared timeout t { x := true } }\n"
+        "role R { use c: C }\nfaults { crash R }",
+    ),
 }
 
 

@@ -36,6 +36,7 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.expr import FALSE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
+from dsmc.ir.names import HOST
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal, Transition
@@ -322,6 +323,15 @@ def _may_order_symbolically(job: Job, system: System) -> bool:
     )
 
 
+def _may_miss_shared_step(job: Job, system: System) -> bool:
+    """Is there a step without a node that refers to one, differs between roles, or may be named?"""
+    copies = [action for action in system.actions if action.origin.hosts]
+    if any(param.name == HOST for action in copies for param in action.params):
+        return True
+    words = {"callback", "enabled", "by", "scenario", MUTATE}
+    return bool(copies) and not words.isdisjoint(_list_words(job))
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -496,6 +506,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "atomic-repetition",
         "a client that repeats history operations in `atomic` counted as deadlocked",
         spellings.repeats_atomic_events,
+    ),
+    Correction(
+        "shared-step-without-node",
+        "a `shared` step could stop with its nodes, or run unnoticed by properties",
+        _may_miss_shared_step,
     ),
 )
 

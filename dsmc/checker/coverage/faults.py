@@ -30,13 +30,14 @@ def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:
     labels = {mark.text for mark in marks if mark.kind == origin.fault}
     if origin.fault == MUTATE:
         labels = {origin.receives or origin.text}
+    roles = (origin.role, *origin.hosts)
     found = [
         fault
         for fault in faults
         if fault.name == origin.fault
         and fault.message in kinds
         and (not labels or not fault.label or fault.label in labels)
-        and (fault.role is None or fault.name in OMISSIONS or fault.role.name == origin.role)
+        and (fault.role is None or fault.name in OMISSIONS or fault.role.name in roles)
     ]
     return [fault for fault in found if fault.span == origin.span] or found
 

@@ -22,7 +22,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import is_partitioned, variables_in
 from dsmc.ir.build import apply, conj, disj, quantify, replace_part
 from dsmc.ir.faults import STOPPING, THROWING
-from dsmc.ir.names import ENABLED, is_own, numbered, written
+from dsmc.ir.names import ENABLED, HOST, is_own, numbered, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify, simplify_block
@@ -52,7 +52,7 @@ def enabled(program: Program) -> Program:
         if action.names:
             message = f"`enabled` cannot name `{action.origin.starts}`, which begins with `receive`"
             raise Mistakes((Diagnostic("D606", message, span, help="give it a guard"),))
-        free = replace(action, body=block_faults(action.body))
+        free = replace(action, params=_list_choices(action, choice), body=block_faults(action.body))
         condition = Precondition(span, numbers).of_action(free)
         return _select(x.before(condition) if old else condition, choice)
 
@@ -70,7 +70,7 @@ def enabled(program: Program) -> Program:
         if not isinstance(prop, Fires):
             return map_property(prop, rewrite)
         parts = (a for name in prop.actions for a in list_parts(ENABLED + name, Variant.UNGUARDED))
-        return replace(prop, actions=tuple(part.name for part in parts))
+        return replace(prop, actions=tuple(dict.fromkeys(part.name for part in parts)))
 
     properties = tuple(map(expand, program.properties))
     return replace(program, properties=properties, within=rewrite(program.within))
@@ -89,12 +89,22 @@ def block_faults(block: s.Block) -> s.Block:
 
 
 def _is_part(action: Action, declared: Action, allowed: tuple[Variant, ...]) -> bool:
-    """Is it the declared action, its copy for a slow node, or a copy with an `allowed` variant?"""
+    """Is it the declared action, its copy for a slow node or for none, or an `allowed` variant?"""
     origin = action.origin
+    if declared.origin.role in origin.hosts:
+        origin = replace(origin, node=declared.origin.node, role=declared.origin.role, hosts=())
     others = tuple(v for v in origin.variants if v not in (Variant.SLOW, *allowed))
     fault = declared.origin.fault if any(v in allowed for v in origin.variants) else origin.fault
     origin = replace(origin, kind=declared.origin.kind, fault=fault, variants=others)
     return origin == declared.origin and origin.span == declared.origin.span
+
+
+def _list_choices(action: Action, choice: x.Binder) -> tuple[Param, ...]:
+    """Return the parameters that `enabled` can ask about. A step without a node stands for any host."""
+    if not action.origin.hosts or HOST in (param.name for param in action.params):
+        return action.params
+    role, *_ = t.parts(choice.type)
+    return (Param(HOST, role, x.whole(role)), *action.params)
 
 
 def _select(condition: x.Expr, choice: x.Binder) -> x.Expr:

@@ -1,25 +1,33 @@
 """Lets a component take its `shared` actions and timeouts while none of its nodes is running.
 
-A node that uses the component normally takes such a step for it. Needs: steps without the guards of
-`on start` and of faults. Leaves: a copy without a node of each shared step that does not use `self`.
+Example: a session store has `shared timeout expire`. A client that uses the store normally takes this
+step for it. But a session must also expire after the last client has crashed, so the step gets a copy
+without a node, which is enabled only then.
+
+The copy is the same step: its `Origin.hosts` lets properties and scenarios find it. If its code still
+refers to a node, such as the one whose log gets an event, the parameter `HOST` chooses that node.
+
+Needs: steps without the guards of `on start` and of faults. Leaves: the copies of each shared step
+that needs no node (see `node_use.py`), and of its variants for `mutate`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.conditions import is_false
 from dsmc.frontend.lower.build import all_nodes, names_of, unique
+from dsmc.frontend.lower.node_use import find_node_use, is_log_line
 from dsmc.frontend.lower.scheduling import has_start, starting_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import conj, disj, me, picks, quantify, read, up_of
 from dsmc.ir.faults import STOPPING
-from dsmc.ir.fresh import code_of
-from dsmc.ir.names import SELF, own
+from dsmc.ir.fresh import code_of, local_names
+from dsmc.ir.names import HOST, SELF, own, split_qualified, written
 from dsmc.ir.protocol import Program, Step
 from dsmc.ir.system import Fairness, Storage
 
@@ -31,33 +39,65 @@ def detach_shared_steps(program: Program) -> Program:
     for group in _group_shared_steps(program):
         hosts = [role for role in program.roles if any(st.origin.role == role.name for st in group)]
         absences = [_build_absence(role, program) for role in hosts]
-        if x.FALSE in absences or _uses_node(group[0]) or _never_runs(group, program):
+        if x.FALSE in absences or _needs_node(group[0], program) or _never_runs(group, program):
             continue
-        copy = _detach(group[0], unique(own(group[0].origin.text), taken), conj(*absences))
+        copied = group[:1] if program.misses_shared_steps else group
+        copies = [_detach(equal, conj(*absences), taken) for equal in _group_equal_steps(copied)]
+
         # With a constraint for each of them, a node that keeps restarting could starve them all.
-        steps = [_join_fairness(step, copy.name) if step in group else step for step in steps]
-        steps.append(_join_fairness(copy, copy.name))
+        constraint = copies[0].name
+        steps = [_join_fairness(step, constraint) if step in group else step for step in steps]
+        steps += [_join_fairness(copy, constraint) for copy in copies]
     return replace(program, steps=tuple(steps))
 
 
 def _group_shared_steps(program: Program) -> Iterable[list[Step]]:
-    """Return for each shared action or timeout its steps in all roles."""
-    # Instances in different imports can have the same name, but never the same variables.
+    """Return for each shared action or timeout its steps in all roles.
+
+    A role that runs other statements in it, because it handles a callback, forms its own group.
+    """
     common = {v.name for v in program.variables if not v.owner and v.storage is Storage.SHARED}
-    groups: dict[tuple[str, frozenset[str]], list[Step]] = defaultdict(list)
+    groups: dict[Hashable, list[Step]] = defaultdict(list)
     for step in program.steps:
-        if step.is_shared:
+        if not step.is_shared:
+            continue
+        if program.misses_shared_steps:
             groups[step.origin.text, s.assigned(step.body) & common].append(step)
+        else:
+            imported_as, _ = split_qualified(step.origin.role)
+            statements = (st for st in s.walk(step.body) if st.span.text and not is_log_line(st))
+            places = frozenset(statement.span for statement in statements)
+            groups[imported_as, step.origin.text, places].append(step)
     return groups.values()
 
 
-def _uses_node(step: Step) -> bool:
-    code = (*picks(step.params[1:]), s.Require(step.guard), *step.body)
-    return SELF in s.find_block_usage(code).free
+def _group_equal_steps(steps: Sequence[Step]) -> Iterable[list[Step]]:
+    """Return the steps of one group that can share a copy, since only the names of locals differ."""
+    groups: dict[Hashable, list[Step]] = defaultdict(list)
+    for step in steps:
+        code = _list_code(step)
+        as_written = s.rename_in(code, {name: written(name) for name in local_names(code)})
+        groups[tuple(s.all_exprs(as_written))].append(step)
+    return groups.values()
+
+
+def _list_code(step: Step) -> s.Block:
+    """Return all that a step does after its node has been chosen."""
+    return (*picks(step.params[1:]), s.Require(step.guard), *step.body)
+
+
+def _mentions_node(step: Step) -> bool:
+    return SELF in s.find_block_usage(_list_code(step)).free
+
+
+def _needs_node(step: Step, program: Program) -> bool:
+    if program.misses_shared_steps:
+        return _mentions_node(step)
+    return find_node_use(_list_code(step), program) is not None
 
 
 def _never_runs(steps: Sequence[Step], program: Program) -> bool:
-    """Is the guard false at the start, and does no other code assign the variables that make it so?"""
+    """Is each guard false at the start, and does no other code assign the variables that make it so?"""
     others = (block for block in code_of(program) if not any(block is st.body for st in steps))
     assigned = set[str]().union(*map(s.assigned, others))
     unchanged = (v for v in program.variables if v.name not in assigned and not v.owner)
@@ -68,7 +108,8 @@ def _never_runs(steps: Sequence[Step], program: Program) -> bool:
             (starts.get(e.name) or e) if isinstance(e, x.Global) else x.map_children(initialise, e)
         )
 
-    return is_false(initialise(steps[0].guard), {one.name: one for one in program.functions})
+    functions = {function.name: function for function in program.functions}
+    return all(is_false(initialise(step.guard), functions) for step in steps)
 
 
 def _build_absence(role: t.Role, program: Program) -> x.Expr:
@@ -79,13 +120,25 @@ def _build_absence(role: t.Role, program: Program) -> x.Expr:
     return quantify(x.Quantifier.FORALL, [all_nodes(role)], disj(*reasons)) if reasons else x.FALSE
 
 
-def _detach(step: Step, name: str, condition: x.Expr) -> Step:
+def _detach(steps: Sequence[Step], condition: x.Expr, taken: set[str]) -> Step:
+    """Return one copy without a node for some equal steps. It runs only under the condition."""
+    step = steps[0]
+    renaming = {SELF: HOST}
+    node, *declared = step.params
+    params = [
+        replace(p, domain=x.renamed(p.domain, renaming), where=x.renamed(p.where, renaming))
+        for p in declared
+    ]
+    if _mentions_node(step):
+        params.insert(0, replace(node, name=HOST))
+    hosts = tuple(equal.origin.role for equal in steps)
     return replace(
         step,
-        name=name,
-        params=step.params[1:],
-        guard=conj(condition, step.guard),
-        origin=replace(step.origin, node="", role=""),
+        name=unique(own(step.origin.text), taken),
+        params=tuple(params),
+        guard=conj(condition, x.renamed(step.guard, renaming)),
+        body=s.rename_in(step.body, renaming),
+        origin=replace(step.origin, node="", role="", hosts=hosts),
         key=step.key[1:],
     )
 

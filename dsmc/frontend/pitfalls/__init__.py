@@ -21,6 +21,7 @@ from dsmc.frontend.pitfalls import (
     sagas,
     scenarios,
     sessions,
+    shared_steps,
     threads,
     transactions,
 )
@@ -43,6 +44,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
         yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
+        yield from map(Suspect, shared_steps.check_node_use(inlined, code))
     program = map_all(inlined, simplify_block)
     program = replace(program, faults=tuple(f for f in program.faults if f.limit != 0))
     for code in program.codes:

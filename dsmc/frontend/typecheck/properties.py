@@ -25,7 +25,7 @@ from dsmc.ir import system as y
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.faults import FAULTS, REACTIONS, Takes, Trait, list_faults, separated
-from dsmc.ir.names import SELF
+from dsmc.ir.names import SELF, split_qualified
 from dsmc.ir.selections import PartialValue
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
@@ -256,6 +256,13 @@ def _takes_action(
         labels.append(("self", node[1]))
         table = scope.role_members.get(role, {})
     name = last.text if isinstance(last, ast.Ident) else ""
+    if not role and name not in table and (hosts := _list_hosts(scope, name)):
+        imports = {split_qualified(host)[0] for host in hosts}
+        if len(imports) > 1:
+            message = f"several imports have a step `{name}`"
+            help = f"name one of its nodes, as in `{hosts[0]}.1.{name}`"
+            scope.problems.add("D202", path.span, message, help=help)
+        table = scope.role_members[hosts[0]]
     declared = table.get(name)
     match declared.node if declared else None:
         case ast.Action(binders=binders) | ast.Timeout(binders=binders):
@@ -268,6 +275,16 @@ def _takes_action(
             return None
     labels += _labels(scope, params, arguments, path.span)
     return y.Take("action", name, role, tuple(labels))
+
+
+def _list_hosts(scope: Scope, name: str) -> tuple[str, ...]:
+    """Return the roles that have a `shared` step of this name. A scenario need not name its node."""
+    hosts = []
+    for role, members in scope.role_members.items():
+        step = members[name].node if name in members else None
+        if isinstance(step, ast.Action | ast.Timeout) and step.is_shared:
+            hosts.append(role)
+    return tuple(hosts)
 
 
 def _has_on_start(scope: Scope, role: str) -> bool:

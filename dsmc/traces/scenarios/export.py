@@ -205,12 +205,14 @@ def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[_Line]
     is_plain = not (origin.labels or origin.variants)
     is_named = is_plain and (step.thread is None or step.starts_thread)
     if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and is_named:
-        call = f"{node}.{title}" if node else title
+        calls = [f"{node}.{title}" if node else title]
+        calls += [f"{host}.1.{title}" for host in origin.hosts]  # if two imports have the step
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
         arguments = [_write_values(Shown(of, v)) for n, v, of in taken.labels if n in params]
-        if arguments:
-            yield _Line(f"{call}({', '.join(arguments)})")
-        yield _Line(call)
+        for call in calls:
+            if arguments:
+                yield _Line(f"{call}({', '.join(arguments)})")
+            yield _Line(call)
     if origin.component_fault:
         yield _Line(title)
     for event in taken.events:

@@ -27,7 +27,7 @@ from dsmc.ir.faults import (
     list_ends,
     restrict_cut,
 )
-from dsmc.ir.names import SELF
+from dsmc.ir.names import HOST, SELF
 from dsmc.ir.selections import fits
 from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Value
@@ -245,6 +245,8 @@ def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
         return True  # the throw may be in its synchronous handler
     if origin.fault == OMIT_SEND and labels["from"] == role.first + node:
         return True
+    if origin.hosts:
+        return role.name in origin.hosts and bool(labels.get(HOST, node) == node)
     if origin.role:
         return origin.role == role.name and bool(labels.get(origin.node, node) == node)
     return role.first + node in {labels.get("to"), *(to for _, _, to in labels.get("cut", ()))}
@@ -259,7 +261,8 @@ def _is_global_tick(line: y.Take, origin: y.Origin) -> bool:
 def may_fit(line: y.Take, action: y.Action) -> bool:
     """Can a step of the action begin with what a line about an action, process or fault asks for?"""
     origin = action.origin
-    if line.role and origin.role != line.role:
+    is_of_host = line.sort == "action" and line.role in origin.hosts
+    if line.role and origin.role != line.role and not is_of_host:
         return _is_global_tick(line, origin)
     title = "" if origin.labels else origin.text
     # Faults derive these variants from the node's own steps.
@@ -286,6 +289,10 @@ def _fits(line: y.Take, step: TracedStep, loosely: bool) -> bool:
         return True
     wanted = dict(line.labels)
     known = _labels(step) if line.sort == "fault" else _parameters(step)
+    if step.action.origin.hosts and SELF in wanted:
+        known[SELF] = known.get(
+            HOST, wanted[SELF]
+        )  # without that parameter, it stands for any host
     if line.sort == "fault" and wanted.get("cut") and "cut" in known:
         cut = restrict_cut(known["cut"], list_ends(wanted["cut"])) if loosely else known["cut"]
         return ("cut", cut) in line.labels

@@ -149,8 +149,11 @@ def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[D
 
 def list_instances(files: Iterable[Parsed]) -> tuple[ComponentInstance, ...]:
     """Return the instances of components in expanded files."""
-    names = (name for one in files if isinstance(one, Expanded) for _, name in one.uses)
-    return tuple(ComponentInstance(name.text).at(name.span) for name in names)
+    uses = (use for one in files if isinstance(one, Expanded) for use in one.uses)
+    return tuple(
+        ComponentInstance(name.text, is_standard=is_prelude(component.source)).at(name.span)
+        for component, name in uses
+    )
 
 
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008

@@ -23,7 +23,7 @@ _MODULES = (expr, history, ops, selections, stmt, system, temporal, types, sets,
 DESCRIPTIVE = frozenset(
     {"doc", "shown", "file", "text", "message", "component", "is_deadline", "is_hidden", "events"}
     | {"purpose", "subject", "construct", "receives", "labels", "starts_at", "starts", "variants"}
-    | {"interrupted_by", "whole", "pace"}
+    | {"interrupted_by", "whole", "pace", "hosts"}
     | {"description", "process_title", "point_titles", "shown_at", "is_false_edge"}
 )
 #: The fields whose words have a meaning. Any other string is a name, which could be another one.

@@ -172,17 +172,26 @@ quiescent unused {{ {state} == {empty} }}"""
 def write_server(either: Either) -> str:
     """A component has a step of its own, while its only user may fail or has yet to start."""
     fault = either("crash", "restart", "restart", "outage", "pause", "slow")
-    return f"""component Server {{
+    log_line = either("skip", "skip", "emit worked")
+    deviation = either("", "", "mutate server.work at most 1")
+    return f"""event worked
+component Server {{
   shared var begun: bool = false
   shared var done: bool = false
-  shared {either("action", "fair action", "timeout")} work when not begun {{ begun := true; done := true }}
+  shared {either("action", "fair action", "timeout")} work when not begun {{
+    begun := true; {log_line}; done := true
+  }}
 }}
 use server: Server
 role Client {{
   ghost asked: bool = false
   {either("on start", "process", "action ask")} {{ asked := not server.done }}
 }}
-faults {{ {either("", f"{fault} Client", f"{fault} Client at most 1")} }}
+faults {{
+  {either("", f"{fault} Client", f"{fault} Client at most 1")}
+  {deviation}
+}}
+invariant ready {{ server.begun or enabled(server.work) }}
 invariant whole {{ server.begun == server.done }}
 reachable unasked {{ server.done and not Client.asked }}
 eventually finishes {{ server.done }}"""

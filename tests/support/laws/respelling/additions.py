@@ -1,4 +1,4 @@
-"""Rewrites that add code that never runs, or a node that never acts."""
+"""Rewrites that add code that never runs, a log line, or a node that never acts."""
 
 from __future__ import annotations
 
@@ -65,6 +65,18 @@ def add_dead_action(outline: Outline) -> Iterator[Change]:
                 yield [outline.declare(action, role), declaration]
 
 
+def add_event(outline: Outline) -> Iterator[Change]:
+    """An action, a timeout or a handler of a role or a component first emits a new event.
+
+    Outside shared steps, the code must be one step, since a thread may need a further step for the event.
+    """
+    event = outline.new_name
+    shared = [step for step in outline.find(ast.Action | ast.Timeout) if step.is_shared]
+    own = [code.member for code in outline.steps if code.role]
+    for step in (*shared, *own):
+        yield [begin_block(step.body, [f"emit {event}"]), outline.declare(f"event {event}")]
+
+
 def _ranges_over_nodes(outline: Outline) -> bool:
     """A further node is a further member of `Node`, and allows a partition that cuts off only itself."""
     return outline.mentions("Node", "partition", "flap")
@@ -107,6 +119,7 @@ def add_idle_user(outline: Outline) -> Iterator[Change]:
 REWRITES = (
     Rewrite("dead-statement", add_dead_statement, rate=0.5),
     Rewrite("dead-action", add_dead_action, rate=0.2),
+    Rewrite("emit-event", add_event, rate=0.5),
     Rewrite("idle-node", add_idle_node, rate=0.2),
     Rewrite("idle-user", add_idle_user),
 )

@@ -1,0 +1,59 @@
+"""Finds where the text of a step depends on the node that takes it.
+
+The type checker adds `self` in places where the user has not written it. These do not count:
+
+* an `emit`, which only writes a line of a log or a trace;
+* a constant that `misconfigure` has turned into a variable of each node;
+* the call of a role's function, unless that function uses its node.
+"""
+
+from __future__ import annotations
+
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.names import SELF
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Purpose
+
+
+def find_node_use(code: s.Block, program: Program) -> s.Statement | None:
+    """Return the first statement that needs a running node. Procedures must have been inlined."""
+    for statement in s.walk(code):
+        if is_log_line(statement):
+            continue
+        if any(_uses(e, SELF, program) for e in s.exprs_of(statement)):
+            return statement
+    return None
+
+
+def is_log_line(statement: s.Statement) -> bool:
+    """Return whether a statement emits an event or a text."""
+    return isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE)
+
+
+def _uses(e: x.Expr, node: str, program: Program) -> bool:
+    """Return whether an expression uses the node that the local name `node` stands for."""
+    if node not in x.find_usage(e).free:
+        return False
+    match e:
+        case x.Local():
+            return True
+        case x.Apply(Op.GET, (x.Global(name), _)):
+            if name in Purpose.SETTING.select(program.variables):
+                return False
+        case x.Call():
+            return _is_used_by_call(e, node, program)
+    return any(_uses(child, node, program) for child in x.children(e))
+
+
+def _is_used_by_call(call: x.Call, node: str, program: Program) -> bool:
+    callee = next(function for function in program.functions if function.name == call.function)
+    for (parameter, _), argument in zip(callee.parameters, call.args, strict=True):
+        if argument == x.Local(node, argument.type):
+            is_used = _uses(callee.body, parameter, program)
+        else:
+            is_used = _uses(argument, node, program)
+        if is_used:
+            return True
+    return False
