@@ -43,7 +43,7 @@ _WORDS = {
     "write": ("writes {} := {}", "write {} := {}"),
     "commit": ("commits", "commit"),
     "abort": ("aborts", "abort"),
-    RECOVER: ("recovers {}", "recover {}"),
+    RECOVER: ("ends its recovery with {}", "recover {}"),
     REFUSE: ("refuses the transaction", "refuse"),
     ("vote", True): ("votes yes", "vote yes"),
     ("vote", False): ("votes no", "vote no"),
