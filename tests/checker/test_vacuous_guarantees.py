@@ -89,6 +89,10 @@ CASES = [
         (TX, f"no {anomaly}", "h.begin; h.read(0, 0); h.commit", "no transaction writes")
         for anomaly in ("non_repeatable_read", "read_skew", "g2_item", "g2")
     ),
+    (TX, "atomicity", "h.begin; h.write(0, 1); h.commit", "no store recovers (record"),
+    (TX, "atomicity", "h.begin; h.write(0, 1); h.recover([0: 0])", ""),
+    (TX, "durability", "h.begin; h.write(0, 1); h.recover([0: 0])", "no transaction commits"),
+    (TX, "durability", "h.begin; h.write(0, 1); h.commit; h.recover([0: 1])", ""),
     (TX, "read_uncommitted", "h.begin; h.write(0, 1); h.commit", ""),
     (TX, "no phantom", "h.begin; h.read(0, 0); h.commit", "no transaction reads a predicate"),
     (BROADCAST, "fifo_order", f"h.deliver({ME})", "no message is sent"),

@@ -6,7 +6,7 @@ from dsmc.histories.declarations import DECLARATIONS, Subject
 from tests.frontend import test_availability, test_promises
 from tests.histories import test_definitions_of_workloads
 from tests.histories.test_definitions_of_events import SETTINGS
-from tests.support.definitions import operations, transactions
+from tests.support.definitions import operations, recovery, transactions
 
 #: These have a test of their own, and no table.
 SINGLE = {
@@ -27,7 +27,7 @@ def list_compared():
     for title in (*of_operations, *test_definitions_of_workloads.WORKLOADS, *availability):
         yield Subject.OPERATIONS, title
     levels = (*transactions.LEVELS, *transactions.BRACKETS)
-    for title in (*levels, *transactions.ANOMALIES, *availability):
+    for title in (*levels, *transactions.ANOMALIES, *recovery.DEFINITIONS, *availability):
         yield Subject.TRANSACTIONS, title
     for setting in SETTINGS.values():
         subject = Subject(re.match(r"history h: (\w+)", setting.text)[1])
@@ -38,7 +38,7 @@ def list_compared():
 
 
 def test_every_guarantee_is_compared_with_its_definition():
-    declared = {(one.subject, one.title) for one in DECLARATIONS}
+    declared = {(one.subject, one.title) for one in DECLARATIONS if not one.stands_for}
     assert declared <= set(list_compared())
 
 

@@ -70,6 +70,19 @@ SPECS = {
         "transactions<0..1, 0..2> = 0", "h.begin; h.read(0, 0); h.write(1, 1); h.commit",
         "h.begin; h.read(1, 0); h.write(0, 2); h.commit", "serializable",
     ),
+    "torn": EVENTS % (
+        "transactions<0..1, 0..2> = 0",
+        "h.begin; h.write(0, 1); h.write(1, 2); h.recover([0: 1, 1: 0])", "skip", "atomicity",
+    ),
+    "lost": EVENTS % (
+        "transactions<0..1, 0..2> = 0", "h.begin; h.write(0, 1); h.commit; h.recover([0: 0])", "skip",
+        "durability",
+    ),
+    "undone": EVENTS % (
+        "transactions<0..1, 0..2> = 0", "h.begin; h.write(0, 1); h.abort; h.recover([0: 1])", "skip",
+        "atomicity",
+    ),
+    "unwritten": EVENTS % ("transactions<0..1, 0..2> = 0", "h.recover([0: 1])", "skip", "atomicity"),
     "tuples": "var box: (0..4, 0..4) = (1, 4)\nvar x: 0..4 = 1\ninvariant p { box < (x, 4) }",
     "sums": """var s: set<0..3> = {0, 1, 2}
         fun rests(r: 0..1): 0..4 = count(i for i in 0..3 if i in s and i mod 2 == r)
@@ -150,6 +163,10 @@ EDITS = [
     ("commit", "had not voted", "had voted no"),
     ("saga", "step 1 before the later step 2", "step 2 before the later step 1"),
     ("skew", "which A.2 overwrote", "which A.2 wrote"),
+    ("torn", "and key 1 = 0", "and key 1 = 2"),
+    ("lost", "A.1 wrote key 0 := 1", "A.2 wrote key 0 := 1"),
+    ("undone", "aborted transaction A.1", "aborted transaction A.2"),
+    ("unwritten", "recovered key 0", "recovered key 1"),
 ]  # fmt: skip
 
 
@@ -266,6 +283,11 @@ SCRIPTS = {
         "serializable strict_serializable snapshot_isolation read_atomic",
         [f"atomic {{ h.begin; h.read(?, 0); h.{one}(?, ?); h.commit }}"
             for one in ("read", "write", "write")],
+    ),
+    "transactions<0..2, 0..2>": (
+        "atomicity durability",
+        [f"atomic {{ h.begin; h.write(0, 1); h.write(?, ?); h.{end}; h.recover([0: 1, 1: ?]) }}"
+            for end in ("commit", "commit", "abort")],
     ),
 }  # fmt: skip
 

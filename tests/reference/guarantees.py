@@ -15,6 +15,7 @@ from tests.reference.dispatch import PROPERTIES, Table, Unsupported
 from tests.reference.expressions import Context
 from tests.reference.liveness import always, eventually, make_test
 from tests.reference.values import Some, export
+from tests.support.definitions import recovery
 
 #: For each kind of history and guarantee: a function from the recorder, a record and the variants
 #: to True, False or None (unknown). Those of `AT_REST` also get the correct nodes.
@@ -30,12 +31,25 @@ def list_words(node):
     return [word, *map(scopes.spell, node.arguments[1:])]
 
 
+def list_stated(node):
+    """Return the words of each guarantee that a declaration states."""
+    if node.name == "acid":
+        return [["atomicity"], ["serializable"], ["durability"]]
+    return [list_words(node)]
+
+
 @PROPERTIES(ast.Guarantee, ast.NoAnomaly)
-def check_guarantee(graph, code):
-    recorder, (word, *variants) = histories.find_recorder(code), list_words(code.node)
+def check_declaration(graph, code):
+    verdicts = {}
+    for word, *variants in list_stated(code.node):
+        verdicts |= check_guarantee(graph, histories.find_recorder(code), word, variants)
+    return verdicts
+
+
+def check_guarantee(graph, recorder, word, variants):
     name = "_".join([word, *variants])
     guarantees = [c.node for c in graph.spec.properties if isinstance(c.node, _GUARANTEE)]
-    if sum(list_words(node) == [word, *variants] for node in guarantees) > 1:
+    if sum([word, *variants] in list_stated(node) for node in guarantees) > 1:
         name += f"_{recorder.code.scope.prefix}{recorder.code.node.name.text}"
     is_object = isinstance(recorder, histories.Operations)
     if word == "available" and not is_object and recorder.has_requests:
@@ -84,12 +98,12 @@ def report_misuse(recorder, record, text):
     """Raise a range error, unless the run has violated every safety guarantee on the history."""
     for code in recorder.spec.properties:
         if isinstance(code.node, _GUARANTEE) and histories.find_recorder(code) is recorder:
-            word, *variants = list_words(code.node)
-            if is_liveness(recorder, word):
-                continue
-            decide = find_invariant(recorder, word, variants)
-            if decide is None or decide(recorder, record, variants) is not False:
-                raise RangeError(text)
+            for word, *variants in list_stated(code.node):
+                if is_liveness(recorder, word):
+                    continue
+                decide = find_invariant(recorder, word, variants)
+                if decide is None or decide(recorder, record, variants) is not False:
+                    raise RangeError(text)
     return record
 
 
@@ -459,8 +473,11 @@ def is_settled_saga(recorder, record, correct):
 
 
 def check_transactions(recorder, record, word):
-    """Decide a level or an anomaly whenever a transaction ends."""
+    """Decide a level or an anomaly whenever a transaction ends, and the others at each recovery."""
     log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
+    if word in recovery.DEFINITIONS:
+        return recovery.holds(word, log, initial)
+    log = tuple(event for event in log if event[1] != "recover")
     ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
     verdicts = {check_log(log[:end], initial, word) for end in ends}
     return False if False in verdicts else None if None in verdicts else True

@@ -327,7 +327,17 @@ EVENTS = {
     "commit": ("vote", "decide"),
     "saga": ("step", "compensate", "end"),
     "replicas": ("request", "apply", "show", "forget"),
-    "transactions": ("begin", "read", "read_where", "write", "commit", "abort", "cancel", "refuse"),
+    "transactions": (
+        "begin",
+        "read",
+        "read_where",
+        "write",
+        "commit",
+        "abort",
+        "cancel",
+        "refuse",
+        "recover",
+    ),
 }
 
 
@@ -406,6 +416,11 @@ class Events(Recorder):
 
     def add(self, run, index, name, values, to=None):
         record, owner = self.get(run.state), (run.node, run.thread or 0)
+        if name == "recover":
+            rows = tuple((self.types[0].fit(key), self.wrap(value)) for key, value in values[0])
+            event = (None, name, rows)  # it belongs to no session
+            is_repeated = dict(record.logs).get(None, ())[-1:] == (event,)
+            return record if is_repeated else record.add(None, event)
         if index is not None:
             owner = (index, 0) if isinstance(index, Individual) else index
         if self.has_requests:
@@ -453,7 +468,9 @@ class Events(Recorder):
 
 
 def list_open_sessions(record):
-    last = {event[0]: event[1] for event in dict(record.logs).get(None, ())}
+    last = {
+        event[0]: event[1] for event in dict(record.logs).get(None, ()) if event[1] != "recover"
+    }
     return {session for session, name in last.items() if name not in ("commit", "abort", "crash")}
 
 

@@ -23,6 +23,11 @@ _MONEY = "type Money = 0..1000000000\nvar paid: Money = 0\naction pay(m in Money
 _CLIENT = (
     "history h: register<0..1> = 0\nguarantee read_your_writes(h)\nrole A {\n  var done: bool\n"
 )
+_STORE = (
+    "history tx: transactions<1..2, 0..1>\nguarantee atomicity(tx)\nfaults { restart at most 1 }\n"
+    "role Store {\n  stable rows: map<1..2, 0..1>\n  on restart { tx.recover(rows) }\n"
+    "  on start { tx.begin; "
+)
 _FOLLOWER = (
     "history tx: transactions<0..0, bool>\nguarantee available(tx)\nfaults { partition }\nmessage M\n"
     "role A { on start { send M to B } }\n"
@@ -1374,6 +1379,14 @@ CODES: dict[str, Page] = {
         "role R { use c: C }\nfaults { crash R }",
         "component C { shared var x: bool\n shared timeout t { x := true } }\n"
         "role R { use c: C }\nfaults { crash R }",
+    ),
+    "D865": Page(
+        "a torn transaction would look whole",
+        "`atomicity` knows only the writes that were recorded before a recovery. If each write is"
+        " recorded and stored in one `atomic`, a crash between two of them leaves exactly the"
+        " recorded writes on disk, and the guarantee holds. Record each write before it is stored.",
+        _STORE + "for k in 1..2 { atomic { tx.write(k, 1); rows[k] := 1 } }; tx.commit }\n}",
+        _STORE + "for k in 1..2 { tx.write(k, 1); rows[k] := 1 }; tx.commit }\n}",
     ),
 }
 

@@ -18,6 +18,7 @@ from dsmc.frontend.pitfalls import (
     faults,
     liveness,
     quorums,
+    recovery,
     sagas,
     scenarios,
     sessions,
@@ -55,6 +56,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
     yield from liveness.check_undefined(program)
+    yield from map(Suspect, recovery.check_writes(program))
     yield from map(Suspect, sagas.check_placement(program))
     yield from map(Suspect, scenarios.check_partitions(program))
 

@@ -49,7 +49,8 @@ def name_atomicity_breach(recovery: Recovery) -> Breach:
     key = next(key for key in recovery.rows if not _is_explained(recovery, key, missing))
     sources = [write for write in recovery.list_writes(key) if write.value == recovery.rows[key]]
     if not sources:
-        return Breach("unwritten value", f"{recovery.describe(key)}, which no transaction wrote")
+        clause = f"{recovery.describe(key)}, but no write of that value had been recorded"
+        return Breach("unwritten value", clause)
 
     kept = sources[-1]
     if kept.status is Status.FAIL:

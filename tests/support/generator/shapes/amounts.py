@@ -532,6 +532,16 @@ HISTORIES = {
         "h.begin; pick v in Amount; h.write(true, v); $store; h.commit",
         "h.begin; h.read_where(true, $seen, {LOW + 1, HIGH}); h.commit",
     ),
+    "transactions<bool, Amount> = HIGH": (
+        ("atomicity", "durability"),
+        "h.begin; pick v in Amount; h.write(true, v); h.write(false, v); $store; h.commit",
+        "h.recover([true: cell, false: $seen])",
+    ),
+    "transactions<Amount, Amount> = HIGH": (
+        ("atomicity", "durability"),
+        "h.begin; pick v in Amount; h.write(LOW + 1, v); $store; h.commit",
+        "h.recover([LOW + 1: $seen])",
+    ),
     "largest": (_ORDERS, *_REGISTER),
 }
 _LARGEST = """object largest {

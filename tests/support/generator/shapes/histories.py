@@ -13,6 +13,7 @@ def write_history(rng):
         tentative,
         transactions,
         served,
+        logged,
         commit,
         saga,
         saga_effects,
@@ -297,6 +298,36 @@ role Server {{
         [*LEVELS, "no lost_update"],
         ["", "crash Tx at most 1", "restart Tx, Server at most 1"],
     )
+
+
+def logged(either):
+    """A store writes two rows for each client, with a redo log that it may misuse."""
+    h = either("h", "h[c]")
+    log, install, commit = "log := some(c)", "for k in Key { rows[k] := some(c) }", f"{h}.commit"
+    steps = either(
+        (log, commit, install),
+        (log, install, commit),
+        (commit, log, install),
+        (install, log, commit),
+        (log, f"{h}.abort"),
+    )
+    redo = "if log != none { rows := [k: log for k in Key] }"
+    recover = either("h.recover(rows)", "h.recover(rows)", "pick k in Key; h.recover([k: rows[k]])")
+    text = f"""symbols Key[2]
+message Put
+history h: transactions<Key, Tx>
+role Tx[2] {{ start {{ send Put to Store.1 }} }}
+role Store {{
+  stable rows: map<Key, option<Tx>>
+  {either("stable", "stable", "buffered")} log: option<Tx> = none
+  on Put from c {{
+    atomic {{ {h}.begin; for k in Key {{ {h}.write(k, c) }} }}
+    {"; ".join(steps)}
+  }}
+  on restart {{ {either(redo, redo, "skip")}; {recover} }}
+}}"""
+    names = either(["acid"], ["atomicity", "durability", "read_committed"])
+    return text, names, ["restart Store at most 1", "restart Store at most 2"]
 
 
 def custom_object(either):

@@ -33,6 +33,7 @@ _METHODS = {
     "begins a transaction": "begin",
     "commits": "commit",
     "aborts": "abort",
+    "ends its recovery with": "recover",
 }
 _OUTCOME = "<committed|aborted>"
 

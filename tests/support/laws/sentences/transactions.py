@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.backends.observing import plain
+from dsmc.backends.observing import build_event, plain
 from tests.support.laws.sentences.events import ANOMALY, History, is_before, write
 from tests.support.laws.sentences.grammar import Category
 from tests.support.laws.sentences.scene import REASON
@@ -220,3 +220,53 @@ def reads_two_values(history, name, first, second, key):
     early, late = (_list_events(history, name, "read", key(), one) for one in (first, second))
     writes = _list_events(history, name, "write", key())
     return is_before(early, late) and not is_before(writes, late[:1])
+
+
+# ---------------------------------------------------------------- recovery
+
+
+def _list_recoveries(history, store, *rows):
+    """Return the recoveries of a node that have some (key, value) pairs."""
+    found = []
+    for event in history.find(store, "recover"):
+        types, values = event.source.types, event.source.values
+        pairs = build_event(history.declaration, "does", "recover", types, values).value
+        if set(rows) <= {(write(key), write(value)) for key, value in pairs}:
+            found.append(event)
+    return found
+
+
+@ANOMALY(
+    "{client} wrote {key} := {value} and {key} := {value}"
+    ", but {client} recovered {key} = {value}[ and {key} = {value}]"
+)
+def is_torn(history, writer, *parts):
+    kept_key, kept, lost_key, lost, store, key, text, other_key, other_text = parts
+    rows = {key(): text} | ({other_key(): other_text} if other_key else {})
+    recoveries = _list_recoveries(history, store, *rows.items())
+    are_written = all(
+        is_before(_list_events(history, writer, "write", *pair), recoveries)
+        for pair in ((kept_key(), kept), (lost_key(), lost))
+    )
+    return are_written and rows.get(kept_key()) == kept and rows.get(lost_key(), lost) != lost
+
+
+@ANOMALY("{client} wrote {key} := {value} and committed, but {client} recovered {key} = {value}")
+def is_lost_commit(history, writer, key, written, store, same_key, text):
+    recoveries = _list_recoveries(history, store, (key(), text))
+    has_committed = is_before(_list_events(history, writer, "commit"), recoveries)
+    differs = key() == same_key() and written != text
+    return has_committed and differs and _list_events(history, writer, "write", key(), written)
+
+
+@ANOMALY("{client} recovered {key} = {value}, which the aborted transaction {client} wrote")
+def recovers_aborted(history, store, key, text, writer):
+    recoveries = _list_recoveries(history, store, (key(), text))
+    has_aborted = is_before(_list_events(history, writer, "abort"), recoveries)
+    return has_aborted and _list_events(history, writer, "write", key(), text)
+
+
+@ANOMALY("{client} recovered {key} = {value}, but no write of that value had been recorded")
+def recovers_unwritten(history, store, key, text):
+    first = _list_recoveries(history, store, (key(), text))[:1]
+    return first and not is_before(_list_events(history, None, "write", key(), text), first)

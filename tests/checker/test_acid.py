@@ -1,0 +1,158 @@
+"""`tx.recover`, `atomicity(tx)`, `durability(tx)` and `acid(tx)` in whole specs."""
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc import Mistakes
+from dsmc.analyses.families import list_families
+from dsmc.checker.api import Options, check, load, program_of
+from dsmc.cli import main
+from dsmc.frontend.compile import warnings
+from dsmc.histories.observing import recovery
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from tests.support.common import words
+
+STORE = """history tx: transactions<1..2, {values}>
+role Store {{
+  stable rows: map<1..2, 0..2>
+  stable wider: map<1..2, 0..9>
+  stable shard: map<2..2, 0..2>
+  stable sparse: partial_map<1..2, 0..9>
+  on start {{ {code} }}
+}}
+guarantee acid(tx)
+"""
+BOTH = "tx.begin; tx.write(1, 1); tx.write(2, 1)"
+TORN, LOST = {"atomicity": "torn transaction"}, {"durability": "lost commit"}
+
+
+def load_store(spec, code, values="0..2"):
+    (job,) = load(spec(STORE.format(code=code, values=values)))
+    return job
+
+
+def name_anomalies(report):
+    violated = [result for result in report.results if result.word != "holds"]
+    return {result.name: result.trace.diagnosis.name for result in violated}
+
+
+@pytest.mark.parametrize(
+    ("code", "anomalies"),
+    [
+        (f"{BOTH}; tx.recover([1: 1, 2: 1]); tx.recover(rows)", {}),
+        (f"{BOTH}; tx.recover([1: 1, 2: 0])", TORN),
+        (f"{BOTH}; tx.commit; tx.recover([1: 1, 2: 1]); tx.recover(rows)", LOST),
+        (f"{BOTH}; tx.commit; tx.recover([1: 1, 2: 0])", TORN | LOST),
+        (f"{BOTH}; tx.abort; tx.recover([1: 1, 2: 1])", {"atomicity": "aborted write"}),
+        (f"{BOTH}; tx.write(1, 2); tx.recover([1: 1, 2: 1])", TORN),
+        ("tx.recover([1: 2])", {"atomicity": "unwritten value"}),
+        # Other types of rows
+        (f"{BOTH}; tx.commit; tx.recover(wider)", LOST),
+        (f"{BOTH}; tx.commit; tx.recover(shard)", LOST),
+        (f"{BOTH}; tx.commit; sparse[2] := 1; tx.recover(sparse)", {}),
+        (f"{BOTH}; tx.commit; tx.recover([k: sparse.get(k) for k in 1..2])", LOST),
+        # The second transaction could explain key 1, but key 2 shows that it does not count.
+        (
+            "tx.begin; tx.write(1, 1); tx.commit;"
+            " tx.begin; tx.write(1, 0); tx.write(2, 1); tx.recover(rows)",
+            LOST,
+        ),
+    ],
+)
+def test_anomalies(spec, code, anomalies):
+    assert name_anomalies(check(load_store(spec, code))) == anomalies
+
+
+def test_a_written_none_is_a_value(spec):
+    code = f"{BOTH}; tx.commit; tx.begin; tx.write(1, none); tx.write(2, none)"
+    job = load_store(spec, f"{code}; tx.recover([1: none, 2: some(1)])", "option<0..2>")
+    assert name_anomalies(check(job)) == TORN
+
+
+def test_isolation_is_diagnosed_across_a_recovery(spec):
+    code = f"{BOTH}; tx.abort; tx.recover(rows); tx.begin; tx.read(1, 1); tx.commit"
+    assert list(name_anomalies(check(load_store(spec, code)))) == ["serializable"]
+
+
+def test_acid_reports_four_letters(spec):
+    text = STORE.format(code=f"{BOTH}; tx.read(1, 1); tx.commit; tx.recover(shard)", values="0..2")
+    path = spec(text + "invariant small { Store.rows[1] < 2 }")
+    output = CliRunner().invoke(main, ["check", str(path)]).output
+    assert "A  atomicity    holds\n" in output
+    assert "C  consistency  holds (small)\n" in output
+    assert "I  isolation    holds\n" in output
+    assert "D  durability   violated in 1 step\n" in output
+    assert "judged alone, on the keys that it lists" in output
+
+    output = CliRunner().invoke(main, ["check", str(path), "-p", "acid"]).output
+    assert "name each: atomicity, serializable, durability" in output
+
+
+@pytest.mark.parametrize(
+    "code", ["tx.recover", "tx.recover(1)", "tx.recover(rows, rows)", "tx[self].recover(rows)"]
+)
+def test_a_recovery_takes_one_map(spec, code):
+    with pytest.raises(Mistakes, match="D617"):
+        check(load_store(spec, code))
+
+
+@pytest.mark.parametrize(
+    ("code", "is_warned"),
+    [
+        ("for k in 1..2 { atomic { tx.write(k, 1); rows[k] := 1 } }", True),
+        ("atomic { tx.write(1, 1); rows[1] := 1 }; atomic { tx.write(2, 1); rows[2] := 1 }", True),
+        ("atomic { for k in 1..2 { tx.write(k, 1); rows[k] := 1 } }", False),
+        ("for k in 1..2 { tx.write(k, 1); rows[k] := 1 }", False),
+    ],
+)
+def test_writes_that_hide_a_torn_transaction_get_a_warning(spec, code, is_warned):
+    job = load_store(spec, f"tx.begin; {code}; tx.commit; tx.recover(rows)")
+    assert ("D865" in [warning.code for warning in warnings(job)]) == is_warned
+
+
+@pytest.mark.parametrize("code", ["tx.begin", "tx.recover(rows)"])
+def test_classify_lists_durability_only_with_a_recovery(spec, code):
+    (history,) = program_of(load_store(spec, code)).histories
+    names = [family.name for family in list_families(history)]
+    assert ("durability" in names) == ("recover" in code)
+
+
+def test_too_many_combinations_are_unknown(spec, monkeypatch):
+    monkeypatch.setattr(recovery, "MOST_CANDIDATES", 3)
+    code = "for k in 1..2 { tx.begin; tx.write(k, 1); tx.commit }; tx.recover(rows)"
+    result = check(load_store(spec, code, "0..7")).results[0]
+    assert result.word == "unknown"
+    assert "over 3 ways" in result.note
+
+
+PUTS = """symbols Key[2]
+history tx: transactions<Key, 0..{top}>
+role Store {{
+  stable rows: map<Key, 0..{top}>
+  stable count: 0..2
+  action put(k in Key, v in 0..{top}) when count < 2 {{
+    atomic {{ tx.begin; tx.write(k, v); if {keeps} {{ rows[k] := v }}; tx.commit; count += {step} }}
+  }}
+  on restart {{ tx.recover(rows) }}
+}}
+faults {{ restart Store }}
+guarantee atomicity(tx)
+guarantee durability(tx)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["python", "c"])
+def test_endless_transactions_are_decided_with_and_without_symmetry(spec, engine):
+    (job,) = load(spec(PUTS.format(top=2, keeps="true", step=0)))
+    plain = check(job, Options(engine=engine, threads=1, reductions=NO_REDUCTIONS))
+    reduced = check(job, Options(engine=engine, threads=1, reductions=Reductions(after=0)))
+    assert words(plain) == words(reduced) == {"atomicity": "holds", "durability": "holds"}
+    assert reduced.statistics.states < plain.statistics.states
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("keeps", "anomalies"), [("true", {}), ("v != 123456", LOST)])
+def test_wide_values(spec, keeps, anomalies):
+    text = PUTS.format(top=10**9, keeps=keeps, step=1)
+    assert name_anomalies(check(load(spec(text))[0])) == anomalies
