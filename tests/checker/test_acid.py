@@ -156,3 +156,36 @@ def test_endless_transactions_are_decided_with_and_without_symmetry(spec, engine
 def test_wide_values(spec, keeps, anomalies):
     text = PUTS.format(top=10**9, keeps=keeps, step=1)
     assert name_anomalies(check(load(spec(text))[0])) == anomalies
+
+
+SHARDS = """message Put
+message Stored
+history tx: transactions<Shard, -1..5> = 0
+role Client {{
+  process {{
+    tx.begin
+    for s in Shard {{ tx.write(s, 1) }}
+    broadcast Put to Shard
+    receive {{ Stored {{ skip }} }}
+    {second_answer}
+    tx.commit
+  }}
+}}
+role Shard[2] {{
+  stable value: 0..1 = 0
+  on Put {{ atomic {{ value := 1; reply Stored }} }}
+  on restart {{ tx.recover([self: value]) }}
+}}
+faults {{ restart Shard at most 2 }}
+guarantee acid(tx)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("second_answer", "durability"), [("receive { Stored { skip } }", "holds"), ("", "violated")]
+)
+def test_each_shard_is_judged_on_its_own_keys(spec, second_answer, durability):
+    (job,) = load(spec(SHARDS.format(second_answer=second_answer)))
+    verdicts = words(check(job, Options(engine="c", threads=1, reductions=Reductions(after=0))))
+    assert (verdicts["atomicity"], verdicts["durability"]) == ("holds", durability)

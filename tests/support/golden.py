@@ -33,6 +33,8 @@ GALLERY = {
     "order_saga/bug/all_or_compensated_at_rest": "A lost refund request is never repeated.",
     "quorum_reads/bug/linearizable": "A read across a partition misses a completed write.",
     "write_skew/bug/serializable": "Two doctors go off call at once.",
+    "redo_log/bug/atomicity": "A crash leaves half of a transfer on disk.",
+    "redo_log/bug/durability": "A crash erases the log record of a committed transfer.",
     "outbox/bug/shipped_once": "A crash separates a commit from its publication.",
     "fenced_lock/bug/no_stale_write": "A paused worker writes after its lease has expired.",
     "rolling_upgrade/bug/readable": "An old server gets an entry in the new format.",
@@ -110,10 +112,10 @@ EXHIBITS = {
             "Each transaction overwrites what the other has read, so no serial order exists.",
         ),
         Exhibit(
-            "wal/forgets_to_sync/durable",
-            "Durability: a lost write",
-            "The database answers before it has synced its log. "
-            "A crash erases the commit record, so the acknowledged write is gone after the restart.",
+            "redo_log/bug/durability",
+            "Durability: a lost commit",
+            "A bank commits a transfer before it has synced its log. "
+            "A crash erases the log record, so recovery cannot restore the second row.",
         ),
     ],
     "Ordering": [

@@ -21,7 +21,8 @@ from tests.support.symbolic.trial import MAX_SKIPPED, run_trial
 #: The shipped files with an integer choice. `make test-many` checks that no other has one.
 WITH_CHOICES = """alternating_bit approval_threshold bulkhead causal_stamps chang_roberts
 circuit_breaker coffee_can collaborative_document commit_wait_ms ewd840 fifo_broadcast
-fifo_broadcast_guarantees forged_sender hlc_database load_shedder log_partition order_service ot_editor
+fifo_broadcast_guarantees forged_sender guide/redo_log
+hlc_database load_shedder log_partition order_service ot_editor
 philosophers refund_rounding remote_payment retry_behind_queue
 saga_publish_before_save task_reassignment transaction_manager voting wal"""
 SHIPPED = [name for name in list_files() if name.startswith("models")]
