@@ -24,7 +24,7 @@ _CLIENT = (
     "history h: register<0..1> = 0\nguarantee read_your_writes(h)\nrole A {\n  var done: bool\n"
 )
 _STORE = (
-    "history tx: transactions<1..2, 0..1>\nguarantee atomicity(tx)\nfaults { restart at most 1 }\n"
+    "history tx: transactions<1..2, 0..1>\nguarantee atomicity(tx)\nfaults { restart Store }\n"
     "role Store {\n  stable rows: map<1..2, 0..1>\n  on restart { tx.recover(rows) }\n"
     "  on start { tx.begin; "
 )
