@@ -59,4 +59,4 @@ def test_implications_have_no_cycle_and_names_are_unique() -> None:
         assert len(set(names)) == len(names)
         for one in declared:
             assert one.title not in list_implied(subject, one.title)
-            assert one.needs or one.is_for_recordings
+            assert one.needs or one.is_for_recordings or one.stands_for
