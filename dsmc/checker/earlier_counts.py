@@ -47,18 +47,20 @@ class _Release(NamedTuple):
 _RELEASES = (
     _Release(
         "0.7.0",
-        "missed some `shared` steps of this spec",
-        lambda program: replace(program, misses_shared_steps=True),
+        "missed some `shared` steps and cycles of deadlines",
+        lambda program: replace(program, misses_shared_steps=True, watches_deadlines=False),
     ),
     _Release(
         "0.6.0",
         "missed some behaviours of this spec",
-        lambda program: replace(program, keeps_earlier_states=True),
+        lambda program: replace(program, watches_deadlines=False, keeps_earlier_states=True),
     ),
     _Release(
         "0.4.0",
         "took a step to test a constant condition",
-        lambda program: replace(program, keeps_earlier_states=True, folds_conditions=False),
+        lambda program: replace(
+            program, watches_deadlines=False, keeps_earlier_states=True, folds_conditions=False
+        ),
     ),
 )
 

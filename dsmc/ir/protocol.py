@@ -420,6 +420,8 @@ class Program(Frozen):
     #: True to leave out the behaviours that release 0.6.0 missed, for the same reason.
     keeps_earlier_states: bool = False
     recorders: frozenset[Recorder] = frozenset()
+    #: False to look for no cycles of deadlines, which gives the states and steps of release 0.7.0.
+    watches_deadlines: bool = True
     #: The nodes that `partition servers` separates, once they have been inferred.
     server_split: ServerSplit | None = None
     #: True to run only those `shared` steps without a node that release 0.7.0 did, for its counts.

@@ -471,8 +471,13 @@ Property: TypeAlias = (
     " | NoError | Assertion"
 )
 
-#: The message of the assertion `time_passes`, which all loops of punctual threads share.
+#: The messages of the assertion `time_passes`: for threads, for deadlines, and in a spec that needs both.
 STANDSTILL = "a punctual thread can repeat its loop forever without waiting, so time stops"
+DEADLINE_STANDSTILL = "deadlines can enable each other forever without waiting, so time stops"
+MIXED_STANDSTILL = (
+    "deadlines or a punctual thread can repeat forever without waiting, so time stops"
+)
+STANDSTILLS = (STANDSTILL, DEADLINE_STANDSTILL, MIXED_STANDSTILL)
 #: What is not decided state by state, but apart from the search for states.
 APART = (Law, Scenario, Temporal)
 #: The properties that are evaluated where the system cannot move.
@@ -548,7 +553,7 @@ def order_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
 
 def is_time_passes(prop: Property) -> bool:
     """Is it the assertion without which the other properties may hold only because time stops?"""
-    return isinstance(prop, Assertion) and prop.doc == STANDSTILL
+    return isinstance(prop, Assertion) and prop.doc in STANDSTILLS
 
 
 def find_refinement(prop: Property) -> Refinement | None:

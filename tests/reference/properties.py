@@ -35,8 +35,12 @@ def decide(graph):
         implicit["no_deadlock"] = check_deadlock(graph, None)
     for name, key in name_assertions(spec).items():
         implicit[name] = VIOLATED if key in graph.failures else HOLDS
-    if any(spec.punctual.values()):
-        implicit["time_passes"] = VIOLATED if timing.can_stand_still(graph) else HOLDS
+    has_deadlines = any(role.list_routines(ast.Deadline) for role in spec.roles)
+    if has_deadlines or any(spec.punctual.values()):
+        stops = timing.can_stand_still(graph) or (
+            has_deadlines and timing.has_deadline_cycle(graph)
+        )
+        implicit["time_passes"] = VIOLATED if stops else HOLDS
     implicit["no_range_error"] = VIOLATED if graph.has_range_error else HOLDS
     verdicts |= {name + "'" * (name in verdicts): verdict for name, verdict in implicit.items()}
     if graph.has_range_error:  # part of the state space may be missing

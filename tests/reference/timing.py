@@ -168,6 +168,17 @@ def can_stand_still(graph):
     )
 
 
+def has_deadline_cycle(graph):
+    """Is there a cycle of deadlines that make their guards false, and of quorums that time waits for?"""
+    edges = nx.DiGraph()
+    for source, steps in enumerate(graph.steps):
+        for step, target in steps:
+            stays_enabled = any(str(failure).startswith("deadline_") for failure in step.failures)
+            if target is not None and step.kind == WORK and step.is_urgent and not stays_enabled:
+                edges.add_edge(source, target)
+    return not nx.is_directed_acyclic_graph(edges)
+
+
 # ---------------------------------------------------------------- ticks
 
 

@@ -77,6 +77,7 @@ def lower_for_logs(program: Program, *, complete: bool, omitted: Container[str] 
     kept = (p for p in program.properties if p.name not in omitted)
     safety = tuple(p for p in kept if isinstance(p, y.Invariant | y.Transition))
     program = replace(program, properties=safety, promises=(), within=x.TRUE, cuts_at_emits=True)
+    program = replace(program, watches_deadlines=False)  # a log cannot show an endless cycle
     system = lower(program)
     if complete and (logged := remove_unlogged_crashes(program, system)).faults != program.faults:
         return Lowered(logged, lower(logged))

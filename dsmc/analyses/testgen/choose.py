@@ -115,7 +115,7 @@ class Walker:
         finishes_work: bool = False,
     ) -> None:
         self._plan, self.bounds, self.tried = plan, Bounds(plan), 0
-        marks = marked(replace(program, alike=MOST_ALIKE))
+        marks = marked(replace(program, alike=MOST_ALIKE, watches_deadlines=False))
         system = mark_choices(compile_program(marks.program, properties))
         self._sampled: AdvancingMachine | None = None
         if is_too_wide(system):

@@ -39,7 +39,16 @@ from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
 from dsmc.ir.names import HOST
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
-from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal, Transition
+from dsmc.ir.system import (
+    AT_REST,
+    STANDSTILL,
+    Construct,
+    NoDeadlock,
+    System,
+    Temporal,
+    Transition,
+    is_time_passes,
+)
 from dsmc.ir.types import BOOL
 from dsmc.ir.width import list_wide_choices
 
@@ -332,6 +341,10 @@ def _may_miss_shared_step(job: Job, system: System) -> bool:
     return bool(copies) and not words.isdisjoint(_list_words(job))
 
 
+def _watches_deadlines(_: Job, system: System) -> bool:
+    return any(is_time_passes(prop) and prop.doc != STANDSTILL for prop in system.properties)
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -511,6 +524,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "shared-step-without-node",
         "a `shared` step could stop with its nodes, or run unnoticed by properties",
         _may_miss_shared_step,
+    ),
+    Correction(
+        "deadline-cycle",
+        "deadlines that enable each other could stop time unnoticed",
+        _watches_deadlines,
     ),
 )
 

@@ -57,14 +57,19 @@ from dsmc.ir import stmt as s
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.scopes import check_names
-from dsmc.ir.system import STANDSTILL, Assertion, NoError, Property, System, order_actions
+from dsmc.ir.system import STANDSTILLS, Assertion, NoError, Property, System, order_actions
 
 Pass = Callable[[Program], Program]
 
 
 def refinements(program: Program) -> Program:
     """Lower the abstract specs with all passes, and turn each `refines` into a property."""
-    return replace_placeholders(program, lower)
+    return replace_placeholders(program, _lower_abstract)
+
+
+def _lower_abstract(program: Program) -> System:
+    """An abstract spec only says which steps are allowed, so it needs no variables that watch for cycles."""
+    return lower(replace(program, watches_deadlines=False))
 
 
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
@@ -131,8 +136,8 @@ def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
         if not isinstance(statement, s.Assert):
             return s.map_parts(statement, lambda e: e, block)
         place = statement.span, statement.message  # the instances of a deadline share their span
-        if statement.message == STANDSTILL:  # all loops share one property
-            place = next((known for known in found if known[1] == STANDSTILL), place)
+        if statement.message in STANDSTILLS:  # all loops share one property
+            place = next((known for known in found if known[1] in STANDSTILLS), place)
             of_time[place] = "time_passes"
         if place not in found:
             name = of_time.get(place, name_assertion(statement.span))

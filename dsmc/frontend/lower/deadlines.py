@@ -8,7 +8,7 @@ to run whenever its guard is true, and a deadline must make its own guard false.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import count
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -41,12 +41,17 @@ def deadlines(program: Program) -> Program:
     def add_check(step: Step) -> Step:
         message = describe_deadline(step.origin)
         # `x.negation` would take the guard's text, which explanations would then call false.
-        due = conj(*map(_is_chosen, step.params[1:]), step.guard) if step.params[1:] else step.guard
+        due = build_enabling_condition(step.params[1:], step.guard)
         check = s.Assert(apply(Op.NOT, due), message=message).at(step.span)
         return replace(step, body=append_to_exits(step.body, (check,)))
 
     steps = (add_check(st) if st.name in program.deadlines else st for st in program.steps)
     return replace(program, steps=tuple(steps))
+
+
+def build_enabling_condition(params: Sequence[Param], guard: x.Expr) -> x.Expr:
+    """Return the condition under which a step is enabled with the present values of its parameters."""
+    return conj(*map(_is_chosen, params), guard) if params else guard
 
 
 def _is_chosen(param: Param) -> x.Expr:

@@ -1,6 +1,7 @@
-"""The assertion `time_passes`: no punctual thread can repeat steps forever while time waits for it.
+"""The assertion `time_passes`: the steps that time waits for cannot repeat forever.
 
-Needs: all actions, with core statements only. A program without a loop that may take no time is unchanged.
+Needs: all actions, with core statements only. A program is unchanged unless a punctual thread has a loop
+that may take no time, or deadlines may enable each other (see `deadline_cycles`).
 
 The search finds such a cycle as a repeated state. Where a round of a loop begins, a run may remember the
 variables that decide how the steps that time waits for go on. Any other step that could interfere forgets
@@ -10,11 +11,13 @@ A message with a delay bound is in no such cycle, because it becomes due only af
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from functools import partial
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
-from dsmc.frontend.lower.deadlines import Urgent, find_urgent
+from dsmc.frontend.lower.deadline_cycles import DeadlineCycles, find_deadline_cycles
+from dsmc.frontend.lower.deadlines import Urgent, describe_deadline, find_urgent
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scratch import needs_option
 from dsmc.ir import expr as x
@@ -24,18 +27,66 @@ from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.build import assign, conj, default, internal, read
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import STANDSTILL, Action, Pace, Purpose, Variable
+from dsmc.ir.system import (
+    DEADLINE_STANDSTILL,
+    MIXED_STANDSTILL,
+    STANDSTILL,
+    Action,
+    Pace,
+    Purpose,
+    Variable,
+)
 
 
 def detect_standstill(program: Program) -> Program:
-    """Assert, where a round of a loop begins, that it does not repeat an earlier one of the same instant."""
-    if not any(map(_begins_round, program.actions)):
-        return program
-    repeating = {u.action.name: u for u in find_urgent(program) if _may_repeat(u.action, program)}
-    deciding = _Dependencies(program).find(repeating.values())
-    changing = set().union(*(s.assigned(u.action.body) for u in repeating.values()))
+    """Assert that no round of a loop or of some deadlines repeats an earlier one of the same instant."""
+    has_loops = any(map(_begins_round, program.actions))
+    cycles = find_deadline_cycles(program) if program.watches_deadlines else None
+    if has_loops:
+        program = _watch_loops(program, MIXED_STANDSTILL if cycles else STANDSTILL)
+    if cycles:
+        message = MIXED_STANDSTILL if has_loops else DEADLINE_STANDSTILL
+        program = _watch_deadlines(program, cycles, message)
+    return program
+
+
+def _watch_loops(program: Program, message: str) -> Program:
+    """Detect the cycles that have a step of a punctual thread."""
+    repeating = [urgent for urgent in find_urgent(program) if _may_repeat(urgent.action, program)]
+    program, memory = _add_memory(program, repeating)
+
+    def watch(action: Action) -> Action:
+        if not _begins_round(action):
+            return action
+        return replace(action, body=(*memory.begin_round(action, message), *action.body))
+
+    return replace(program, actions=tuple(map(watch, program.actions)))
+
+
+def _watch_deadlines(program: Program, cycles: DeadlineCycles, message: str) -> Program:
+    """Detect the other cycles. Their rounds begin where a watched step leaves the next one enabled."""
+    program, memory = _add_memory(program, cycles.steps)
+
+    def watch(action: Action) -> Action:
+        body = memory.forget_if_still_enabled(action.body, describe_deadline(action.origin))
+        if action.name in cycles.watched:
+            check = s.If(cycles.watched[action.name], memory.begin_round(action, message))
+            body = append_to_exits(body, (check,))
+        return replace(action, body=body)
+
+    names = {urgent.action.name for urgent in cycles.steps}
+    actions = (watch(action) if action.name in names else action for action in program.actions)
+    return replace(program, actions=tuple(actions))
+
+
+def _add_memory(program: Program, steps: Sequence[Urgent]) -> tuple[Program, _Memory]:
+    """Add copies of the variables on which some steps depend. Whatever interferes with them clears these."""
+    repeating = {urgent.action.name: urgent for urgent in steps}
+    deciding = _Dependencies(program).find(steps)
+    changing = set().union(*(s.assigned(urgent.action.body) for urgent in steps))
     compared = (deciding & changing) - Purpose.SCRATCH.select(program.variables).keys()
     memory = _Memory([v for v in program.variables if v.name in compared], program)
+
     actions = []
     for action in program.actions:
         body = action.body
@@ -43,13 +94,11 @@ def detect_standstill(program: Program) -> Program:
             body = memory.forget_at_faults(body)
             if urgent.due != x.TRUE:
                 body = (s.If(x.negation(urgent.due), memory.forget), *body)
-            if _begins_round(action):
-                body = (*memory.begin_round(action), *body)
         elif not deciding.isdisjoint(s.assigned(body)):
             body = append_to_exits(body, memory.forget)
         actions.append(replace(action, body=body))
     variables = (*program.variables, *memory.variables)
-    return replace(program, actions=tuple(actions), variables=variables)
+    return replace(program, actions=tuple(actions), variables=variables), memory
 
 
 def _begins_round(action: Action) -> bool:
@@ -123,12 +172,12 @@ class _Memory:
         self.variables = tuple(variable for variable, _ in self._values)
         self.forget: s.Block = tuple(assign(v, default(v.type)) for v in self.variables)
 
-    def begin_round(self, action: Action) -> s.Block:
+    def begin_round(self, action: Action, message: str) -> s.Block:
         """Compare the state with the remembered one. If there is none, a run may remember this one."""
         repeats = conj(*(x.equal(read(copy), value) for copy, value in self._values))
         remember = tuple(assign(copy, value) for copy, value in self._values)
         return (
-            s.Assert(x.negation(repeats), message=STANDSTILL).at(action.span),
+            s.Assert(x.negation(repeats), message=message).at(action.span),
             s.If(x.negation(read(self._is_set)), (s.Choose(((), remember)),)),
         )
 
@@ -138,6 +187,16 @@ class _Memory:
         for statement in block:
             mapped.append(s.map_parts(statement, lambda e: e, self.forget_at_faults))
             mapped += self.forget if s.marks_fault(statement) else ()
+        return tuple(mapped)
+
+    def forget_if_still_enabled(self, block: s.Block, message: str) -> s.Block:
+        """A deadline that leaves its guard true violates its own assertion, which has this message."""
+        in_inner_blocks = partial(self.forget_if_still_enabled, message=message)
+        mapped: list[s.Statement] = []
+        for statement in block:
+            mapped.append(s.map_parts(statement, lambda e: e, in_inner_blocks))
+            if isinstance(statement, s.Assert) and statement.message == message:
+                mapped.append(s.If(x.negation(statement.condition), self.forget))
         return tuple(mapped)
 
 

@@ -49,7 +49,8 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
         if locking := next(filter(None, (group.find_lock(state) for group in groups)), []):
             yield _describe_lock(locking, sample.list_steps_to(state))
             break
-    failed = {system.properties[number].span for number in sample.violated}
+    violated = (system.properties[number] for number in sample.violated)
+    failed = {prop.span for prop in violated if not y.is_time_passes(prop)}
     for action in deadlines:
         if action.span in failed and action not in locking:
             yield Diagnostic(

@@ -27,6 +27,37 @@ process {{ {rng.choice([code, code, f"loop {{ {code} }}"])} }}
 """
 
 
+def write_deadline_cycles(rng):
+    """Deadlines that enable each other. A timer, a counter or a reply may end the cycle."""
+    waits = ("skip", "patience := 1", "patience := backoff", "either { patience := 1 } or { skip }")
+    bound, count = rng.choice(
+        (
+            ("true", "skip"),
+            ("tries < 2", "tries += 1"),
+            ("tries < 2", "tries := min(tries + 1, 2)"),
+            ("tries < 2", "tries := 1 - tries"),
+        )
+    )
+    return f"""spec deadline_cycles
+message Answer
+role Client[{rng.choice("112")}] {{
+timer patience: 0..1 = {rng.choice("01")}
+var backoff: 0..1 = {rng.choice("01")}
+var tries: 0..2 = 0
+var waiting: bool = false
+var answered: bool = false
+start {{ send Answer to self }}
+deadline ask when not waiting and not answered and {bound} {{
+waiting := true; {count}; {rng.choice(waits)}
+}}
+deadline give_up when waiting and patience == 0 {{
+waiting := false; {rng.choice(("skip", "backoff := 1 - backoff", "tries := 0"))}
+}}
+on Answer {{ {rng.choice(("answered := true", "backoff := 0"))} }}
+}}
+"""
+
+
 def write_heartbeats(rng):
     """A sender with a period, and a monitor with a timer."""
     return f"""spec heartbeats

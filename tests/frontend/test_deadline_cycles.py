@@ -1,0 +1,130 @@
+"""`time_passes`: deadlines that enable each other cannot stop time unnoticed."""
+
+import re
+from random import Random
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options, check, check_program, load, program_of
+from dsmc.cli import main
+from tests.support.common import words
+from tests.support.generator.shapes.timing import write_deadline_cycles
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+RETRY = """role A[2] {
+  timer patience: 0..1; var backoff: 0..1 = 1; var tries: 0..2; var waiting: bool
+  deadline ask when not waiting and tries < 2 { waiting := true; %s }
+  deadline give_up when waiting and patience == 0 { waiting := false }
+}"""
+KEYS = """role A { timer left: 0..1 = 1; var due: set<0..1> = {0, 1}
+  deadline expire(k in 0..1) when k in due and left == 0 { due -= k; %s } }"""
+NODES = """var turn: 0..1
+role A[2] { timer rest: 0..1
+  deadline hand_over when turn == self.index and rest == 0 { turn := 1 - turn; %s } }"""
+#: `mark` is on no cycle of steps that enable each other, but the other two depend on what it writes.
+FOLLOWER = """role A { timer left: 0..1 = 1; var phase: 0..2; var dirty: bool; var odd: bool
+  deadline open when phase == 0 { phase := if odd then 1 else 2; dirty := true }
+  deadline close when phase > 0 { phase := 0 }
+  deadline mark when dirty { dirty := false; odd := not odd } }"""
+LOOP = "\nrole B { var n: 0..1; process { sleep 1; while n < 1 { n += 1 } } }"
+
+CYCLES = [
+    RETRY % "skip",
+    RETRY % "patience := backoff; backoff := 0",
+    RETRY % "tries := 1 - tries",
+    RETRY % "if backoff == 1 { return }; tries += 1",
+    RETRY % "skip" + LOOP,
+    KEYS % "due += 1 - k",
+    NODES % "skip",
+    FOLLOWER,
+]
+#: The verdict is None where the code rules out a cycle.
+NO_CYCLES = [
+    (RETRY % "patience := 1", None),
+    (RETRY % "tries += 1", None),
+    (RETRY % "patience := backoff", "holds"),
+    (RETRY % "patience := backoff" + LOOP, "holds"),
+    (KEYS % "skip", None),
+    (NODES % "rest := 1", None),
+]
+
+
+def assert_agrees_with_reference(text):
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
+
+
+def count_unwatched_states(job):
+    program = replace(program_of(job), watches_deadlines=False)
+    return check_program(job, program, Options()).statistics.states
+
+
+@pytest.mark.parametrize("text", CYCLES)
+def test_a_cycle_is_a_violation(checked, text):
+    assert words(checked(text))["time_passes"] == "violated"
+    assert_agrees_with_reference(text)
+
+
+@pytest.mark.parametrize(("text", "verdict"), NO_CYCLES)
+def test_other_deadlines_keep_their_states(spec, text, verdict):
+    (job,) = load(spec(text))
+    report = check(job)
+    assert words(report).get("time_passes") == verdict
+    assert report.statistics.states == count_unwatched_states(job)
+    assert_agrees_with_reference(text)
+
+
+def test_a_cycle_that_needs_a_fault_is_none(checked):
+    text = RETRY % "try { set_timer: patience := 1 } catch {}" + "\nfaults { fail set_timer }"
+    assert words(checked(text)).get("time_passes") != "violated"
+    assert_agrees_with_reference(text)
+
+
+def test_an_expected_count_stays_met_where_watching_adds_states(spec):
+    text = RETRY % "tries := min(tries + 1, 2)"
+    states = count_unwatched_states(*load(spec(text)))
+    report = check(*load(spec(f"{text}\nmodel m {{ expect states {states} }}")))
+    assert words(report)["time_passes"] == "holds"
+    assert report.statistics.states > states
+    assert not report.surprises
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_generated_cycles(seed):
+    assert_agrees_with_reference(write_deadline_cycles(Random(seed)))
+
+
+#: `covered` holds only because time waits for the reply, which has no delay bound.
+LEASE = """const SECOND = 1
+message Renewed
+role Store { on start { send Renewed to Holder } }
+role Holder {
+  timer lease: 0..3 * SECOND = 3 * SECOND
+  var waiting: bool; var renewed: bool
+  deadline ask when lease <= SECOND and not renewed and not waiting { waiting := true }
+  deadline give_up when waiting { waiting := false }
+  on Renewed { renewed := true }
+}
+invariant covered { Holder.lease > 0 or Holder.renewed }"""
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check -p covered",
+        "check --always-reduce",
+        "simulate --runs 100 --engine python",
+        pytest.param("check -D SECOND=1000000", marks=pytest.mark.slow),
+        pytest.param("prove", marks=pytest.mark.slow),
+    ],
+)
+def test_a_reply_that_could_end_the_cycle_does_not_hide_it(spec, command):
+    word, *flags = command.split()
+    result = CliRunner().invoke(main, [word, str(spec(LEASE)), *flags])
+    assert re.search("time_passes +violated", result.output)
+    assert "D814" not in result.output
+    assert result.exit_code == 1
