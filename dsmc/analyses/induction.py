@@ -36,6 +36,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.width import most_choices
+from dsmc.reduce.delays.leaping import add_leaps, has_long_waits
 from dsmc.smt.bounded import Bounded, Found
 from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
@@ -286,7 +287,9 @@ def narrow_machine(machine: PythonMachine) -> PythonMachine:
 
 
 def sample_states(machine: PythonMachine) -> list[State]:
-    """Return the first reachable states, level by level."""
+    """Return the first reachable states, level by level. A long wait takes only a few levels."""
+    if has_long_waits(machine.system):
+        machine = machine.for_system(add_leaps(machine.system))
 
     def list_successors(state: State) -> list[State]:
         return expand(machine, state).successors if is_within(machine, state) else []

@@ -26,6 +26,7 @@ from dsmc.search.invariants.api import Learnt, Task
 from dsmc.search.invariants.breaking import BreakingStep
 from dsmc.search.invariants.judging import weigh_property
 from dsmc.smt.wording import Lemma
+from dsmc.traces.lifting.delays import restore_ticks
 from dsmc.traces.model import Trace
 from dsmc.traces.unproved import trace_breaking_step
 
@@ -139,7 +140,8 @@ def _find_runs(job: Job, machine: PythonMachine, learnt: Learnt) -> dict[int, Re
     searched = search(machine, Goal(numbers), SearchConfig(engine="python"), Limits(states))
     if searched.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         raise_stop(searched.statistics.stopped)
-    runs = {**learnt.runs, **searched.runs}
+    runs = {number: restore_ticks(machine, run) for number, run in learnt.runs.items()}
+    runs.update(searched.runs)
     if rest := numbers.difference(runs):
         effort = scale_effort(machine.system) + _RUN_EFFORT
         runs = audit_system(machine, frozenset(), effort, undecided=rest).runs | runs

@@ -31,7 +31,11 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty
 from dsmc.ir import system as y
 from dsmc.ir.system import Property, System
+from dsmc.reduce.declined import Declined
+from dsmc.reduce.delays.leaping import add_leaps, has_long_waits, remove_obstacles
+from dsmc.reduce.delays.step import list_refusals
 from dsmc.search.api import choose_sampling, walk
+from dsmc.traces.lifting.delays import restore_ticks
 from dsmc.traces.minimal import Minimal, minimal
 from dsmc.traces.minimal.budget import SPENT
 
@@ -69,6 +73,14 @@ class Simulation(Frozen):
         compared = (ExpectAll, ExpectProperty)
         return list_unused(self.job, TIME_AND_MEMORY, compared, unmet=self.surprises)
 
+    @property
+    def slow_waits(self) -> tuple[Declined, ...]:
+        """The reasons why the runs may take a long wait tick by tick, and so never get to its end."""
+        return tuple(
+            Declined("leaps", reason, span.source.name, span.line, remedy)
+            for reason, span, remedy in list_refusals(remove_obstacles(self.system))
+        )
+
 
 def apply_limits(job: Job, plan: Plan, options: Options) -> tuple[Plan, Options]:
     """Fill in the model's limits of time and memory, where the plan and the options have none."""
@@ -94,17 +106,22 @@ def simulate(
     system = compile_job(job, properties, MOST_ALIKE)
     refuse_unknown(job, system, properties)
     machine = PythonMachine(system)
+    walker = PythonMachine(add_leaps(system)) if has_long_waits(system) else machine
     wanted = frozenset(n for n, p in enumerate(system.properties) if not _is_apart(p))
     if parallel and is_parallel(parallel):
         from dsmc.analyses.parallel_runs import walk_on_workers
 
-        simulated = walk_on_workers(machine, wanted, plan, replace(parallel, engine=engine), watch)
+        simulated = walk_on_workers(walker, wanted, plan, replace(parallel, engine=engine), watch)
     else:
-        simulated = walk(machine, wanted, plan, choose_sampling(system, engine), watch)
+        simulated = walk(walker, wanted, plan, choose_sampling(walker.system, engine), watch)
     if not simulated.stopped:
         refuse_no_start(simulated.initial, simulated.decided)
     with overtime():
         replayers = _build_replayers(system, plan, simulated)
+        restored = {
+            number: restore_ticks(machine, run) for number, run in simulated.decided.items()
+        }
+        simulated = replace(simulated, decided=restored)
     smaller: dict[int, Minimal] = {}
     if minimise and simulated.stopped != INTERRUPTED:
         with catch_stop() as caught:
@@ -142,10 +159,11 @@ def _build_replayers(system: System, plan: Plan, simulated: Simulated) -> dict[i
         return {}
     from dsmc.backends.symbolic.randomised import RandomisedMachine
 
-    machine, replayers = RandomisedMachine(system, plan.seed), {}
+    machine, replayers = RandomisedMachine(add_leaps(system), plan.seed), {}
     for number, run_number in simulated.found_in.items():
         machine.begin_run(run_number)
-        replayers[number] = machine.build_replayer(number, simulated.decided[number])
+        replayer = machine.build_replayer(number, simulated.decided[number])
+        replayers[number] = replayer.for_system(system)
     return replayers
 
 

@@ -4,7 +4,8 @@ from random import Random
 
 import pytest
 
-from tests.support.laws.law import AGREES
+from dsmc.checker.review.hazards import sample
+from tests.support.laws.law import AGREES, differ
 from tests.support.laws.respelling.outline import Outline
 from tests.support.laws.respelling.units import SCALE_DURATIONS, WIDEN_TYPE
 from tests.support.laws.subject import Spec, open_subject
@@ -57,3 +58,17 @@ def test_comparison(before, after, verdict, has_same_meaning, agrees):
 def test_a_lease_keeps_its_cost(group):
     with open_subject(Spec("lease", TEXT)) as subject:
         assert [outcome for _, outcome in respell(subject, GROUPS[group], Random(1))] == [AGREES]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_leaps", [True, False])
+def test_longer_durations_must_keep_a_warning(monkeypatch, has_leaps):
+    text = """role Shop { timer rest: 0..300; var paid: bool; var blocked: bool
+      action block_card { blocked := true }
+      deadline retry when rest == 0 and not paid { rest := 300; paid := not blocked } }
+    quiescent settled { Shop.paid }"""
+    if not has_leaps:
+        monkeypatch.setattr(sample, "add_leaps", lambda system: system)
+    with open_subject(Spec("retry", text)) as subject:
+        ((_, outcome),) = respell(subject, GROUPS["durations"], Random(1))
+    assert outcome == (AGREES if has_leaps else differ("other warnings", "() instead of ('D830',)"))

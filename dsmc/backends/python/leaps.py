@@ -15,6 +15,7 @@ from dsmc.ir import types as t
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Value
+from dsmc.reduce.delays.leaping import remove_obstacles
 from dsmc.reduce.delays.step import add_delays, add_long_delays, find_delay
 
 
@@ -81,6 +82,7 @@ def _measure_change(before: Value, after: Value) -> int:
 
 def build_leaps(system: y.System, build: Builder, watched: Sequence[Expr] = ()) -> Leaps | None:
     """Return the leaps of a system with wide durations. Each ends where a `watched` condition may change."""
+    system = remove_obstacles(system)
     delayed = add_long_delays(system)
     if delayed and watched:
         delayed = add_delays(system, watched)

@@ -8,6 +8,7 @@ from contextlib import suppress
 from operator import itemgetter
 
 from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.backends.python.random_leaps import compile_leaps
 from dsmc.base.frozen import Frozen
 from dsmc.checker.audit.effort import Effort
 from dsmc.engine.growing import EnoughError
@@ -17,6 +18,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.engine.simulate import Choice, swarm, uniform
 from dsmc.engine.splitmix import SplitMix
+from dsmc.traces.lifting.delays import restore_ticks
 
 #: The first run has at most this many steps, and each later run one more.
 _FIRST_DEPTH = 60
@@ -43,6 +45,7 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort, se
     lookout = Lookout(machine, claims)
     initial = lookout.start()
     visited: dict[State, list[list[RawStep]]] = {}
+    leaps = compile_leaps(machine.system)
     taken = 0
 
     def list_actions(path: list[State]) -> list[list[RawStep]]:
@@ -57,6 +60,13 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort, se
             effort.spend(0 if is_first else cost)
         return visited[path[-1]]
 
+    def take(chosen: Choice, state: State, random: SplitMix) -> State:
+        """A run may leap where it has chosen a tick. The recorded steps are those of the system."""
+        targets: list[State] = []
+        if chosen.action in leaps:
+            leaps[chosen.action](state, targets, [])
+        return random.choice(targets) if targets else chosen.target
+
     with suppress(EnoughError):
         for number in itertools.count() if initial else ():
             random = SplitMix(seed, number)
@@ -68,8 +78,9 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort, se
                 if not actions:
                     break
                 choices = [Choice(n, n, target) for n, _, _, target in map(random.choice, actions)]
-                path.append(choose(choices, step).target)
+                path.append(take(choose(choices, step), path[-1], random))
                 taken += 1
     random = SplitMix(seed)
     enabled = {state: [random.choice(g) for g in actions] for state, actions in visited.items()}
-    return Sample(lookout.decided, initial, enabled, taken)
+    decided = {number: restore_ticks(machine, run) for number, run in lookout.decided.items()}
+    return Sample(decided, initial, enabled, taken)

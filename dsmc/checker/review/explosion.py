@@ -30,6 +30,7 @@ from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
 from dsmc.ir.width import NARROW, has_wide_integer, list_wide_choices
+from dsmc.reduce.delays.leaping import add_leaps
 from dsmc.reduce.delays.step import measure_longest_wait
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 
@@ -69,7 +70,7 @@ def _is_symbolic(report: Report) -> bool:
 class _Sampler:
     def __init__(self, system: y.System, *, omits_wide: bool) -> None:
         self._omits_wide = omits_wide
-        self._machine = build_machine(system)
+        self._machine = build_machine(add_leaps(system))
 
     def walk(self) -> set[State]:
         count = len(self._machine.system.actions)

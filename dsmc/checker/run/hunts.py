@@ -6,17 +6,19 @@ from collections.abc import Callable
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.plan.requests import Reason
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Progress, Watcher, list_milestones
-from dsmc.engine.simulate import Plan
+from dsmc.engine.simulate import Plan, Simulated
 from dsmc.engine.stop import Abandoned, Cause, Stop, catch_stop, cause_of, time_limit
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import Action, Kind, Purpose, System
+from dsmc.reduce.delays.leaping import add_leaps, has_long_waits
 from dsmc.reduce.interface import Reduced, list_switches
 from dsmc.search.api import walk
 from dsmc.search.goal import Goal
@@ -61,7 +63,10 @@ def choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
 
     The runs of a saturated system do not lift, and stubborn sets pay only in a complete search. A state
     that a search may leave to another interleaving would end a random run, so those expand every state.
+    Random runs leap over long waits, and a leap of a reduced system does not lift.
     """
+    if reason is Reason.RANDOM and has_long_waits(part.system):
+        return None
     if "saturation" in list_switches(part.applied):
         part = part.without_saturation()
     part = part.without_partial_order()
@@ -86,12 +91,23 @@ def run_randomly(
     faults = kinds.index(Kind.FAULT) if Kind.FAULT in kinds else None
     depth = _RUN_LENGTH * (seed + 1 if seed % 3 == 2 else 1)
     plan = Plan(_MOST_RUNS, depth, seed, "swarm", limits.seconds, postpone_from=faults)
-    runs = walk(machine, goal.properties, plan, "c", stop_at_goal)
+    runs = _walk_with_leaps(machine, goal, plan, stop_at_goal)
     is_late = cause_of(runs.stopped) is Cause.TIME_LIMIT
     stopped = time_limit(limits.all_seconds) if is_late else runs.stopped or Stop(Cause.ABANDONED)
     counts = (runs.states, runs.steps, runs.initial, runs.longest, 0, runs.seconds)
     statistics = Statistics(*counts, False, stopped, runs.engine)
     return SearchResult(Unfinished(stopped), frozenset(runs.decided), runs.decided, statistics)
+
+
+def _walk_with_leaps(machine: PythonMachine, goal: Goal, plan: Plan, watch: Watcher) -> Simulated:
+    if not has_long_waits(machine.system):
+        return walk(machine, goal.properties, plan, "c", watch)
+    from dsmc.traces.lifting.delays import restore_ticks
+
+    runs = walk(machine.for_system(add_leaps(machine.system)), goal.properties, plan, "c", watch)
+    with overtime():  # the runs would be lost
+        decided = {number: restore_ticks(machine, run) for number, run in runs.decided.items()}
+    return replace(runs, decided=decided)
 
 
 def minimise_runs(machine: PythonMachine, found: Outcome, notice: Callable[[str], None]) -> Outcome:

@@ -96,12 +96,15 @@ def add_long_delays(system: y.System) -> y.System | None:
     return add_delays(system) if measure_longest_wait(system) > NARROW else None
 
 
-def add_delays(system: y.System, watched: Iterable[x.Expr] = ()) -> y.System | None:
+def add_delays(
+    system: y.System, watched: Iterable[x.Expr] = (), preferred: Iterable[x.Expr] = ()
+) -> y.System | None:
     """Return the system with a delay step in place of its tick, if it can have one (see `list_refusals`).
 
-    No step skips a state in which a `watched` condition changes.
+    No step skips a state in which a `watched` condition changes. The `preferred` conditions are
+    watched too, except those that would rule out the delay step.
     """
-    found = _derive_delay(system, watched) if measure_longest_wait(system) else None
+    found = _derive_delay(system, watched, preferred) if measure_longest_wait(system) else None
     return found.system if isinstance(found, _Delayed) else None
 
 
@@ -109,15 +112,17 @@ def list_refusals(system: y.System) -> tuple[Refusal, ...]:
     """Return what makes a search take long waits tick by tick."""
     if all(_measure_wait(tick) <= NARROW for tick in _list_ticks(system)):
         return ()
-    found = _derive_delay(system, ())
+    found = _derive_delay(system, (), ())
     return found.refusals if isinstance(found, _Delayed) else (found,)
 
 
-def _derive_delay(system: y.System, watched: Iterable[x.Expr]) -> _Delayed | Refusal:
+def _derive_delay(
+    system: y.System, watched: Iterable[x.Expr], preferred: Iterable[x.Expr]
+) -> _Delayed | Refusal:
     if drift := _find_drift(system):
         return Refusal("with drift there is no common tick", drift.origin.span, Remedy.FIXED_SKEW)
     try:
-        return _Delay(system, *_list_ticks(system)).build(watched)
+        return _Delay(system, *_list_ticks(system)).build(watched, preferred)
     except _RefusedError as error:
         return error.refusal
 
@@ -145,7 +150,7 @@ class _Delay:
                 assert flag is None or isinstance(flag, x.Global)
                 yield variable.name, Counter(_is_clock(one), flag)
 
-    def build(self, watched: Iterable[x.Expr]) -> _Delayed:
+    def build(self, watched: Iterable[x.Expr], preferred: Iterable[x.Expr]) -> _Delayed:
         """Replace the tick. The new step has its name, its origin and its fairness constraint."""
         tick, ticks = self._tick, self._ticks
         guard = conj(
@@ -155,6 +160,7 @@ class _Delay:
             self._steady.keep(self._system.within),
             *map(self._limit_property, self._system.properties),
             *map(self._watch_in_long_steps, watched),
+            *map(self._watch_if_possible, preferred),
         )
         self._check_order()
         ends = (x.number(1), x.number(self._longest))
@@ -213,6 +219,12 @@ class _Delay:
         if added := self._steady.unsteady[known:]:
             raise _RefusedError(_UNSTEADY, added[0], Remedy.OWN_TIMER)
         return limit
+
+    def _watch_if_possible(self, condition: x.Expr) -> x.Expr:
+        try:
+            return self._watch_in_long_steps(condition)
+        except _RefusedError:
+            return x.TRUE
 
     # ------------------------------------------------------------ how long a step may be
 

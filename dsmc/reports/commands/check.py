@@ -195,6 +195,7 @@ def build_simulation_document(simulation: Simulation) -> Document:
         f" {found.states:,} distinct states{stopped}",
         f"in {found.seconds:.2f} s{_engine(found.engine, rate, 'steps')}",
         *filter(None, [found.engine.note]),
+        *(f"long waits pass tick by tick: {cause.describe()}" for cause in simulation.slow_waits),
         *(_describe_tests(simulation.tests) if simulation.tests else ()),
         *describe_unused(simulation.unused),
     ]

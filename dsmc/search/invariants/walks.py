@@ -12,6 +12,7 @@ from math import log
 from random import Random
 
 from dsmc.backends.python.machine import ByAction, PythonMachine
+from dsmc.backends.python.random_leaps import compile_leaps
 from dsmc.base.frozen import replace
 from dsmc.engine.growing import Growing
 from dsmc.engine.judge import is_within
@@ -64,6 +65,8 @@ class Stepper:
         self.machine, self.random = machine, Random(seed)  # noqa: S311
         self.initial, self.violated = machine.initial(Growing(_limit_initial_states))
         self._actions = machine.apart()
+        #: Walks leap over long waits, but `list_successors` takes the steps that a proof is about.
+        self._walked = dict(enumerate(self._actions)) | compile_leaps(machine.system)
         self._is_work = [action.origin.kind.is_work for action in machine.system.actions]
         self._taken = [0] * len(self._actions)
         self._orders: list[list[tuple[int, ByAction]]] = []
@@ -105,7 +108,7 @@ class Stepper:
 
         Actions that were seldom taken tend to come first. Faults and requests are often made rare.
         """
-        random, actions = self.random.random, list(enumerate(self._actions))
+        random, actions = self.random.random, list(self._walked.items())
         rarity = self.random.choice(_RARITIES)
         delays = [
             (taken + 50) * (1 if is_work else rarity) / 4 ** int(random() * 5)

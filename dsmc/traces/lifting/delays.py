@@ -19,7 +19,8 @@ def restore_ticks(machine: PythonMachine, run: Run) -> Run:
 
     Raises `ReplayError` if the ticks do not do what the delay step did.
     """
-    assert machine.leaps is not None
+    if machine.leaps is None:
+        return run
     pairs = list(pairwise(run.path))
     counts = [machine.leaps.count(*pair) for pair in pairs]
     if max(counts, default=0) <= 1:

@@ -25,6 +25,7 @@ from dsmc.ir.selections import PartialValue
 from dsmc.ir.stmt import assigned
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
+from dsmc.reduce.delays.step import add_long_delays, measure_longest_wait
 from dsmc.traces.runs.ticks import MOST_TICKS, Ticks
 from dsmc.traces.scenarios.matching import (
     Remainder,
@@ -109,7 +110,8 @@ def enact(
 ) -> Enacted:
     """Follow a script from the initial states. `within` says whether so many states may be seen."""
     has_gap = any(isinstance(line, y.AnySteps) for line in scenario.steps)
-    if has_gap and machine.leaps and machine.leaps.longest > MOST_TICKS:
+    is_long = has_gap and measure_longest_wait(machine.system) > MOST_TICKS
+    if is_long and add_long_delays(machine.system):
         return _enact_with_leaps(machine, scenario, within)
     if machine.is_sampled:
         return _enact_widely(machine.system, scenario, within)

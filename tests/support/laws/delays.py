@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from unittest import mock
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
@@ -12,7 +13,7 @@ from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import APART
-from dsmc.reduce.delays import step
+from dsmc.reduce.delays import leaping, step
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from tests.support.laws.law import AGREES, Law, differ, skip
@@ -48,22 +49,39 @@ def _evaluate(facts, state):
         return None
 
 
+def _list_states(machine):
+    def expand(state):
+        return sample_successors(machine, state) if is_within(machine, state) else []
+
+    states = list_nearest(machine.initial()[0], expand, MOST_STATES)
+    return [state for state in states if is_within(machine, state)]
+
+
 def compare_steps(system, delayed):
     """Compare the two steps in the states nearest to the initial ones. Return a difference, or None."""
     ticking, delaying = PythonMachine(system), PythonMachine(delayed)
     tick, delay = step.find_tick(system), step.find_delay(delayed)
     facts = partial(_evaluate, ticking.facts(list_predicates(system)))
-
-    def expand(state):
-        return sample_successors(ticking, state) if is_within(ticking, state) else []
-
-    states = list_nearest(ticking.initial()[0], expand, MOST_STATES)
-    for state in filter(partial(is_within, ticking), states):
+    for state in _list_states(ticking):
         delays = [one.target for one in delaying.steps_from(state, [delay])]
         if delays != _list_ticks(ticking, tick, state, max(len(delays), 1)):
             return differ("a delay step is no series of ticks", str(ticking.decode(state)))
         if any(facts(skipped) != facts(state) for skipped in delays[:-1]):
             return differ("a delay step skips a change of a formula", str(ticking.decode(state)))
+    return None
+
+
+def compare_leaps(system):
+    """Each leap of a random run is a series of ticks, and one is the tick. Return a difference, or None."""
+    with mock.patch.object(leaping, "NARROW", 0):
+        ticking, leaper = PythonMachine(system), PythonMachine(leaping.add_leaps(system))
+    tick = step.find_tick(system)
+    leap = leaper.system.actions[system.actions.index(tick)]
+    for state in _list_states(ticking):
+        ticks = _list_ticks(ticking, tick, state, step.measure_longest_wait(system))
+        targets = {taken.target for taken in leaper.steps_from(state, [leap])}
+        if not set(ticks[:1]) <= targets <= set(ticks):
+            return differ("a leap is no series of ticks", str(ticking.decode(state)))
     return None
 
 
@@ -73,7 +91,7 @@ def compare_with_ticks(system):
         return
     if (delayed := step.add_delays(system)) is None:
         yield skip("it keeps its ticks")
-    elif difference := compare_steps(system, delayed):
+    elif difference := compare_steps(system, delayed) or compare_leaps(system):
         yield difference
     else:
         ticked, other = (search_all(PythonMachine(one)) for one in (system, delayed))

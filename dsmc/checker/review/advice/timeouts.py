@@ -17,6 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import NETWORK
 from dsmc.ir.protocol import MessageDecl
 from dsmc.ir.system import System
+from dsmc.reduce.delays.leaping import add_leaps
 
 _LIBRARY = "prelude/std/rpc.dsm"
 #: If fewer requests can outlive their calls at once, they are probably not the cause.
@@ -32,7 +33,7 @@ def advise_on_timeouts(job: Job, system: System) -> Iterator[str]:
     requests = [one for one in declared if one.kind.name == f"{one.instance}.Call"]
     if not requests:
         return
-    machine = build_machine(system)
+    machine = build_machine(add_leaps(system))
     for request in requests:
         # With a server that is slow, and no fault, only a timeout ends a call.
         origins = enumerate(action.origin for action in system.actions)

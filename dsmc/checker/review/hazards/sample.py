@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 from dsmc.backends.python import wide
 from dsmc.backends.python.machine import PythonMachine
@@ -19,6 +19,7 @@ from dsmc.engine.splitmix import SplitMix
 from dsmc.ir import system as y
 from dsmc.ir.elimination.quantifiers import restrict_system
 from dsmc.ir.width import count_widest_fold, most_choices
+from dsmc.reduce.delays.leaping import add_leaps
 
 #: A sample generates at most this many successors.
 SAMPLE_STEPS = 40_000
@@ -46,13 +47,24 @@ def is_undefined(facts: int, number: int) -> bool:
     return bool(facts & may_be(number, True) and facts & may_be(number, False))
 
 
+class RepeatedStep(NamedTuple):
+    """Consecutive steps of a run that have the same title."""
+
+    title: str
+    times: int
+
+
 class Sample:
     """Breadth-first search, which exhausts a small system, alternates with random walks, which get deep
-    into a large one. States are explored only as far as some iteration asks for them.
+    into a large one. States are explored only as far as some iteration asks for them. Both pass a long
+    wait by leaps.
     """
 
     def __init__(self, system: y.System) -> None:
-        self.machine = build_machine(system)
+        #: The machine with single ticks, for searches. It has the same states and properties as `machine`.
+        self.ticking = build_machine(system)
+        leaping = add_leaps(self.ticking.system)
+        self.machine = self.ticking if leaping is self.ticking.system else build_machine(leaping)
         #: The properties of `machine` that some explored step violates.
         self.violated: set[int] = set()
         #: The explored states in which the system has work that changes the state.
@@ -86,15 +98,22 @@ class Sample:
         successors, faultless = self._successors[state]
         return successors[:faultless]
 
-    def list_steps_to(self, state: State) -> list[str]:
-        """Return the titles of the steps of a run to a sampled state."""
+    def list_steps_to(self, state: State) -> list[RepeatedStep]:
+        """Return the steps of a run to a sampled state."""
         run = [state]
         while (parent := self._parents[run[-1]]) is not None:
             run.append(parent)
-        return [
-            self.machine.list_steps_between(here, there)[0].action.origin.title
-            for here, there in pairwise(reversed(run))
-        ]
+
+        steps: list[RepeatedStep] = []
+        for here, there in pairwise(reversed(run)):
+            origin = self.machine.list_steps_between(here, there)[0].action.origin
+            times = 1
+            if origin.construct is y.Construct.TICK and self.ticking.leaps:
+                times = self.ticking.leaps.count(here, there)
+            if steps and steps[-1].title == origin.title:
+                times += steps.pop().times
+            steps.append(RepeatedStep(origin.title, times))
+        return steps
 
     def _explore(self) -> Iterator[bool]:
         if self._least_charge > SAMPLE_STEPS:

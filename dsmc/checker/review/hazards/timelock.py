@@ -8,14 +8,13 @@ slice of the deadlines' guards, which stays small however much else the system d
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from itertools import groupby
 
 from dsmc.backends.python.machine import Facts, PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
-from dsmc.checker.review.hazards.sample import Sample, build_machine, is_true
+from dsmc.checker.review.hazards.sample import RepeatedStep, Sample, build_machine, is_true
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
 from dsmc.engine.sampling import sample_successors
@@ -142,15 +141,14 @@ class _Group:
         return machine, compile_facts(machine, self._guards)
 
 
-def _describe_way(steps: list[str]) -> str:
-    runs = [(title, len(list(same))) for title, same in groupby(steps)]
-    shown = [f"`{title}`" + f" ({times} times)" * (times > 1) for title, times in runs]
+def _describe_way(steps: list[RepeatedStep]) -> str:
+    shown = [f"`{title}`" + f" ({times} times)" * (times > 1) for title, times in steps]
     if len(shown) > _STEPS_SHOWN:
         shown[:-_STEPS_SHOWN] = ["…"]
     return f"after {', '.join(shown)}" if shown else "in an initial state"
 
 
-def _describe_lock(deadlines: list[y.Action], steps: list[str]) -> Diagnostic:
+def _describe_lock(deadlines: list[y.Action], steps: list[RepeatedStep]) -> Diagnostic:
     first, *others = deadlines
     when = _describe_way(steps)
     subject = "some deadline is" if others else f"the deadline `{first.origin.title}` is"

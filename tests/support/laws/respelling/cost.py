@@ -1,4 +1,5 @@
 """The law that a respelt model needs at most five times the counted work, or one unit of it.
+With its durations multiplied by 1,000, it must also keep its warnings.
 
 It uses the shipped models at their own sizes and with default options, and exits with 1 if one fails.
 """
@@ -47,6 +48,8 @@ class Cost(NamedTuple):
     verdicts: dict[str, str]
     is_finished: bool
     is_as_expected: bool
+    #: The codes of the warnings, in the order of the text.
+    warnings: tuple[str, ...] = ()
 
 
 def measure_cost(subject: Subject, text: str, seconds: float) -> Cost:
@@ -67,13 +70,18 @@ def measure_cost(subject: Subject, text: str, seconds: float) -> Cost:
         return Cost(0, {}, is_finished=False, is_as_expected=False)
     verdicts = join_assertions({one.name: one.verdict.value for one in report.results})
     work = sum(entry.work for entry in report.attempts)
-    return Cost(work, verdicts, not report.interrupted, not report.surprises)
+    warnings = tuple(warning.code for warning in report.warnings)
+    return Cost(work, verdicts, not report.interrupted, not report.surprises, warnings)
 
 
 def compare_costs(before: Cost, after: Cost, *, has_same_meaning: bool) -> Outcome:
     """Compare the check of a respelt text with that of the original."""
     if not before.is_finished:
         return skip("too large")
+    # A finer unit allows more runs. If those change a verdict, they may change the warnings too.
+    is_comparable = after.is_finished and not has_same_meaning and after.verdicts == before.verdicts
+    if is_comparable and after.warnings != before.warnings:
+        return differ("other warnings", f"{after.warnings} instead of {before.warnings}")
     if after.work > max(_FACTOR * before.work, _FREE_WORK):
         more = "" if after.is_finished else "over "
         return differ("more work", f"{more}{after.work:.2f} instead of {before.work:.2f}")
@@ -100,7 +108,8 @@ def respell(
 ) -> Iterator[tuple[list[Step], Outcome]]:
     """Apply rewrites in a row. If a wider type is rejected, try the others alone.
 
-    The original is checked only if the new text needs more than the free work, or misses an expectation.
+    Unless durations are scaled, the original is checked only if the new text needs more than the free
+    work, or misses an expectation.
     """
     if not (steps := list(_draw_steps(subject, rewrites, rng))):
         return
@@ -111,7 +120,8 @@ def respell(
         if steps[0].rewrite is WIDEN_TYPE:
             yield from respell(subject, rewrites[1:], rng, seconds)
         return
-    if after.is_finished and after.is_as_expected and after.work <= _FREE_WORK:
+    is_cheap = after.is_finished and after.is_as_expected and after.work <= _FREE_WORK
+    if is_cheap and SCALE_DURATIONS not in rewrites:
         yield steps, AGREES
     else:
         before = measure_cost(subject, steps[0].before, seconds)
