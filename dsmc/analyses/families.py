@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_variant
 from dsmc.checker.results import Result, Vacuous
-from dsmc.checker.verdicts import find_result
+from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, time_limit
@@ -18,8 +18,6 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
-from dsmc.ir import expr as x
-from dsmc.ir import system as y
 from dsmc.ir.history import RECOVER, History
 from dsmc.ir.system import is_time_passes
 
@@ -97,11 +95,6 @@ def list_families(history: History) -> list[Family]:
             members.append((title, frozenset(declarations.list_implied(subject, title)) & {*group}))
         families.append(Family(name, tuple(sorted(members, key=lambda member: -len(member[1])))))
     return families
-
-
-def find_named_result(report: Report, name: str) -> Result:
-    """Return the result of a property, which the check may have been stopped too early to compile."""
-    return find_result(report, y.Invariant(name, x.TRUE))
 
 
 class FamilyChecker:

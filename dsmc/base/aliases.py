@@ -11,6 +11,7 @@ from types import ModuleType
 
 #: Old path -> current path, below `dsmc`. The row of a package covers its submodules.
 MOVED = {
+    "analyses.cap.partitions": "checker.cap.partitions",
     "analyses.cap.requirements": "frontend.cap_requirements",
     "backends.c.access": "backends.c.codegen.access",
     "backends.c.answers": "search.native.observers",

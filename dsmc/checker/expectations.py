@@ -19,6 +19,7 @@ from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.models import (
     ExpectAll,
     Expectation,
+    ExpectClass,
     ExpectCount,
     ExpectProperty,
     ExpectTolerance,
@@ -174,6 +175,11 @@ def _of_properties(job: Job) -> list[ExpectProperty]:
 def list_pins(job: Job) -> list[ExpectTolerance]:
     """Return the expectations about fault tolerance, which need checks of their own."""
     return [e for e in job.expectations if isinstance(e, ExpectTolerance)]
+
+
+def find_expected_class(job: Job) -> ExpectClass | None:
+    """Return the model's `expect cap`, which needs checks of its own."""
+    return next((e for e in job.expectations if isinstance(e, ExpectClass)), None)
 
 
 def _list_named(job: Job) -> list[ExpectProperty | ExpectTolerance]:

@@ -112,6 +112,8 @@ class Surprise(Frozen):
     found: str
     property: str = ""
     unknown: bool = False
+    #: The violations that contradict an `expect cap`. They come from checks with other faults.
+    counterexamples: tuple[Result, ...] = ()
 
 
 class LogEntry(Frozen):

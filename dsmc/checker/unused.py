@@ -9,6 +9,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import (
     ExpectAll,
     Expectation,
+    ExpectClass,
     ExpectCount,
     ExpectCovered,
     ExpectProperty,
@@ -72,6 +73,8 @@ def _describe_kind(expectation: Expectation) -> str:
             return "expect all hold"
         case ExpectCount(what):
             return f"expect {what}"
+        case ExpectClass():
+            return "expect cap"
         case ExpectCovered():
             return "expect covered"
         case ExpectTolerance(_, budgets):

@@ -40,6 +40,7 @@ from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import system as y
+from dsmc.ir.expr import TRUE
 from dsmc.ir.system import Property
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.validate import Artefact, validate
@@ -139,6 +140,11 @@ def find_result(report: Report, prop: Property) -> Result:
     if is_removed and isinstance(prop, y.Assertion):
         return _judge_alone(prop, record_removed_assertion())
     return _judge_alone(prop, Open(report.statistics.stopped or "it was not checked"))
+
+
+def find_named_result(report: Report, name: str) -> Result:
+    """Return the result of a property, which the check may have been stopped too early to compile."""
+    return find_result(report, y.Invariant(name, TRUE))
 
 
 def _rename(result: Result, name: str) -> Result:

@@ -168,6 +168,17 @@ def update_smaller_traces(pictures: Pictures, report: Report) -> list[str]:
     return lines
 
 
+def write_class_traces(pictures: Pictures, report: Report) -> list[str]:
+    """Write the runs that contradict a model's `expect cap` to their own folder.
+
+    They have other faults than the model's own traces, whose names they may share.
+    """
+    results = [result for unmet in report.surprises for result in unmet.counterexamples]
+    job = replace(report.job, name=f"{report.job.name}-cap")
+    written = pictures.of(_Traces(job, report.system, results))
+    return [f"traces with partitions: {written}"] if written else []
+
+
 def write_smaller_traces(
     pictures: Pictures, job: Job, system: System, results: Sequence[Result]
 ) -> list[str]:

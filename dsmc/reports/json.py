@@ -16,7 +16,7 @@ from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Explosion, Growth, SmallerInstance
-from dsmc.checker.results import LogEntry, Result
+from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Engine, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.names import shown
@@ -216,12 +216,17 @@ def _results(report: Report | Simulation | Proof) -> dict[str, Any]:
         "model": report.job.name,
         "file": str(report.job.path),
         "as_expected": not report.surprises,
-        "surprises": [
-            {"expected": one.expected, "found": one.found, "unknown": one.unknown}
-            for one in report.surprises
-        ],
+        "surprises": list(map(describe_surprise, report.surprises)),
         "properties": list(map(result_as_data, report.results)),
     }
+
+
+def describe_surprise(unmet: Surprise) -> dict[str, Any]:
+    """Return the entry of an unmet expectation."""
+    data = {"expected": unmet.expected, "found": unmet.found, "unknown": unmet.unknown}
+    if unmet.counterexamples:
+        data["counterexamples"] = list(map(result_as_data, unmet.counterexamples))
+    return data
 
 
 def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:

@@ -31,6 +31,7 @@ def test_the_catalogue_has_twelve_asynchronous_designs_of_which_five_are_ap():
     assert [known for _, known, _ in DESIGNS].count("AP") == 5
     for name, known, _ in DESIGNS:
         assert re.search(rf"Known class:[\s#]+{known}\.", read_spec(name))
+        assert f"expect cap {known}\n" in (ROOT / f"models/{name}.dsm").read_text()
         assert not re.search(r"\bsynchronous\b", read_spec(name))
 
 
@@ -67,6 +68,7 @@ CASES = {
     "a stale read": (PROMPT, None, "AP", "each client keeps"),
     "a declared partition": (PROMPT, "partition at most 1 heals", "AP", "each client keeps"),
     "one direction": (PROMPT, "flap asymmetric at most 1 when Site.1.n == 0", "AP", "each client"),
+    "the fault of cap": (PROMPT, "partition servers at most 1", "AP", "each client keeps"),
     "no budget": (PROMPT, "partition at most 0", "AP", "each client keeps"),
     "named sides": (PROMPT, "partition {Site.1} | {Site.2, User} at most 1", "CP", "declared"),
     "a crash too": (LAZY, "crash Site at most 1", "AP", "each client keeps"),
@@ -79,6 +81,7 @@ CASES = {
     ),
     "a taken name": (LAZY + "invariant available { true }", None, "AP", "each client keeps"),
     "one site in use": (ONE_SITE, None, "CP", "any split of all nodes"),
+    "one site in use, and the fault of cap": (ONE_SITE, "flap servers", "CP", "of all nodes"),
     "no read": (re.sub(r"begin h.read.*", "", LAZY), None, None, "each client keeps"),
 }
 
@@ -86,7 +89,7 @@ CASES = {
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_the_class_and_the_cut_and_that_check_agrees(spec, monkeypatch, case):
-    monkeypatch.setattr("dsmc.analyses.cap.Family.decide", lambda *_: ())  # for speed
+    monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
     text, faults, known, cut = CASES[case]
     data = classify(spec(text), faults)
     assert (data["class"], cut in data["cut"]) == (known, True)
@@ -150,7 +153,7 @@ def test_a_limit_gives_no_class(spec):
 
 @pytest.mark.slow
 def test_endless_reads_leave_only_the_remaining_guarantees_unknown(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.analyses.cap._REMAINDER_SECONDS", 0.5)
+    monkeypatch.setattr("dsmc.analyses.cap.remainder._REMAINDER_SECONDS", 0.5)
     text = """history h: register<0..1> = 0
     role Site[2] {
       var n: 0..1 = 0
@@ -191,7 +194,7 @@ STATED = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STATED)
 def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
-    monkeypatch.setattr("dsmc.analyses.cap.Family.decide", lambda *_: ())  # for speed
+    monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
     old, new, known = STATED[name]
     data = classify(
         spec((ROOT / f"tests/data/laws/availability/{name}.dsm").read_text().replace(old, new))

@@ -127,6 +127,14 @@ def test_an_expected_tolerance_is_neither_met_nor_missed(exhaust, job, claim):
     assert [surprise.unknown for surprise in report.surprises] == [True]
 
 
+@exhausts(Purpose.EXPECTED_CLASS)
+@pytest.mark.parametrize("name", ["CP", "AP", "both", "neither"])
+def test_an_expected_class_is_neither_met_nor_missed(exhaust, job, name):
+    exhaust()
+    report = check(job(f"{STORE}\nmodel m {{ expect cap {name} }}"))
+    assert [surprise.unknown for surprise in report.surprises] == [True]
+
+
 @exhausts(Purpose.SMALLER)
 def test_no_smaller_instance_is_decided(exhaust, job):
     large = job("""spec large

@@ -79,6 +79,16 @@ REFUTED = {
     "sequential_store": ["linearizable"],
     "task_reassignment": ["given_to_the_dead"],
 }
+_AVAILABLE_WITHOUT_FAULTS = {
+    "cap_counter",
+    "cap_register",
+    "fallback_profile",
+    "linearizable_register",
+    "normal_operation",
+    "partial_quorums",
+    "synchronous_backup",
+    "tunable_register",
+}
 #: Specs whose plain check takes more than a second.
 LARGE = re.compile(
     "etcd|isolation|concurrent|redlock|pbft|register|polling|async|broadcast_|_store|manager"
@@ -98,7 +108,9 @@ def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> No
     failed = [one.expected.split()[0] for one in report.unmet_expectations]
     assert failed == REFUTED.get(path.stem, [])
     no_bridge = ["D812"] if failed == _RULED_OUT else []  # the default faults cannot form one
-    assert [warning.code for warning in report.warnings] == no_bridge
+    # These specs leave partitions to their models, since most are then unavailable by design.
+    no_partition = ["D861"] if path.stem in _AVAILABLE_WITHOUT_FAULTS else []
+    assert [warning.code for warning in report.warnings] == no_bridge + no_partition
 
 
 @pytest.mark.slow

@@ -28,6 +28,16 @@ _STORE = (
     "role Store {\n  stable rows: map<1..2, 0..1>\n  on restart { tx.recover(rows) }\n"
     "  on start { tx.begin; "
 )
+_ANY_REPLICA = """history h: register<bool>
+message Get
+message Got
+role Replica[2] { on Get { reply Got } }
+role Client {
+  var done: bool = false
+  on start { begin h.read; broadcast Get to Replica }
+  on Got when not done { done := true; end h.read -> false }
+}
+guarantee available(h)"""
 _FOLLOWER = (
     "history tx: transactions<0..0, bool>\nguarantee available(tx)\nfaults { partition }\nmessage M\n"
     "role A { on start { send M to B } }\n"
@@ -1379,6 +1389,22 @@ CODES: dict[str, Page] = {
         "role R { use c: C }\nfaults { crash R }",
         "component C { shared var x: bool\n shared timeout t { x := true } }\n"
         "role R { use c: C }\nfaults { crash R }",
+    ),
+    "D861": Page(
+        "availability was checked without a partition",
+        "A check tries only the faults that the model declares. Without a partition, even a design"
+        " that waits for every replica satisfies `available`. Declare `partition servers at most 1`,"
+        " or state the class with a line such as `expect cap CP`.",
+        _ANY_REPLICA,
+        _ANY_REPLICA + "\nfaults { partition servers at most 1 }",
+    ),
+    "D862": Page(
+        "a partition cuts a client off from every server",
+        "A plain `partition` may leave a client without any server. No design can answer that client,"
+        " so this violation of `available` does not show that the design is CP. The fault"
+        " `partition servers` separates only the servers, as `dsmc cap` does.",
+        _ANY_REPLICA + "\nfaults { partition at most 1 }",
+        _ANY_REPLICA + "\nfaults { partition servers at most 1 }",
     ),
     "D865": Page(
         "a torn transaction would look whole",

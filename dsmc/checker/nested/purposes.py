@@ -25,6 +25,7 @@ class Purpose(enum.Enum):
     ANALYSIS = "a command such as `cap` or `mutate` checks a variant of the job"
     TOLERANCE = "`tolerate` checks one fault budget"
     EXPECTED_TOLERANCE = "a `tolerates` expectation checks one fault budget"
+    EXPECTED_CLASS = "`expect cap` checks some properties with or without a partition"
     SMALLER = "a smaller instance explains an unknown result"
     FAULTS = "the fault analysis asks whether a violation needs a fault"
     VACUITY = "do the events that a guarantee needs occur?"
@@ -161,6 +162,7 @@ POLICIES: Mapping[Purpose, Policy] = {
     Purpose.ANALYSIS: Policy("", Log.OWN),
     Purpose.TOLERANCE: Policy("", Log.OWN),
     Purpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
+    Purpose.EXPECTED_CLASS: Policy("", Log.OWN),
     Purpose.SMALLER: Policy("", Log.OWN, announces=True),
     Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True, work=3.0),
     Purpose.VACUITY: Policy("vacuity", Log.COPIED),
@@ -179,8 +181,8 @@ _WARNINGS = (Purpose.PITFALLS, Purpose.IMPOSSIBLE_FAULTS, Purpose.WAITS)
 _PROBES = (Purpose.ANTECEDENTS, Purpose.COVERED, Purpose.HANDLERS)
 _REVIEWS = (Purpose.VACUITY, *_PROBES, *_WARNINGS)
 _EXPLANATIONS = (Purpose.FAULTS, *_REVIEWS)
-_TOLERANCES = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE)
-_UNSAVED = (*_TOLERANCES, Purpose.SMALLER, Purpose.EARLIER_COUNTS, *_EXPLANATIONS)
+_OTHER_FAULTS = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE, Purpose.EXPECTED_CLASS)
+_UNSAVED = (*_OTHER_FAULTS, Purpose.SMALLER, Purpose.EARLIER_COUNTS, *_EXPLANATIONS)
 
 #: A row for each field of `Options`: the value for a purpose, or a function of the `Request` that
 #: returns it. A purpose that a row does not name inherits the parent's value.
@@ -209,7 +211,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     },
     "first": {
         Purpose.PLANNED: lambda request: request.options.first or request.traits.only_proves,
-        **_set(False, *_TOLERANCES, *_EXPLANATIONS),
+        **_set(False, *_OTHER_FAULTS, *_EXPLANATIONS),
     },
     "minimise": {
         Purpose.PLANNED: lambda r: r.options.minimise and not r.traits.only_proves,
@@ -225,7 +227,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     },
     "workers": _set(0, *_REVIEWS),
     "threads": _set(1, *_WARNINGS),
-    "to_the_end": _set(False, *_TOLERANCES, *_EXPLANATIONS),
+    "to_the_end": _set(False, *_OTHER_FAULTS, *_EXPLANATIONS),
     "checkpoint": _set("", *_UNSAVED),
     "resume": _set(False, *_UNSAVED),
     "store": _set("exact", *_REVIEWS),

@@ -16,6 +16,7 @@ from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
+from dsmc.checker.review.availability import warn_of_availability
 from dsmc.checker.review.hazards.endless import examine_rest
 from dsmc.checker.review.punctuality import examine_waits, list_unexamined_waits, relies_on_all_runs
 from dsmc.checker.run.runner import Runner
@@ -72,6 +73,8 @@ def _generate(
         yield from warn_of_comments(job.files, job.instance)
         yield from warn_of_interference(job.files, job.instance)
         yield from _advise(job, program, results if check else ())
+        if check:
+            yield from warn_of_availability(check, program, results)
         yield from examine_lassos(program, results, searches if check else None)
         yield from examine_program(
             program, results if check else (), searches, check.cache if check else None

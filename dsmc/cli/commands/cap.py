@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.frozen import replace
-from dsmc.cli.options import LIMIT, MAX_MEMORY, MAX_TIME, OK, OUT, many_checks, max_states
+from dsmc.cli.options import LIMIT, MAX_MEMORY, MAX_TIME, OK, OUT, SURPRISE, many_checks, max_states
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_traces
 from dsmc.cli.running import Reporter, each, show_progress
 from dsmc.cli.viewing import page_options
@@ -35,7 +35,7 @@ def cap(jobs: Sequence[Job], options: Options, out: Path | None, as_json: bool) 
     Classifies the design as CP (it stays consistent), AP (it stays available), both or neither.
     Checks consistency under partitions that heal, and availability under partitions that last. They
     separate the servers, unless the spec or --faults names the sides.
-    Exits with 0, or with 3 if a result is unknown.
+    Exits with 1 only if a model's `expect cap` is not met, and with 3 if a result is unknown.
     """
     from dsmc.analyses.cap import cap as analyse
     from dsmc.reports.commands.cap import as_data, build_document, find_cap_basis
@@ -54,6 +54,8 @@ def _write_traces(pictures: Pictures, table: Table) -> list[str]:
 def _code(table: Table) -> int:
     from dsmc.engine.outcome import Verdict
 
+    if unmet := table.surprise:
+        return LIMIT if unmet.unknown else SURPRISE
     findings = [one for row in table.rows for one in (row.baseline, row.partitioned, row.alone)]
     results = [finding.result for finding in findings if finding]
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in results)

@@ -32,7 +32,13 @@ from dsmc.cli.options import (
     known_answers,
     reductions,
 )
-from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_smaller_traces, update_traces
+from dsmc.cli.pictures import (
+    TRACE_FORMAT,
+    Pictures,
+    update_smaller_traces,
+    update_traces,
+    write_class_traces,
+)
 from dsmc.cli.running import Reporter, run
 from dsmc.cli.viewing import SAVE_SCENARIOS, page_options
 from dsmc.cli.watch.option import WATCH, start_watching
@@ -211,7 +217,8 @@ def check(
         return replace(document, details=coverage_text(report) + explained)
 
     def write(pictures: Pictures, report: Report) -> list[str]:
-        return update_traces(pictures, report) + update_smaller_traces(pictures, report)
+        lines = update_traces(pictures, report) + update_smaller_traces(pictures, report)
+        return lines + write_class_traces(pictures, report)
 
     reporter = Reporter(build, as_data, as_json, out, write)
     if watch:

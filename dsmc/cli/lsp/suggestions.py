@@ -17,7 +17,7 @@ from dsmc.frontend.compile import unchosen
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import keywords
-from dsmc.frontend.typecheck.models import COUNTS, OUTCOMES
+from dsmc.frontend.typecheck.models import CAP_CLASSES, COUNTS, OUTCOMES
 from dsmc.frontend.typecheck.objects import OBJECTS, guarantees
 from dsmc.frontend.typecheck.scope import BUILT_IN
 from dsmc.ir.faults import FAULTS
@@ -102,7 +102,8 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
         case [] if ast.Faults in around:
             return _list_faults()
         case ["expect"] if ast.Model in around:
-            return [*select("Property"), *map(Suggestion, ("all hold", "covered", *COUNTS))]
+            words = ("all hold", "covered", *COUNTS, *(f"cap {name}" for name in CAP_CLASSES))
+            return [*select("Property"), *map(Suggestion, words)]
         case ["expect", subject] if ast.Model in around and subject not in COUNTS:
             return map(Suggestion, ["hold"] if subject == "all" else OUTCOMES)
         case ["const"] if ast.Model in around:

@@ -22,7 +22,13 @@ from dsmc.cli.suite.update import find_updates
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
+from dsmc.frontend.typecheck.models import (
+    ExpectAll,
+    ExpectClass,
+    ExpectCount,
+    ExpectProperty,
+    ExpectTolerance,
+)
 from dsmc.ir.system import Assertion
 from dsmc.reports.basis import get_basis
 from dsmc.reports.cases import UNCOVERED, UNDECIDED, UNMET, Case, Finding, Status
@@ -145,6 +151,8 @@ def _describe_surprise(report: Report, surprise: Surprise) -> Finding:
     subject = f"{job.name or job.path.stem}: expected: {surprise.expected}"
     rule, span = UNDECIDED if surprise.unknown else UNMET, _find_line(job, surprise)
     finding = Finding(rule, f"{subject}; found: {surprise.found}", span, subject=subject)
+    if surprise.counterexamples:
+        return _add_counterexample(job, finding, surprise.counterexamples[0])
     result = next((r for r in report.results if r.name == surprise.property), None)
     return finding if result is None else _add_counterexample(job, finding, result)
 
@@ -182,6 +190,8 @@ def _find_line(job: Job, surprise: Surprise) -> Span:
             case ExpectProperty(name) | ExpectTolerance(name) if name == surprise.property:
                 return expectation.span
             case ExpectCount(what, number) if surprise.expected == f"{what} {number}":
+                return expectation.span
+            case ExpectClass() if surprise.expected == expectation.text:
                 return expectation.span
             case ExpectAll() if surprise.property:
                 span = expectation.span

@@ -16,7 +16,7 @@ import click
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render
-from dsmc.cli.pictures import Pictures, update_smaller_traces
+from dsmc.cli.pictures import Pictures, update_smaller_traces, write_class_traces
 from dsmc.cli.process.facts import keep
 from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
 from dsmc.reports.json import FORMAT, mistakes_as_data
@@ -44,7 +44,9 @@ class Console:
         if case.text and not case.passed and not case.updates:
             written = self._pictures.of(case.report) if case.report else ""
             files = [f"traces: {written}"] if written else []
-            files += update_smaller_traces(self._pictures, case.report) if case.report else []
+            if case.report:
+                files += update_smaller_traces(self._pictures, case.report)
+                files += write_class_traces(self._pictures, case.report)
             if not self._as_json:
                 click.echo(case.text + "".join(f"  {line}\n" for line in files))
         if case.settled and (removed := self._pictures.remove_stale(case.settled)):

@@ -18,6 +18,7 @@ OUTCOMES = {
 }  # fmt: skip
 #: What can be counted.
 COUNTS = ("states", "transitions", "generated", "depth", "initial")
+CAP_CLASSES = ("CP", "AP", "both", "neither")
 
 
 class ExpectProperty(Node):
@@ -55,7 +56,20 @@ class ExpectTolerance(Node):
     budgets: tuple[ast.Faults, ...]
 
 
-Expectation: TypeAlias = ExpectProperty | ExpectAll | ExpectCount | ExpectCovered | ExpectTolerance
+class ExpectClass(Node):
+    """`expect cap AP`"""
+
+    name: str
+
+    @property
+    def text(self) -> str:
+        """The words after `expect`."""
+        return f"cap {self.name}"
+
+
+Expectation: TypeAlias = (
+    ExpectProperty | ExpectAll | ExpectCount | ExpectCovered | ExpectTolerance | ExpectClass
+)
 
 
 #: Values for fields of `Options` and `Limits`, by name.
@@ -112,6 +126,9 @@ def _model(node: ast.Model, problems: Problems, doc: str) -> Model:
             expectations += [made.at(_named(item))] if made is not None else []
         else:
             instance = _with(instance, item, problems)
+    classes = [expected for expected in expectations if isinstance(expected, ExpectClass)]
+    for repeated in classes[1:]:
+        problems.add("D202", repeated.span, "the CAP class is expected more than once")
     settings = _read_settings(node, problems)
     model = Model(node.name.text, node.spec, instance, tuple(expectations), doc, settings)
     return model.at(node.name.span)
@@ -192,12 +209,20 @@ def _expectation(
             outcome in OUTCOMES and steps.isdigit()
         ):
             return ExpectProperty(name, outcome, int(steps))
+        case ("cap", name) if name in CAP_CLASSES:
+            return ExpectClass(name)
+        case ("cap", *_) | ("CP" | "AP",):
+            help = (
+                "write `expect cap CP`, `expect cap AP`, `expect cap both` or `expect cap neither`"
+            )
+            problems.add("D406", item.span, "invalid expectation of a CAP class", help=help)
+            return None
     problems.add(
         "D406",
         item.span,
         "invalid expectation",
         help="for example `expect all hold`, `expect agreement holds`,"
         " `expect agreement violated in 7 steps`, `expect done reachable`, `expect states 288`,"
-        " `expect covered`, `expect agreement tolerates { lose at most 1 }`",
+        " `expect covered`, `expect cap AP`, `expect agreement tolerates { lose at most 1 }`",
     )
     return None

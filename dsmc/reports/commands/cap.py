@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from dsmc.analyses.cap import table as cap
-from dsmc.analyses.cap.partitions import Scope
+from dsmc.analyses.cap.waiting import WaitingClients
 from dsmc.analyses.families import is_vacuous
 from dsmc.base.frozen import replace
+from dsmc.checker.cap.classes import Class, Finding, Row
+from dsmc.checker.cap.partitions import Scope
 from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
@@ -16,8 +18,8 @@ from dsmc.frontend.lower.topology import list_nodes
 from dsmc.ir import system as y
 from dsmc.ir.history import Promise
 from dsmc.reports.basis import Basis, find_basis
-from dsmc.reports.document import Cell, Document, Table, build_cell, title
-from dsmc.reports.json import describe_vacuity_doubt, of_job
+from dsmc.reports.document import Alert, Cell, Document, Table, build_cell, title
+from dsmc.reports.json import describe_surprise, describe_vacuity_doubt, of_job
 from dsmc.traces.render.json import as_data as trace_data
 
 
@@ -28,10 +30,13 @@ def build_document(table: cap.Table) -> Document:
         for row in table.rows
     ]
     head = ("without a partition", "during a partition")
+    notes: list[str | Alert] = [*_describe_cut(table), *_list_notes(table)]
+    if unmet := table.surprise:
+        notes.append(Alert(f"expected: {unmet.expected}; found: {unmet.found}", "red"))
     return Document(
         title(table.reports[-1]),
         Table(("", *head), rows),
-        notes=[*_describe_cut(table), *_list_notes(table)],
+        notes=notes,
         traces=[row.during.trace for row in table.rows if row.during.trace],
         conclusion=f"{table.summary}\n",
         summary=Cell(table.summary),
@@ -46,10 +51,11 @@ def _describe_cut(table: cap.Table) -> Iterator[str]:
     yield f"cut: {_describe_scope(table)}"
     if partitions.scope not in (Scope.NONE, Scope.DECLARED, Scope.ANY):
         topology = partitions.topology
-        first, *rest = list_nodes((*topology.servers, *topology.clients))
-        example = f"partition {{{first}}} | {{{', '.join(rest)}}} at most 1"
+        clients = topology.clients
         if partitions.scope is Scope.SERVERS:
-            example = next(partitions.list_faults(heals=False)).partitions[0]
+            clients = tuple(client.role for client in topology.quorum_clients)
+        first, *rest = list_nodes((*topology.servers, *clients))
+        example = f"partition {{{first}}} | {{{', '.join(rest)}}} at most 1"
         yield f'help: to choose the cut, name its sides: --faults "{example}"'
 
 
@@ -75,6 +81,8 @@ def _list_notes(table: cap.Table) -> list[str]:
                 notes.append(f"{result.name} is violated; `dsmc check` shows how")
             elif result.name in holding and result.verdict is Verdict.VIOLATED:
                 notes.append(f"{result.name} is violated if a partition also cuts off clients")
+    if table.waiting:
+        notes += _explain_waiting(table.waiting)
     for remainder in table.remainders:
         notes += _explain_remainder(remainder, table.cap_class)
     for name in table.one_way:
@@ -83,9 +91,9 @@ def _list_notes(table: cap.Table) -> list[str]:
         )
     for name in table.perhaps_one_way:
         notes.append(f"it is unknown whether senders deliver their own messages in {name}")
-    if table.shared and table.cap_class in (cap.Class.AP, cap.Class.BOTH):
+    if table.shared and table.cap_class in (Class.AP, Class.BOTH):
         notes.append(f"a partition does not cut access to {', '.join(table.shared)}")
-    if table.cap_class is cap.Class.BOTH and table.partitions.scope is not Scope.DECLARED:
+    if table.cap_class is Class.BOTH and table.partitions.scope is not Scope.DECLARED:
         notes.append(
             "no replicated object can have both: check that one side can write what the other reads,"
             " and that `begin` is recorded where the client sends its request"
@@ -94,7 +102,7 @@ def _list_notes(table: cap.Table) -> list[str]:
     return list(dict.fromkeys(notes))
 
 
-def _explain_row(row: cap.Row) -> Iterator[str]:
+def _explain_row(row: Row) -> Iterator[str]:
     for result in (row.without, row.during):
         if result.vacuity:
             yield f"{result.name} holds, {result.vacuity.text}"
@@ -111,27 +119,34 @@ def _explain_row(row: cap.Row) -> Iterator[str]:
         yield f"{row.name} under a partition without the other faults, which decides the class: {word}"
 
 
-def _explain_remainder(remainder: cap.Remainder, found: cap.Class | None) -> Iterator[str]:
+def _explain_waiting(waiting: WaitingClients) -> Iterator[str]:
+    for timeout in waiting.timeouts:
+        place = f"{timeout.place.source.name}:{timeout.place.line}"
+        step = f"`{timeout.title}` ({place})"
+        if waiting.doubt:
+            yield f"a request of {timeout.role} fails after {step}, even without a partition"
+        else:
+            yield f"{timeout.role} gives up at {step}, which can fire even without a partition"
+    if waiting.doubt:
+        yield f"the class for clients that wait is unknown ({waiting.doubt})"
+
+
+def _explain_remainder(remainder: cap.Remainder, found: Class | None) -> Iterator[str]:
     by_reason: dict[str, list[str]] = {}
     for cell in remainder.undecided:
         by_reason.setdefault(cell.note, []).append(cell.guarantee)
     for reason, names in by_reason.items():
         yield f"it may also keep {', '.join(names)} (unknown: {reason})"
     for kept in remainder.strongest:
-        if kept.needs_coordination and found is cap.Class.AP:
+        if kept.needs_coordination and found is Class.AP:
             name = kept.promise.property
             yield f"{name} needs coordination, so more operations or clients may violate it"
 
 
 def find_cap_basis(table: cap.Table) -> Basis:
-    """State the faults of a check of availability, in which a partition never heals.
-
-    If each split of the servers is a check of its own, prefer one that costs availability.
-    """
+    """State the faults of a check of availability, in which a partition never heals."""
     basis = find_basis(table.job, reports=table.reports, list_own_warnings=table.list_warnings)
-    lost = [row for row in table.rows if row.availability and row.during.trace]
-    first = next(table.partitions.list_faults(heals=False))
-    faults = (lost[0].partitioned.faults[0] if lost else first).lines
+    faults = table.partitions.build_faults(heals=False).lines
     configuration = replace(basis.configuration, faults=faults, inferences=table.inferences)
     return replace(basis, configuration=configuration)
 
@@ -151,10 +166,23 @@ def as_data(table: cap.Table) -> dict[str, Any]:
             for one in table.keeps
         ],
         "notes": _list_notes(table),
+        "waiting_clients": _describe_waiting(table.waiting) if table.waiting else None,
+        "as_expected": table.surprise is None,
+        "surprises": [describe_surprise(table.surprise)] if table.surprise else [],
     }
 
 
-def _describe_row(row: cap.Row) -> dict[str, Any]:
+def _describe_waiting(waiting: WaitingClients) -> dict[str, Any]:
+    return {
+        "class": waiting.cap_class.value if waiting.cap_class else None,
+        "timeouts": [
+            {"role": timeout.role, "file": timeout.place.source.name, "line": timeout.place.line}
+            for timeout in waiting.timeouts
+        ],
+    }
+
+
+def _describe_row(row: Row) -> dict[str, Any]:
     promise = None if row.requirement.is_declared else row.requirement.promise
     return {
         "property": row.name,
@@ -167,7 +195,7 @@ def _describe_row(row: cap.Row) -> dict[str, Any]:
     }
 
 
-def _describe_finding(finding: cap.Finding) -> dict[str, Any]:
+def _describe_finding(finding: Finding) -> dict[str, Any]:
     """A violation always has the one argument of `--faults` that reproduces it, even if that is empty."""
     result = finding.result
     is_violation = result.verdict is Verdict.VIOLATED

@@ -82,6 +82,10 @@ def build_check_document(
         from dsmc.reports.smaller import add_smaller_violations
 
         document = add_smaller_violations(document, report, printed or ())
+    for unmet in report.surprises:
+        if runs := [result.shown for result in unmet.counterexamples if result.shown]:
+            heading = f"A check with partitions contradicts `expect {unmet.expected}`:"
+            document = replace(document, traces=[*document.traces, heading, *runs])
     return document if traces else replace(document, traces=())
 
 
@@ -344,6 +348,8 @@ def _build_verdicts(
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
 
+        if any(r.shown is trace for unmet in report.surprises for r in unmet.counterexamples):
+            return ""  # the model lacks the faults of this run, and perhaps its guarantee
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
     verdicts = Table(("property", "verdict"), rows, is_list=True)

@@ -28,7 +28,7 @@ from dsmc.engine.outcome import Engine, Rounds, Run, Statistics, Verdict
 from dsmc.engine.stop import Cause, catch_stop
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty, ExpectTolerance
+from dsmc.frontend.typecheck.models import ExpectAll, ExpectClass, ExpectProperty, ExpectTolerance
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -138,7 +138,7 @@ class _Checking:
         )
         rounds = Rounds(self._options.rounds, self._options.fault_rounds, self._search.runs)
         surprises = _surprises(self._job, results, self._stopped)
-        compared = (ExpectAll, ExpectProperty, ExpectTolerance)
+        compared = (ExpectAll, ExpectProperty, ExpectTolerance, ExpectClass)
         unused = list_unused(self._job, (*TIME_AND_MEMORY, "strategy"), compared, unmet=surprises)
         return Report(
             self._job,

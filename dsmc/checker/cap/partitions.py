@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterator
-from itertools import combinations, product
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
+from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import Topology, list_nodes
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.ir.faults import FLAP, PARTITION, SEPARATING
+from dsmc.ir.faults import FLAP, PARTITION, SEPARATING, SERVERS
 from dsmc.ir.protocol import Program
 
 _ASYMMETRIC, _HEALS = "asymmetric", "heals"
+_ONCE = "at most 1"
 
 
 class Scope(enum.Enum):
@@ -47,19 +47,30 @@ class Faults(Frozen):
         return "; ".join(self.lines)
 
 
+NO_FAULTS = Faults(())
+
+
 class _Line(Frozen):
     """The words of a line that declares a partition."""
 
     name: str = PARTITION
+    only_servers: bool = False
     direction: str = ""
     groups: str = ""
-    budget: str = "at most 1"
+    budget: str = _ONCE
     condition: str = ""
 
-    def render(self, groups: str, *, heals: bool) -> str:
+    def limit_to_servers(self) -> _Line:
+        """A client may starve while the split keeps changing, so only one split forms, unless the
+        spec itself asks for more.
+        """
+        return self if self.only_servers else replace(self, only_servers=True, budget=_ONCE)
+
+    def render(self, *, heals: bool) -> str:
         name = self.name if heals else PARTITION
         end = _HEALS if heals and name != FLAP else ""
-        words = (name, self.direction, groups or self.groups, self.budget, end, self.condition)
+        scope = SERVERS if self.only_servers else ""
+        words = (name, scope, self.direction, self.groups, self.budget, end, self.condition)
         return " ".join(filter(None, words))
 
 
@@ -73,53 +84,31 @@ class Partitions(Frozen):
     is_declared: bool
 
     def build_widest(self, *, heals: bool) -> Faults:
-        """Return the faults with partitions that are not limited to the servers."""
-        return Faults(self.others, tuple(line.render("", heals=heals) for line in self.lines))
+        """Return the faults with the spec's own partitions, or with any split of all nodes."""
+        lines = self.lines
+        if self.scope is Scope.CLIENTS:
+            lines = tuple(replace(line, only_servers=False) for line in lines)
+        return Faults(self.others, tuple(line.render(heals=heals) for line in lines))
 
-    def list_faults(self, *, heals: bool) -> Iterator[Faults]:
-        """Yield the faults of each check. A fault line can name only one split.
+    def build_faults(self, *, heals: bool) -> Faults:
+        """Return the faults that decide the class.
 
         Consistency must hold under a declared partition in full, as it must in `check`.
         """
         if self.scope is not Scope.SERVERS or (heals and self.is_declared):
-            yield self.build_widest(heals=heals)
-            return
-        for groups in self._list_splits():
-            yield Faults(
-                self.others, tuple(line.render(groups, heals=heals) for line in self.lines)
-            )
-
-    def _list_splits(self) -> Iterator[str]:
-        """A quorum client joins either side that has one of its servers. Other clients reach both."""
-        servers = list_nodes(self.topology.servers)
-        is_directed = any(line.direction for line in self.lines)
-        for size in range(1, len(servers)):
-            for first in combinations(servers, size):
-                if is_directed or servers[0] in first:
-                    second = tuple(node for node in servers if node not in first)
-                    yield from self._place_clients([first, second])
-
-    def _place_clients(self, sides: list[tuple[str, ...]]) -> Iterator[str]:
-        choices = {}
-        for client in self.topology.quorum_clients:
-            addressed = set(list_nodes(client.servers))
-            for node in list_nodes([client.role]):
-                choices[node] = [side for side in sides if addressed.intersection(side)]
-        for chosen in product(*choices.values()):
-            groups = []
-            for side in sides:
-                clients = [node for node, own in zip(choices, chosen, strict=True) if own == side]
-                groups.append(f"{{{', '.join((*side, *clients))}}}")
-            yield " | ".join(groups)
+            return self.build_widest(heals=heals)
+        lines = [line.limit_to_servers().render(heals=heals) for line in self.lines]
+        return Faults(self.others, tuple(dict.fromkeys(lines)))
 
 
-def find_partitions(job: Job, program: Program, topology: Topology) -> Partitions:
+def find_partitions(job: Job, program: Program) -> Partitions:
     """Return the spec's own partitions, or one partition if it declares none."""
     possible = {f.span for f in program.faults if f.name in SEPARATING and f.limit != 0}
     separating = {f.span for f in program.faults if f.name in SEPARATING}
     clauses = list_fault_clauses(job)
     others = tuple(clause for clause in clauses if clause.span not in separating)
     declared = tuple(_read_line(clause) for clause in clauses if clause.span in possible)
+    topology = find_cap_topology(program)
     servers, clients = list_nodes(topology.servers), list_nodes(topology.clients)
     if any(line.groups for line in declared):
         scope = Scope.DECLARED
@@ -141,6 +130,8 @@ def _read_line(clause: ast.FaultClause) -> _Line:
                 line = replace(line, name=word)
             case ast.Word(word) if word == _ASYMMETRIC:
                 line = replace(line, direction=word)
+            case ast.Word(word) if word == SERVERS:
+                line = replace(line, only_servers=True)
             case ast.Groups():
                 line = replace(line, groups=text)
             case ast.AtMost():

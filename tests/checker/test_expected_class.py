@@ -1,0 +1,107 @@
+"""`expect cap` pins the class, and `available` warns where its verdict says nothing about it."""
+
+import json
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc import Mistakes, Options, Overrides, check, load
+from dsmc.cli import main
+from tests.support.common import ROOT
+
+STORE = (ROOT / "tests/data/laws/availability/any_replica.dsm").read_text()
+#: The constants that give the store each class.
+DESIGNS = {"AP": "", "CP": "const ACKS = 2", "neither": "const GIVES_UP = true"}
+
+
+def write_model(design, expected):
+    return f"{STORE}model m {{\n  {DESIGNS[design]}\n  expect cap {expected}\n}}\n"
+
+
+@pytest.mark.parametrize("design", DESIGNS)
+def test_the_right_class_is_met(spec, design):
+    report = check(*load(spec(write_model(design, design))))
+    assert not report.surprises
+    assert not report.warnings
+    assert f"the CAP class is {design}, as expected" in report.notes
+
+
+@pytest.mark.parametrize(
+    ("design", "expected", "violated", "not_violated"),
+    [
+        ("AP", "CP", ["linearizable"], ["available"]),
+        ("AP", "neither", [], ["available"]),
+        ("CP", "AP", ["available"], ["linearizable"]),
+        ("CP", "both", ["available"], []),
+        ("neither", "both", ["linearizable", "available"], []),
+    ],
+)
+def test_a_wrong_class_is_explained(spec, design, expected, violated, not_violated):
+    (unmet,) = check(*load(spec(write_model(design, expected)))).surprises
+    assert (unmet.expected, unmet.unknown) == (f"cap {expected}", False)
+    assert unmet.found.startswith(f"{design}, because")
+    assert [result.trace.name for result in unmet.counterexamples] == violated
+    for name in ("linearizable", "available"):
+        assert (f"no run violates {name}" in unmet.found) == (name in not_violated)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["check", "test", "cap"])
+def test_a_command_fails_and_shows_the_run(spec, tmp_path, command):
+    path = str(spec(write_model("CP", "AP")))
+    result = CliRunner().invoke(main, [command, path, "--out", str(tmp_path / "out")])
+    assert result.exit_code == 1
+    assert "expected: cap AP; found: CP" in result.output
+    assert "is never answered during the partition" in result.output
+    assert list(tmp_path.glob("out/*/available.svg"))
+
+
+def test_json_has_the_run(spec):
+    result = CliRunner().invoke(main, ["check", str(spec(write_model("CP", "AP"))), "--json"])
+    (unmet,) = json.loads(result.stdout)[0]["surprises"]
+    assert unmet["counterexamples"][0]["trace"]["steps"]
+
+
+def test_a_design_without_a_class_fails(spec):
+    text = write_model("AP", "AP").replace("end reg.read -> v", "skip")
+    (unmet,) = check(*load(spec(text))).surprises
+    assert not unmet.unknown
+    assert unmet.found.startswith("no class, because linearizable holds")
+
+
+def test_a_selection_of_properties_leaves_the_class_out(spec):
+    report = check(*load(spec(write_model("CP", "AP"))), Options(properties=("available",)))
+    assert not report.surprises
+    assert any(note.startswith("not used: `expect cap AP`") for note in report.notes)
+    assert [warning.code for warning in report.warnings] == ["D861"]
+
+
+@pytest.mark.parametrize(
+    ("words", "code"), [("CA", "D406"), ("ap", "D406"), ("", "D406"), ("AP; expect cap CP", "D202")]
+)
+def test_a_malformed_line_is_an_error(spec, words, code):
+    with pytest.raises(Mistakes, match=code):
+        load(spec(write_model("AP", words)))
+
+
+def test_a_property_may_be_called_cap(spec):
+    text = "var b: bool\ninvariant cap { b }\nmodel m { expect cap violated }"
+    assert not check(*load(spec(text))).surprises
+
+
+@pytest.mark.parametrize(
+    ("acks", "faults", "word", "codes"),
+    [
+        (2, None, "holds", ["D861"]),
+        (2, "partition servers at most 0", "holds", ["D861"]),
+        (1, "partition at most 1", "violated", ["D862"]),
+        (1, "partition asymmetric {Replica.1, Replica.2} | {Client}", "violated", ["D862"]),
+        (1, "partition servers at most 1", "holds", []),
+        (2, "partition servers at most 1", "violated", []),
+        (2, "lose at most 1", "violated", []),
+    ],
+)
+def test_the_warnings_of_available(spec, acks, faults, word, codes):
+    report = check(*load(spec(STORE), Overrides((f"ACKS={acks}",), faults=faults)))
+    assert report.result("available").word == word
+    assert [warning.code for warning in report.warnings] == codes
