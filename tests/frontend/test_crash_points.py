@@ -209,3 +209,17 @@ def test_a_crash_does_not_separate_a_statement_from_its_program_counter(checked)
     assert words(checked(text, "crash A when self.at(before)"))["early"] == "holds"
     text += "\ntransition together { A.1.x != old(A.1.x) implies A.1.at(after) }"
     assert words(checked(text, "crash A"))["together"] == "holds"
+
+
+@pytest.mark.parametrize("declared", [2, 86_400_000])
+@pytest.mark.parametrize(
+    "values", ["{100, 9_000}", "{9_000}", "LEASES", "{n * 4_500 for n in 1..2}", "8_999..9_000"]
+)
+def test_misconfigure_takes_real_durations(checked, declared, values):
+    text = f"""const LEASE = {declared}
+    const LEASES = {{9_000, 3_600_000}}
+    role R {{ var granted: 0..86_400_000 = 0; action grant {{ granted := LEASE }} }}
+    reachable listed {{ R.granted == 9_000 }}
+    reachable unlisted {{ R.granted == 5_000 }}"""
+    found = words(checked(text, f"misconfigure LEASE in {values} at most 1"))
+    assert (found["listed"], found["unlisted"]) == ("reachable", "unreachable")

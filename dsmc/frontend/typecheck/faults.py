@@ -9,14 +9,12 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     assumptions,
-    binding,
     constants,
     expressions,
     misconfigured,
     properties,
     roles,
 )
-from dsmc.frontend.typecheck.conversion import convert
 from dsmc.frontend.typecheck.elsewhere import a_fault
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.scope import CONSTANT, Mode, Scope
@@ -299,9 +297,7 @@ def _argument(scope: Scope, fault: Fault, clause: ast.FaultClause) -> x.Expr:
             case ast.Over(value):
                 return x.number(constants.count(scope, value, "over", 0))
             case ast.Within(domain):
-                of = t.Set(scope.misconfigured[fault.label])
-                values = binding.domain(scope, domain, CONSTANT, of)
-                return convert(scope, values, of, domain.span, "the values")
+                return misconfigured.check_values(scope, fault.label, domain)
     return fault.argument
 
 

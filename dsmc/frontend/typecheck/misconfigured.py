@@ -26,8 +26,17 @@ def declare(scope: Scope, faults: ast.Faults | None) -> None:
             if name in scope.declared and isinstance(scope.declared[name].node, ast.Const):
                 of = scope.misconfigured.get(name) or constants.constant(scope, name).type
                 values = binding.domain(scope, domains[0], CONSTANT, t.Set(of)).type
-                both = join(of, values.of) if isinstance(values, t.Set) else None
+                both = join(of, values.of) if isinstance(values, t.Set | t.Bag | t.Seq) else None
                 scope.misconfigured[name] = both or of
+
+
+def check_values(scope: Scope, name: str, written: ast.Expr) -> x.Expr:
+    """Return the values to which a node may switch a constant, in the type that `declare` has found."""
+    of = scope.misconfigured[name]
+    values = binding.domain(scope, written, CONSTANT, t.Set(of))
+    if isinstance(values.type, t.Bag | t.Seq):  # a set of a large type is a bag here
+        return convert(scope, values, replace(values.type, of=of), written.span, "the values")
+    return convert(scope, values, t.Set(of), written.span, "the values")
 
 
 def read(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
