@@ -117,6 +117,28 @@ def test_a_value_that_also_falls_gets_no_advice(checked, actions):
     assert (words(report)["no_range_error"], find_help(report, "D826")) == ("violated", None)
 
 
+@pytest.mark.parametrize(
+    "change", ["wait := wait * 2", "wait += wait", "wait -= 60_000", "wait := (wait +\n wait)"]
+)
+@pytest.mark.parametrize(
+    "place", ["action a { CODE }", "process { CODE }", "proc p() { CODE }; action a { p() }"]
+)
+def test_an_untyped_local_is_told_to_get_a_type(checked, place, change):
+    code = f"var other = 0; other += 1; var wait = 20_000; {change}; assert wait != other"
+    text = f"role R {{ {place.replace('CODE', code)} }}"
+    (warning,) = checked(text).warnings
+    assert warning.code == "D859"
+    declaration = re.search("`(var wait: .*) = …`", warning.help)[1]
+    assert "violated" not in words(checked(text.replace("var wait", declaration))).values()
+
+
+def test_a_typed_local_gets_no_advice(checked):
+    report = checked(
+        "action a { var n = 0; n += 1; var wait: -32768..32767 = 20_000; wait += wait }"
+    )
+    assert (words(report)["no_range_error"], find_help(report, "D859")) == ("violated", None)
+
+
 def test_advice_on_durations_proposes_no_values(spec):
     text = "spec s\nrole A { timer t: 0..30; var d: 0..30 = 6; action a when t < 10 { t := d } }"
     (advice,) = advise_on_durations(*load(spec(text)))

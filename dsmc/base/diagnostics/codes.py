@@ -1390,6 +1390,13 @@ CODES: dict[str, Page] = {
         "component C { shared var x: bool\n shared timeout t { x := true } }\n"
         "role R { use c: C }\nfaults { crash R }",
     ),
+    "D859": Page(
+        "a local without a type overflows",
+        "A mutable integer local without a type has the range -32768..32767, extended to that of its"
+        " first value. Durations in milliseconds soon exceed that. Give the local a type.",
+        "action plan { var wait = 20_000; wait := wait * 2 }",
+        "action plan { var wait: 0..60_000 = 20_000; wait := wait * 2 }",
+    ),
     "D861": Page(
         "availability was checked without a partition",
         "A check tries only the faults that the model declares. Without a partition, even a design"

@@ -20,7 +20,7 @@ from dsmc.checker.review.availability import warn_of_availability
 from dsmc.checker.review.hazards.endless import examine_rest
 from dsmc.checker.review.punctuality import examine_waits, list_unexamined_waits, relies_on_all_runs
 from dsmc.checker.run.runner import Runner
-from dsmc.engine.outcome import Limits
+from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
@@ -72,7 +72,7 @@ def _generate(
         program = unchosen(job)
         yield from warn_of_comments(job.files, job.instance)
         yield from warn_of_interference(job.files, job.instance)
-        yield from _advise(job, program, results if check else ())
+        yield from _advise(job, program, results, is_own_program=check is not None)
         if check:
             yield from warn_of_availability(check, program, results)
         yield from examine_lassos(program, results, searches if check else None)
@@ -85,7 +85,9 @@ def _generate(
         on_undecided(note)
 
 
-def _advise(job: Job, program: Program, results: Iterable[Result]) -> Iterator[Diagnostic]:
+def _advise(
+    job: Job, program: Program, results: Iterable[Result], *, is_own_program: bool
+) -> Iterator[Diagnostic]:
     """Yield advice on deadlocks and range errors, except those that the model expects."""
     expected = {
         e.name
@@ -96,14 +98,18 @@ def _advise(job: Job, program: Program, results: Iterable[Result]) -> Iterator[D
         trace = result.trace
         if trace is None or trace.execution is None or result.name in expected:
             continue
-        if isinstance(result.prop, NoDeadlock):
+        if isinstance(result.prop, NoDeadlock) and is_own_program:
             from dsmc.checker.review.advice.idle import advise_on_idle
 
             yield from advise_on_idle(program, trace, trace.execution.system)
         elif isinstance(result.prop, NoError):
             from dsmc.checker.review.advice.counters import advise_on_counter
+            from dsmc.checker.review.advice.untyped_locals import advise_on_local
 
-            yield from advise_on_counter(program, trace, trace.execution.system)
+            if result.verdict is Verdict.VIOLATED:  # and not a counterexample to induction
+                yield from advise_on_local(job, program, trace)
+            if is_own_program:
+                yield from advise_on_counter(program, trace, trace.execution.system)
 
 
 def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:

@@ -18,7 +18,7 @@ from dsmc.ir.protocol import Program
 from dsmc.ir.width import has_wide_integer
 from dsmc.traces.model import Trace
 
-_OUT_OF_RANGE = re.compile(r"(-?\d+) is not in -?\d+\.\.(-?\d+)")
+OUT_OF_RANGE = re.compile(r"(?P<value>-?\d+) is not in (?P<low>-?\d+)\.\.(?P<high>-?\d+)")
 
 
 class _Counter(Frozen):
@@ -31,10 +31,11 @@ class _Counter(Frozen):
 
 def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Iterator[Diagnostic]:
     """Warn if the run ends because an integer that no step lowers has reached the end of its range."""
-    error = _OUT_OF_RANGE.match(trace.steps[-1].error)
+    error = OUT_OF_RANGE.match(trace.steps[-1].error)
     if not error or not trace.execution or not trace.execution.steps:
         return
-    (wanted, high), action = map(int, error.groups()), trace.execution.steps[-1].action
+    wanted, high = int(error["value"]), int(error["high"])
+    action = trace.execution.steps[-1].action
     sums = [e for e in _walk(action.body) if isinstance(e, x.Apply) and e.op is Op.ADD]
     if wanted <= high or not sums:
         return
