@@ -25,6 +25,11 @@ def read_groups() -> dict[str, list[str]]:
     return tomllib.loads((SHIPPED / "specs" / "groups.toml").read_text(encoding="utf-8"))
 
 
+def read_aliases() -> dict[str, list[str]]:
+    """Return the examples for each abbreviation or other common name, such as `2pc`."""
+    return tomllib.loads((SHIPPED / "specs" / "aliases.toml").read_text(encoding="utf-8"))
+
+
 def list_names() -> list[str]:
     """Return the names of all examples."""
     return [name for names in read_groups().values() for name in names]
@@ -86,7 +91,8 @@ def _suggest_examples(topic: str) -> str:
     summaries = {name: summarise(name) for name in names}
     groups = {name: heading for heading, group in read_groups().items() for name in group}
     texts = {name: find_file("specs", name).read_text(encoding="utf-8") for name in names}
-    if found := find_topic(topic, titles, summaries, groups, texts):
+    alias = re.sub(r"[\W_]", "", topic.lower())
+    if found := read_aliases().get(alias) or find_topic(topic, titles, summaries, groups, texts):
         return f"try {' or '.join(f'`{name}`' for name in found)}; `dsmc examples` lists all"
     return did_you_mean(topic, names) or "`dsmc examples` lists them"
 

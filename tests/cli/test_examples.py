@@ -9,7 +9,7 @@ from click.testing import CliRunner
 
 from dsmc.checker.api import load
 from dsmc.cli import main
-from dsmc.cli.shipped_examples import read_groups
+from dsmc.cli.shipped_examples import list_names, read_aliases, read_groups
 from tests.support.common import ROOT, SPECS
 from tests.support.manual import read_page
 
@@ -85,3 +85,20 @@ def test_the_commands_of_the_ci_page_work(monkeypatch):
         one_model = ["-k", "::peterson"] * command.startswith("test")
         assert CliRunner().invoke(main, [*command.split(), *one_model]).exit_code == 0, command
     assert {path.name for path in Path("reports").iterdir()} == {"junit.xml", "dsmc.sarif"}
+
+
+@pytest.mark.parametrize(
+    ("name", "example"),
+    [("2pc", "two_phase_commit"), ("2PC", "two_phase_commit"), ("OR-Set", "op_based_set")],
+)
+def test_a_common_name_suggests_its_example(name, example):
+    result = CliRunner().invoke(main, ["examples", name])
+    assert result.exit_code == 2
+    assert f"try `{example}`" in result.output
+
+
+def test_the_aliases_name_examples():
+    for alias, examples in read_aliases().items():
+        assert alias.isalnum()
+        assert alias.islower()
+        assert set(examples) <= set(list_names())
