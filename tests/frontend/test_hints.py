@@ -149,7 +149,7 @@ CASES = [
     edit(role("") + "\ninvariant p { R.1.crashed }", "`not R.1.up`", "R.1.crashed", "not R.1.up"),
     edit(
         "guarantee linearizable",
-        "`history h: register<T>`",
+        "`history h: register<Value>`",
         "guarantee linearizable",
         "history h: register<bool>\nguarantee linearizable(h)",
     ),
@@ -256,3 +256,19 @@ faults { restart Server at most 1; lose api.Call at most 1 }
 def test_a_mistake_in_a_service_gets_one_hint(spec, right, wrong, hint):
     (error,) = list_errors(spec(SERVICE.replace(right, wrong)))
     assert hint in error
+
+
+@pytest.mark.parametrize("name", ["seen", "clock", "timer"])
+@pytest.mark.parametrize("type", ["map[R, bool]", "Map<R, bool>", "map<R bool>", "[R]bool"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        role("var NAME: TYPE = false\naction a { NAME[self] := not NAME[self] }"),
+        role("var NAME: TYPE = false") + "\ninvariant p { forall r in R: r.NAME[r] }",
+        step("var NAME: TYPE = false\nNAME[self] := true"),
+        "component C {\nvar NAME: TYPE\n}\n" + role("use c: C\naction a { assert c.NAME[self] }"),
+    ],
+)
+def test_a_wrong_type_does_not_undeclare_its_variable(spec, text, type, name):
+    errors = list_errors(spec(text.replace("NAME", name).replace("TYPE", type)))
+    assert len(errors) == 1, errors

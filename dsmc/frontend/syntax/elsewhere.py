@@ -234,10 +234,9 @@ def _complete(tokens: list[Token], at: int) -> str:
         return "`reply M` goes to the sender; for another node, write `send M to p`"
     is_bare = {*before} <= {"GUARANTEE", "NO", "NAME"} and not tokens[at - 1].startswith("dead")
     if first in ("GUARANTEE", "NO") and is_bare:
-        return (
-            "a guarantee takes a history: declare `history h: register<T>`,"
-            " and write `guarantee linearizable(h)` or `no lost_update(h)`"
-        )
+        from dsmc.histories.declarations.hints import suggest_history
+
+        return suggest_history(str(tokens[at - 1]))
     if first in _FORMULAS and len(before) == 2 and not after:
         return "add the condition: `… name { condition }`"
     if before[-2:] == ["NAME", "RECEIVE"] and "OF" not in (*before, *after):

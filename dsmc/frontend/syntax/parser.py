@@ -133,7 +133,8 @@ def _parse(source: Source, text: str) -> Parsed:
     tree, wrong = parse_tokens(_lark(), tokens, source, problems)
     if any(token.type in SHIFTS for token in tokens):
         problems.extend(find_ambiguous_shifts(tree, source))
-    names = frozenset(t.value for t in wrong if t.type == "NAME")
+    # A name such as `clock` is also a keyword, and has that kind of token.
+    names = frozenset(t.value for t in wrong if t.type == "NAME" or t.value in _get_words())
     file, signs = _built(tree, source, problems), tuple(find_candidates(every, source))
     return Parsed(file, source, layout.docs, problems.sorted(), names, signs)
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, defaults, definitions, events, types
 from dsmc.frontend.typecheck.conversion import POISON
+from dsmc.frontend.typecheck.guarantee_hints import explain_mismatch, suggest_argument
 from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarantees, kept_keys
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import DECLARATIONS, expand_guarantee
@@ -157,14 +159,15 @@ def _promise(
     if not names or len(names) != len(node.arguments):
         scope.problems.add(
             "D303", node.span, f"`{node.name}` needs a history as its argument",
-            help=f"write `guarantee {node.name}(h)`",
+            help=suggest_argument(scope, node.name),
         )  # fmt: skip
         return None
     history, *words = names
     declared = scope.declared.get(history)
     if declared is None or not isinstance(declared.node, ast.History):
         known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.History)]
-        scope.unknown(history, node.arguments[0].span, "history", known)
+        help = did_you_mean(history, known) or suggest_argument(scope, node.name, history)
+        scope.unknown(history, node.arguments[0].span, "history", known, help=help)
         return None
     of = scope.histories.get(history)
     if of is None or not _is_known(scope, node, of, words):  # or the history has a mistake
@@ -199,8 +202,7 @@ def _is_known(
         scope.problems.add("D303", node.span, message, help=help)
         return False
     if node.name not in names:
-        anomaly = node.name.removeprefix("no_")
-        help = f"write `no {anomaly}({of.name})`" if anomaly in anomalies(of) else ""
+        help = explain_mismatch(scope, node.name, of)
         scope.unknown(node.name, _named(node), what, names, help=help)
         return False
     if of.object == "commit" and RECOVERED in words and "ac5" not in words:

@@ -17,7 +17,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
-from dsmc.ir.names import numbered, written
+from dsmc.ir.names import numbered, split_qualified, written
 from dsmc.ir.protocol import LabelTest, Proc
 from dsmc.ir.system import EventDecl, Function, Variable
 from dsmc.ir.types import Type
@@ -249,7 +249,8 @@ class Scope:
 
         Of `few` names all are said if none is near, and no help is given.
         """
-        if name in self.forgiven:
+        _, member = split_qualified(name)
+        if member in self.forgiven:
             return
         candidates = [one for one in known if self._may_suggest(one, span)]
         if written(name) != name:  # expansion hid another declaration from it

@@ -144,7 +144,11 @@ def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[D
             if span.source is at.source and span.start <= at.start < span.end:
                 yield Note(name.span, f"the component is used here, as `{name.text}`")
 
-    return tuple(replace(e, notes=(*e.notes, *list_notes(e.span))) for e in errors)
+    # A syntax error concerns no instance, and would be reported twice if it had other notes here.
+    of_syntax = {error for parsed in files for error in parsed.problems}
+    return tuple(
+        e if e in of_syntax else replace(e, notes=(*e.notes, *list_notes(e.span))) for e in errors
+    )
 
 
 def list_instances(files: Iterable[Parsed]) -> tuple[ComponentInstance, ...]:

@@ -37,7 +37,7 @@ def set_constants(
         if entry is None or not entry.name.startswith(inner.prefix):
             message = f"`{inner.prefix[:-1]}` has no constant `{name.text}`"
             help = did_you_mean(name.text, inner.list_names(kinds(ast.Const)))
-            project.problems.add("D212", name.span, message, help=help)
+            project.report_missing(name.text, name.span, message, help)
         elif entry.name in values:
             project.problems.add("D202", name.span, f"`{name.text}` is set more than once")
         elif const.value is None:
@@ -198,7 +198,7 @@ class RoleExpander:
             if name.span.text not in known:
                 message = f"`{component.name.text}` has no variable `{name.span.text}`"
                 help = did_you_mean(name.span.text, known)
-                self._problems.add("D212", name.span, message, help=help)
+                self._project.report_missing(name.span.text, name.span, message, help)
 
     def _select_members(
         self, use: ast.Use, component: ast.Component, inner: Namespace

@@ -188,6 +188,11 @@ class Project:
         self.internals: dict[str, Span] = {}
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
 
+    def report_missing(self, member: str, span: Span, message: str, help: str) -> None:
+        """Report a member that an instance or import lacks, unless a syntax error may have hidden it."""
+        if not any(member in parsed.broken_names for parsed in self._files.values()):
+            self.problems.add("D212", span, message, help=help)
+
     def _declare_files(self, space: Namespace, files: list[Parsed]) -> None:
         items: list[Any] = drop_overridden([item for one in files for item in one.file.items])
         self.items[space], space.overridden = items, set(map(id, list_overridden(items)))

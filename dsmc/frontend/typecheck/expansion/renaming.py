@@ -276,7 +276,7 @@ class Renamer:
             help = did_you_mean(last, public).replace("`", f"`{qualifier}.", 1)
             if inner.component and accepts is not _MESSAGES:
                 help = help or describe_operations(inner.component, qualifier)
-            self._project.problems.add("D212", span, f"`{qualifier}` has no `{last}`", help=help)
+            self._project.report_missing(last, span, f"`{qualifier}` has no `{last}`", help)
         return name
 
     def _qualify(self, name: ast.Ident, accepts: Filter) -> ast.Ident:

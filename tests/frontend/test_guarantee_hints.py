@@ -1,0 +1,51 @@
+"""The help for a misplaced guarantee follows from its declaration."""
+
+import re
+
+import pytest
+
+from dsmc.histories.declarations import DECLARATIONS
+from dsmc.histories.declarations.hints import suggest_history
+from tests.frontend.test_hints import list_errors
+
+NAMES = sorted({one.name for one in DECLARATIONS if not one.is_for_recordings})
+TYPES = "role Role[2] {}\n" + "".join(
+    f"type {n} = 0..1\n" for n in ("Key", "Value", "Id", "Update")
+)
+COMMIT = "history k: commit<Role>\n"
+STORE = "history tx: transactions<Key, Value>\n"
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_following_the_help_gives_a_valid_spec(spec, name):
+    _, *histories, statement = re.findall("`(.*?)`", suggest_history(name))
+    assert histories
+    for history in histories:
+        assert list_errors(spec(f"{TYPES}{history}\n{statement}")) == []
+
+
+@pytest.mark.parametrize(
+    ("text", "help"),
+    [
+        ("guarantee causal_order", "`history h: broadcast<Id>`"),
+        ("guarantee causal_order h", "`history h: broadcast<Id>`"),
+        ("guarantee causal_order()", "`history h: broadcast<Id>`"),
+        ("guarantee causal_order(chat)", "`history chat: broadcast<Id>`"),
+        ("guarantee causal_order(Role)", "`history h: broadcast<Id>`"),
+        ("guarantee acid", "`history h: transactions<Key, Value>`"),
+        ("guarantee ACID", "did you mean `acid`?"),
+        ("guarantee atomicity", " or `history h: commit<Role>`"),
+        ("guarantee serialisable", "did you mean `serializable`?"),
+        ("guarantee fast", "`dsmc manual guarantees`"),
+        ("no lost_update", "write `no lost_update(h)`"),
+        (COMMIT + "guarantee durability(k)", "`history h: transactions<Key, Value>`"),
+        (COMMIT + "guarantee acid(k)", "write `guarantee acid(h)`"),
+        (COMMIT + STORE + "guarantee durability(k)", "write `guarantee durability(tx)`"),
+        (STORE + "guarantee serializable(store)", "write `guarantee serializable(tx)`"),
+        (STORE + "guarantee no_lost_update(tx)", "write `no lost_update(tx)`"),
+        (STORE + "no serializable(tx)", "write `guarantee serializable(tx)`"),
+    ],
+)
+def test_the_help_names_the_history_that_is_needed(spec, text, help):
+    (error,) = list_errors(spec(TYPES + text))
+    assert help in error
