@@ -14,7 +14,7 @@ from dsmc.smt.candidates import Between, Candidate, Never, NeverMore, holds
 from dsmc.smt.features import View, Views
 from dsmc.smt.steps import Steps
 from dsmc.smt.values import Fresh
-from dsmc.smt.wording import Glossary, Lemma, Phrase, write_exclusion
+from dsmc.smt.wording import Glossary, Lemma, Phrase, build_lemma
 from dsmc.smt.workspace import new_workspace
 
 _NUMBERED_NAME = re.compile(r"[A-Za-z_][\w.]*?\.\d+")
@@ -28,9 +28,7 @@ def write_candidates(system: y.System, candidates: Iterable[Candidate]) -> list[
     excluded = (
         _list_excluded(one, view, glossary) for one in candidates if holds(one, view) is not True
     )
-    waiting = {
-        frozenset(one.text for one in phrases): write_exclusion(phrases) for phrases in excluded
-    }
+    waiting = {frozenset(one.text for one in phrases): phrases for phrases in excluded}
     renamings = [
         {
             show(of, old): show(of, new)
@@ -42,11 +40,11 @@ def write_candidates(system: y.System, candidates: Iterable[Candidate]) -> list[
     lemmas = []
     while waiting:
         family = [next(iter(waiting))]
-        text = waiting.pop(family[0])
+        phrases = waiting.pop(family[0])
         for member in family:
             images = (_rename(member, names) for names in renamings)
             family += [image for image in images if waiting.pop(image, None)]
-        lemmas.append(Lemma(text, len(family)))
+        lemmas.append(build_lemma(phrases, len(family)))
     return lemmas
 
 
@@ -61,7 +59,9 @@ def _list_excluded(candidate: Candidate, view: View, glossary: Glossary) -> list
             truths = (sc.same(view.conditions[n], is_true) for n, is_true in literals)
             return [phrase for truth in truths for phrase in glossary.list_phrases(truth)]
         case Between(number, low, high):
-            text = f"{glossary.name_number(view.numbers[number])} in {low}..{high}"
+            places = [glossary.locate_number(view.numbers[number])]
+            text = f"{places[0].text} in {low}..{high}"
         case NeverMore(less, more):
-            text = " <= ".join(glossary.name_number(view.numbers[n]) for n in (less, more))
-    return [Phrase(f"not ({text})", text)]
+            places = [glossary.locate_number(view.numbers[n]) for n in (less, more)]
+            text = " <= ".join(place.text for place in places)
+    return [Phrase(f"not ({text})", text, places=tuple(places))]

@@ -56,7 +56,6 @@ _MOST_CHOICES = 100_000
 _CANDIDATE_WORK = 1e-3
 #: An attempt with a budget also ends after this share of the remaining time.
 _TIME_SHARE = 0.25
-ONLY_WITHOUT_ERRORS = "proved, but only for runs without a range error"
 
 
 class Inductions:
@@ -230,7 +229,7 @@ class Inductions:
         if self.failure:
             return Result(prop, Verdict.UNKNOWN, note="not proved: the proof failed its audit")
         if not self._is_error_free:
-            return Result(prop, Verdict.UNKNOWN, note=ONLY_WITHOUT_ERRORS)
+            return Result(prop, Verdict.UNKNOWN, note=describe_partial_proof(prop))
         verdict = Verdict.VIOLATED if is_witness(prop) else Verdict.HOLDS
         return Result(prop, verdict, note=_describe_proof(prop, self._proofs[number]))
 
@@ -271,6 +270,13 @@ class _Budget(Clock):
         if (seconds is not None and seconds <= 0) or measure_work() >= self._end:
             raise GaveUp("the budget of k-induction ran out")
         return seconds
+
+
+def describe_partial_proof(prop: y.Property) -> str:
+    """Return the note for a proof that does not count, because a range error may cut off some runs."""
+    if is_witness(prop):
+        return "no run without a range error reaches it"
+    return "proved, but only for runs without a range error"
 
 
 def _describe_proof(prop: y.Property, proof: Proven) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.analyses.induction import ONLY_WITHOUT_ERRORS, Inductions
+from dsmc.analyses.induction import Inductions, describe_partial_proof
 from dsmc.analyses.learning import DEFAULT_TUNING, WORK, Learning, Tuning, learn
 from dsmc.analyses.vacuous_proofs import review_vacuity
 from dsmc.base.diagnostics import Diagnostic
@@ -211,7 +211,8 @@ def _add_learnt(result: Result, number: int, learning: Learning, *, is_induced: 
         return learning.results[number]
     if not is_unknown:
         return result
-    if not (reason := learning.reasons.get(number)) or result.note == ONLY_WITHOUT_ERRORS:
+    reason = learning.reasons.get(number)
+    if not reason or result.note == describe_partial_proof(result.prop):
         return result
     if number in learning.sampled:
         return Result(result.prop, Verdict.UNKNOWN, note=f"not proved: {reason}; try `dsmc check`")

@@ -199,7 +199,10 @@ def proof_data(proof: Proof) -> dict[str, Any]:
             "left_out": proof.left_out, "lemmas": proof.lemmas, "seconds": round(proof.seconds, 6),
         },
         "lemmas": [
-            {"text": one.text, "instances": one.instances, "proved": one.is_proved}
+            {
+                "text": one.text, "instances": one.instances, "proved": one.is_proved,
+                "cannot_paste": one.obstacle or None,
+            }
             for one in proof.lemma_texts
         ],
     }  # fmt: skip

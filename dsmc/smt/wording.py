@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.names import DUE, shown
+from dsmc.ir.names import DUE, UP, make_identifier, shown
 from dsmc.ir.show import show
 from dsmc.smt import scalar as sc
 from dsmc.smt import terms
@@ -16,6 +17,9 @@ from dsmc.smt.scalar import Scalar, Truth
 from dsmc.smt.steps import State
 from dsmc.smt.values import Symbolic
 
+#: Why a lemma about a program counter, a monitor or the like cannot be pasted into the spec.
+_INTERNAL_STATE = "about dsmc's own state"
+
 
 class Lemma(NamedTuple):
     """An auxiliary invariant as text. It stands for so many `instances`, which differ by a renaming."""
@@ -23,42 +27,112 @@ class Lemma(NamedTuple):
     text: str
     instances: int
     is_proved: bool = True
+    #: Why it cannot be pasted into an `invariant`, as far as that is known.
+    obstacle: str = ""
+    #: The kinds of messages in flight that it reads.
+    messages: frozenset[str] = frozenset()
+
+
+class Place(NamedTuple):
+    """A part of the state, as an expression."""
+
+    text: str
+    #: Whether only dsmc has a name for it.
+    is_internal: bool = False
+    #: If it is a part of `network`: the kind of message that is read.
+    message: str = ""
+    #: How many conditions must be true for it to exist, such as `x != none` for `x?`.
+    depth: int = 0
+    #: The arms that bind the names in its text, outermost first. Only `match` can read a variant's field.
+    arms: tuple[_Arm, ...] = ()
+
+    def append(self, suffix: str) -> Place:
+        """Return a part of this place, such as a field."""
+        return self._replace(text=self.text + suffix)
+
+    def describe(self, text: str, opposite: str, *, is_negative: bool = False) -> Phrase:
+        """Return the phrase for a condition on this place."""
+        for arm in reversed(self.arms):
+            text, opposite = arm.enclose(text), arm.enclose(opposite)
+        return Phrase(text, opposite, is_negative, (self,))
+
+
+class _Arm(NamedTuple):
+    """A `match` for one variant of an enum with fields."""
+
+    subject: str
+    pattern: str
+    has_other_variants: bool
+
+    def enclose(self, condition: str) -> str:
+        """Return the condition that the subject is this variant, and satisfies a condition."""
+        otherwise = ", else => false" if self.has_other_variants else ""
+        return f"(match {self.subject} {{ {self.pattern} => {condition}{otherwise} }})"
 
 
 class Phrase(NamedTuple):
-    """A condition and its negation. One that `is_negative` reads better as the latter."""
+    """A condition on some places, and its negation. One that `is_negative` reads better as the latter."""
 
     text: str
     opposite: str
     is_negative: bool = False
+    places: tuple[Place, ...] = ()
+
+    @property
+    def depth(self) -> int:
+        """How many conditions must precede it, so that it is defined."""
+        return min((place.depth for place in self.places), default=0)
 
     def negate(self) -> Phrase:
         """Return the negation."""
-        return Phrase(self.opposite, self.text, not self.is_negative)
+        return Phrase(self.opposite, self.text, not self.is_negative, self.places)
 
 
 class _Entry(NamedTuple):
     """A scalar is the value or the case of a place, or it says how often that has an `element`."""
 
-    place: str
+    place: Place
     type: t.Type
     element: str = ""
 
 
 def write_exclusion(phrases: Iterable[Phrase]) -> str:
     """Return the implication which says that some conditions are never true together."""
-    ordered = sorted(dict.fromkeys(phrases), key=lambda one: one.is_negative)
+    ordered = sorted(dict.fromkeys(phrases), key=lambda one: (one.is_negative, one.depth))
     count = sum(not one.is_negative for one in ordered[:-1])
     premises = " and ".join(one.text for one in ordered[:count])
     conclusions = " or ".join(one.opposite for one in ordered[count:])
     return f"{premises} implies {conclusions}" if premises else conclusions
 
 
+def build_lemma(excluded: Sequence[Phrase], instances: int, *, is_proved: bool = True) -> Lemma:
+    """Return the lemma which says that some conditions are never true together."""
+    places = [place for phrase in excluded for place in phrase.places]
+    return Lemma(
+        write_exclusion(excluded),
+        instances,
+        is_proved,
+        obstacle=_INTERNAL_STATE if any(place.is_internal for place in places) else "",
+        messages=frozenset(place.message for place in places if place.message),
+    )
+
+
+def _write_value(of: t.Type, value: t.Value) -> str:
+    """Return a literal. The only node of a role gets its number, as the role's name is a set of nodes."""
+    text = show(of, value)
+    for part in t.inside(of):
+        roles = part.roles if isinstance(part, t.NodeId) else (part,)
+        for role in roles:
+            if isinstance(role, t.Role) and role.size == 1:
+                text = re.sub(rf"(?<![\w.]){re.escape(role.name)}(?![\w.])", f"{role.name}.1", text)
+    return text
+
+
 def describe_message(of: t.Record, message: t.Value, bag: str) -> tuple[str, str]:
     """Return the pattern of a message, and the part of a bag that has its ends. None matches all."""
     fields = zip(of.fields, message[1:], strict=True)
     sender, receiver, *content = (
-        "due: " * (name == DUE) + ("_" if value is None else show(part, value))
+        "due: " * (name == DUE) + ("_" if value is None else _write_value(part, value))
         for (name, part), value in fields
     )
     pattern = f"{of.carries}({', '.join(content)})" if content else of.carries
@@ -66,14 +140,29 @@ def describe_message(of: t.Record, message: t.Value, bag: str) -> tuple[str, str
     return pattern, f"{bag}({', '.join(ends)})" if ends else bag
 
 
-def describe_membership(element: str, place: str) -> Phrase:
+def describe_membership(element: str, place: Place) -> Phrase:
     """Return the phrase which says that a collection has an element."""
-    return Phrase(f"{element} in {place}", f"{element} not in {place}")
+    return place.describe(f"{element} in {place.text}", f"{element} not in {place.text}")
 
 
 def _conjoin(phrases: Iterable[Phrase]) -> Phrase:
-    text = " and ".join(one.text for one in phrases)
-    return Phrase(f"({text})", f"not ({text})")
+    ordered = sorted(phrases, key=lambda phrase: phrase.depth)
+    text = " and ".join(phrase.text for phrase in ordered)
+    places = tuple(place for phrase in ordered for place in phrase.places)
+    return Phrase(f"({text})", f"not ({text})", places=places)
+
+
+def _is_internal(variable: y.Variable) -> bool:
+    """Return whether no property can read a variable by its name."""
+    if variable.purpose is y.Purpose.STATUS:
+        return variable.short_name != UP
+    return variable.purpose is not y.Purpose.DECLARED or variable.storage is y.Storage.LOCAL
+
+
+def _match_variant(place: Place, of: t.Message, case: int, names: Sequence[str]) -> _Arm:
+    """Return the arm that binds the fields of a variant to some names."""
+    pattern = f"{of.kinds[case].name}({', '.join(names)})"
+    return _Arm(place.text, pattern, has_other_variants=len(of.kinds) > 1)
 
 
 class Glossary:
@@ -81,48 +170,99 @@ class Glossary:
 
     def __init__(self, variables: Sequence[y.Variable], state: State) -> None:
         self._entries: dict[Scalar, _Entry] = {}
-        for one in variables:
-            if one.owner and isinstance(one.type, t.Map):
-                for node, value in enumerate(state[one.name]):
-                    place = f"{show(one.owner, node)}.{shown(one.short_name)}"
-                    self._add(place, one.type.value, value)
+        self._variables = {variable.name for variable in variables}
+        for variable in variables:
+            value, is_internal = state[variable.name], _is_internal(variable)
+            if variable.owner and isinstance(variable.type, t.Map):
+                for node, part in enumerate(value):
+                    text = f"{show(variable.owner, node)}.{shown(variable.short_name)}"
+                    self._add(Place(text, is_internal), variable.type.value, part)
             else:
-                self._add(shown(one.name), one.type, state[one.name])
+                self._add(Place(shown(variable.name), is_internal), variable.type, value)
 
-    def _add(self, place: str, of: t.Type, value: Symbolic) -> None:
-        match of:
+    # ------------------------------------------------------------ places
+
+    def _add(self, place: Place, of: t.Type, value: Symbolic) -> None:
+        match v.form(of):
             case t.Set(element):
-                self._add(f"{place}.len", t.Int(0, len(value)), sc.total(map(sc.counted, value)))
+                size = sc.total(map(sc.counted, value))
+                self._add(place.append(".len"), t.Int(0, len(value)), size)
                 for member, flag in zip(v.universe(element), value, strict=True):
-                    self._entries[flag] = _Entry(place, of, show(element, member))
+                    self._entries[flag] = _Entry(place, of, _write_value(element, member))
             case t.Bag(element):
                 for member, count in zip(v.list_counted(element), value, strict=True):
-                    text, bag = show(element, member), place
-                    if isinstance(element, t.Record) and element.carries:
-                        text, bag = describe_message(element, member, "network")
-                    self._entries[count] = _Entry(bag, of, text)
+                    self._add_count(place, element, member, count)
             case t.Map(key, entry):
                 for index, part in zip(v.universe(key), value, strict=True):
-                    self._add(f"{place}[{show(key, index)}]", entry, part)
+                    self._add_entry(place, _write_value(key, index), entry, part)
             case t.Seq(element):
-                self._add(f"{place}.len", t.Int(0, len(value[1])), value[0])
-                for position, part in enumerate(value[1]):
-                    self._add(f"{place}[{position}]", element, part)
-            case t.Option() | t.Tuple() | t.Record() | t.Message():
-                self._entries[value[0]] = _Entry(place, of)
-                for (_, fields), parts in zip(t.cases(of), value[1], strict=True):
-                    for (name, field), part in zip(fields, parts, strict=True):
-                        suffix = "?" if isinstance(of, t.Option) else f".{shown(name)}"
-                        self._add(place + suffix, field, part)
+                length, items = value
+                self._add(place.append(".len"), t.Int(0, len(items)), length)
+                # A large bag is encoded as a sequence, but has no positions in the spec.
+                is_internal = place.is_internal or isinstance(of, t.Bag)
+                inner = place._replace(depth=place.depth + 1, is_internal=is_internal)
+                for position, item in enumerate(items):
+                    self._add(inner.append(f"[{position}]"), element, item)
+            case t.Option() | t.Tuple() | t.Record() | t.Message() as variant:
+                tag, cases = value
+                self._entries[tag] = _Entry(place, variant)
+                for case, parts in enumerate(cases):
+                    for position, field in enumerate(t.field_types(variant, case)):
+                        inner = self._locate_field(place, variant, case, position)
+                        self._add(inner, field, parts[position])
             case _:
                 self._entries[value] = _Entry(place, of)
 
-    def name_number(self, number: Scalar) -> str:
+    def _add_count(self, bag: Place, element: t.Type, member: t.Value, count: Scalar) -> None:
+        text = _write_value(element, member)
+        if isinstance(element, t.Record) and element.carries:
+            text, in_flight = describe_message(element, member, "network")
+            is_timed = DUE in dict(element.fields)  # no property can read the remaining delay
+            bag = Place(in_flight, is_internal=is_timed, message=element.carries)
+        self._entries[count] = _Entry(bag, t.Bag(element), text)
+
+    def _add_entry(self, table: Place, key: str, of: t.Type, value: Symbolic) -> None:
+        place = table.append(f"[{key}]")
+        if t.is_entry(of):
+            is_present, (_, (content,)) = value
+            self._entries[is_present] = _Entry(table, of, key)
+            self._add(place._replace(depth=place.depth + 1), t.parts(of)[0], content)
+        else:
+            self._add(place, of, value)
+
+    def _locate_field(self, whole: Place, of: t.Variant, case: int, position: int) -> Place:
+        variant, fields = t.cases(of)[case]
+        field = shown(fields[position][0])
+        if t.is_sparse(of):
+            return whole
+        if isinstance(of, t.Tuple | t.Record):
+            return whole.append(f".{field}")
+        inner = whole._replace(depth=whole.depth + 1)
+        if isinstance(of, t.Option):
+            return inner.append("?")
+        name = self._choose_name(make_identifier(f"{variant}_{field}").lower())
+        names = [name if other == position else "_" for other in range(len(fields))]
+        return inner._replace(text=name, arms=(*whole.arms, _match_variant(whole, of, case, names)))
+
+    def _choose_name(self, name: str) -> str:
+        """Return a name for a binding, which may not hide a variable."""
+        while name in self._variables:
+            name += "_"
+        return name
+
+    # ------------------------------------------------------------ conditions
+
+    def locate_number(self, number: Scalar) -> Place:
         """Return the expression for an integer of the state, or for the size of one of its sets."""
         if sc.known(number):
-            return str(number)
+            return Place(str(number))
         place, _, element = self._entries[number]
-        return f"count(m for m in {place} if m == {element})" if element else place
+        if not element:
+            return place
+        name = self._choose_name("m")
+        return place._replace(
+            text=f"count({name} for {name} in {place.text} if {name} == {element})"
+        )
 
     def list_phrases(self, truth: Truth) -> list[Phrase]:
         """Describe the conjuncts of a condition that compares scalars of the state with constants."""
@@ -132,8 +272,12 @@ class Glossary:
     def describe_values(self, exists: Truth, name: Scalar, values: Sequence[int]) -> Phrase:
         """Describe that a scalar exists and has one of some values."""
         place, of, _ = self._entries[name]
-        texts = (of.kinds[n].name if isinstance(of, t.Message) else show(of, n) for n in values)
-        phrase = describe_membership(place, f"{{{', '.join(texts)}}}")
+        if isinstance(of, t.Message):
+            text = " or ".join(self._describe_equation(name, case).text for case in values)
+            phrase = Phrase(f"({text})", f"not ({text})", places=(place,))
+        else:
+            listed = "{" + ", ".join(_write_value(of, value) for value in values) + "}"
+            phrase = place.describe(f"{place.text} in {listed}", f"{place.text} not in {listed}")
         return phrase if exists is True else _conjoin([*self.list_phrases(exists), phrase])
 
     def _describe(self, truth: Truth) -> Phrase:
@@ -149,26 +293,28 @@ class Glossary:
             case terms.Equal((name, value)):
                 return self._describe_equation(name, value)
             case terms.AtMost((name, value)):
-                number = self.name_number(name)
-                return Phrase(f"{number} <= {value}", f"{number} >= {value + 1}", is_negative=True)
+                place = self.locate_number(name)
+                at_most, above = f"{place.text} <= {value}", f"{place.text} >= {value + 1}"
+                return place.describe(at_most, above, is_negative=True)
             case _:
                 place, _, element = self._entries[truth]
-                return (
-                    describe_membership(element, place)
-                    if element
-                    else Phrase(place, f"not {place}")
-                )
+                if element:
+                    return describe_membership(element, place)
+                return place.describe(place.text, f"not {place.text}")
 
     def _describe_equation(self, name: Scalar, value: int) -> Phrase:
         place, of, element = self._entries[name]
-        if element:  # a count is only compared with zero
-            return describe_membership(element, place).negate()
+        text = place.text
+        if element:  # a count is compared only with zero, or with one if it cannot be larger
+            is_member = describe_membership(element, place)
+            return is_member if value else is_member.negate()
         if isinstance(of, t.Option):
-            is_some = Phrase(f"{place} != none", f"{place} == none")
+            is_some = place.describe(f"{text} != none", f"{text} == none")
             return is_some if value else is_some.negate()
-        if isinstance(of, t.Message):
-            kind = of.kinds[value].name
-            return Phrase(f"{place} is {kind}", f"not ({place} is {kind})")
+        if isinstance(of, t.Message) and (fields := of.kinds[value].fields):
+            is_variant = _match_variant(place, of, value, ["_"] * len(fields)).enclose("true")
+            return place.describe(is_variant, f"not {is_variant}")
         if isinstance(of, t.Int) and value == name.ends[0]:
-            return Phrase(f"{place} == {value}", f"{place} >= {value + 1}", is_negative=True)
-        return Phrase(f"{place} == {show(of, value)}", f"{place} != {show(of, value)}")
+            return place.describe(f"{text} == {value}", f"{text} >= {value + 1}", is_negative=True)
+        literal = of.kinds[value].name if isinstance(of, t.Message) else _write_value(of, value)
+        return place.describe(f"{text} == {literal}", f"{text} != {literal}")

@@ -12,6 +12,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.strategies.bounded import report_run
 from dsmc.search.invariants.api import learn_invariant
+from dsmc.search.invariants.task import Attempt
 from dsmc.smt.solving import Clock
 from tests.analyses.test_proofs import notes, run, words
 from tests.search.test_invariants import LOCK
@@ -104,6 +105,13 @@ def test_a_failed_proof_shows_one_small_step(spec):
     assert notes(proof)["few"] == "not proved: it holds if `exclusive` can be proved"
 
 
+def test_a_blocked_witness_is_not_said_to_hold(spec):
+    system = compile_job(*load(spec(LOCK + "reachable crowded { forall c in Client: c.inside }")))
+    attempt = Attempt(system, make_task(system))
+    attempt.blocked["crowded"] = frozenset({"exclusive"})
+    assert attempt.explain("crowded", "") == "it is unreachable if `exclusive` can be proved"
+
+
 @pytest.mark.usefixtures("_no_candidates")
 @pytest.mark.parametrize(
     ("text", "name", "length"),
@@ -162,7 +170,7 @@ def test_the_lemmas_are_invariants_of_the_spec(spec, request, is_learnt):
     proof = prove(*load(spec(text)))
     assert (proof.lemmas is not None) == is_learnt
     assert max(one.instances for one in proof.lemma_texts) == 2
-    texts = [one.text for one in proof.lemma_texts if " in sent" not in one.text]
+    texts = [one.text for one in proof.lemma_texts if not one.obstacle]
     text += "".join(f"invariant lemma_{n} {{ {one} }}\n" for n, one in enumerate(texts))
     assert len(texts) > 3
     assert {result.verdict.value for result in check(*load(spec(text))).results} == {"holds"}

@@ -269,6 +269,11 @@ def test_a_range_error_leaves_the_rest_unknown(spec: Callable[[str], Path]) -> N
     assert words(proof) == {"fine": "unknown", "no_range_error": "violated"}
 
 
+def test_an_unreachable_state_is_not_called_proved(spec: Callable[[str], Path]) -> None:
+    text = "var n: 0..9 = 0\naction up { n += 1 }\nreachable large { n >= 10 }\n"
+    assert notes(proof_of(spec(text)))["large"] == "no run without a range error reaches it"
+
+
 def test_within_a_bound(spec: Callable[[str], Path]) -> None:
     """States beyond the bound are looked at, and no step goes on from them."""
     text = """spec s

@@ -63,6 +63,7 @@ def prove(
     is unknown.
     """
     from dsmc.analyses.learning import Tuning
+    from dsmc.analyses.pasting import mark_unpastable
     from dsmc.analyses.prove import prove as prove_job
     from dsmc.checker.options import Options, apply_settings
     from dsmc.engine.outcome import Limits
@@ -80,7 +81,8 @@ def prove(
     def ask(job: Job) -> Proof:
         limits = apply_settings(job, Options(limits=Limits(None, max_time, max_memory))).limits
         with enforce(limits.seconds, limits.memory):
-            return prove_job(job, properties, most, limits.seconds, Tuning(budget, seed))
+            proof = prove_job(job, properties, most, limits.seconds, Tuning(budget, seed))
+            return mark_unpastable(proof, properties) if lemmas or as_json else proof
 
     build_document = partial(build_proof_document, with_lemmas=lemmas)
     reporter = Reporter(build_document, proof_data, as_json, out, update_traces)

@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from dsmc.analyses.simulation import Simulation, Tests
     from dsmc.engine.simulate import Simulated
     from dsmc.frontend.project import Job
+    from dsmc.smt.wording import Lemma
     from dsmc.traces.model import Trace
 
 _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME { … }`"
@@ -251,8 +252,18 @@ def _list_lemmas(proof: Proof) -> Iterator[str]:
     ):
         if lemmas := [one for one in proof.lemma_texts if one.is_proved == is_proved]:
             yield f"  {heading}:"
-        for text, instances, _ in lemmas:
-            yield f"    {text}" + f"  # and {many(instances - 1, 'renaming')}" * (instances > 1)
+        for obstacle in sorted({lemma.obstacle for lemma in lemmas}):
+            if obstacle:
+                yield f"  # Not for pasting ({obstacle}):"
+            yield from (_render_lemma(lemma) for lemma in lemmas if lemma.obstacle == obstacle)
+
+
+def _render_lemma(lemma: Lemma) -> str:
+    """Return the line of a lemma. One that cannot be pasted into the spec is a comment."""
+    line = f"    # {lemma.text}" if lemma.obstacle else f"    {lemma.text}"
+    if lemma.instances > 1:
+        line += f"  # and {many(lemma.instances - 1, 'renaming')}"
+    return line
 
 
 def _actions(simulation: Simulation) -> str:

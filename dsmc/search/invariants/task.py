@@ -117,9 +117,10 @@ class Attempt:
     def explain(self, name: str, failure: str) -> str:
         """Return why a property was not proved. `failure` is the reason of the whole attempt."""
         if blocking := self.blocked.get(name):
-            failure = (
-                f"it holds if {', '.join(f'`{one}`' for one in sorted(blocking))} can be proved"
-            )
+            (prop,) = (prop for prop in self.original.properties if prop.name == name)
+            claim = "is unreachable" if isinstance(prop, y.Reachable | y.Fires) else "holds"
+            names = ", ".join(f"`{other}`" for other in sorted(blocking))
+            failure = f"it {claim} if {names} can be proved"
         elif name in self.imprecise:
             failure = IMPRECISE
         return self.reasons.get(name, failure)

@@ -13,6 +13,8 @@ from dsmc.smt.wording import (
     Glossary,
     Lemma,
     Phrase,
+    Place,
+    build_lemma,
     describe_membership,
     describe_message,
     write_exclusion,
@@ -28,6 +30,9 @@ class LemmaWriter:
 
     def write(self, cube: Cube) -> str:
         """Return the condition that excludes a cube."""
+        return write_exclusion(self._list_phrases(cube))
+
+    def _list_phrases(self, cube: Cube) -> list[Phrase]:
         atoms, phrases = self._vocabulary.atoms, list[Phrase]()
         for _, group in groupby(sorted(cube, key=abs), key=lambda one: atoms[abs(one)].siblings):
             literals = list(group)
@@ -38,18 +43,14 @@ class LemmaWriter:
                 phrases.append(self._glossary.describe_values(exists, scalar, values).negate())
                 literals = [n for n in literals if -n not in others]
             phrases += (phrase for literal in literals for phrase in self._describe(literal))
-        return write_exclusion(phrases)
+        return phrases
 
     def list_families(self, orbits: Iterable[Sequence[Cube]], *, is_proved: bool) -> list[Lemma]:
         """Return the lemma of each orbit that has the first names, beginning with the short ones."""
-        families = [
-            Lemma(
-                self.write(min(orbit, key=lambda cube: sorted(map(abs, cube)))),
-                len(orbit),
-                is_proved,
-            )
-            for orbit in orbits
-        ]
+        families = []
+        for orbit in orbits:
+            first = min(orbit, key=lambda cube: sorted(map(abs, cube)))
+            families.append(build_lemma(self._list_phrases(first), len(orbit), is_proved=is_proved))
         return sorted(families, key=lambda one: (len(one.text), one.text))
 
     def _describe(self, literal: int) -> list[Phrase]:
@@ -61,5 +62,6 @@ class LemmaWriter:
         (of,), pattern = t.parts(channel.type), self._vocabulary.patterns.get(abs(literal))
         message = pattern.message if pattern else list(channel.values)[atom.path[0].indices[0]]
         assert isinstance(of, t.Record)
-        phrase = describe_membership(*describe_message(of, message, "sent"))
+        text, sent = describe_message(of, message, "sent")
+        phrase = describe_membership(text, Place(sent, is_internal=True))
         return [phrase if literal > 0 else phrase.negate()]

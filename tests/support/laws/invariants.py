@@ -6,13 +6,15 @@ from contextlib import nullcontext
 
 from dsmc import check
 from dsmc.analyses.learning import Tuning, learn
+from dsmc.analyses.pasting import mark_unpastable
+from dsmc.analyses.prove import prove
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import is_witness
 from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import learn_invariant
 from tests.support import invariants
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
-from tests.support.laws.subject import ORDINARY, strip_model
+from tests.support.laws.subject import ORDINARY, list_verdicts, strip_model
 
 _STATES = 600
 
@@ -86,7 +88,19 @@ def prove_in_pause(subject, _):
             yield confirm(found, expected, result.name)
 
 
+def paste_lemmas(subject, _):
+    """The proved lemmas that `dsmc prove` does not mark are invariants of the spec that states them."""
+    proof = mark_unpastable(prove(strip_model(subject.job), most=1, tuning=Tuning(0.5)))
+    texts = [lemma.text for lemma in proof.lemma_texts if lemma.is_proved and not lemma.obstacle]
+    pasted = {f"pasted_{number}": text for number, text in enumerate(texts)}
+    lines = [f"invariant {name} {{ {text} }}" for name, text in pasted.items()]
+    verdicts = list_verdicts(subject.check("\n".join([subject.text, *lines])))
+    for name, text in pasted.items():
+        yield confirm("holds", verdicts[name], text)
+
+
 LAWS = (
+    Law("pasted-lemmas", paste_lemmas, max_skipped=0.3, rate=0.02),
     Law("learnt-invariant", learn_alone, max_skipped=0.3, rate=0.02),
     Law("claimed-invariant", claim_everything, rate=0.02),
     Law("breaking-step", show_breaking_steps, rate=0.01),
