@@ -22,6 +22,7 @@ from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Name, Value
 from dsmc.histories.objects import SPECIFICATIONS, Specification
 from dsmc.histories.observing.commitment import AtomicCommit
+from dsmc.histories.observing.database.observer import Connection, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.linearizability import Linearizable
 from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
@@ -150,6 +151,8 @@ def build_event(
 ) -> HistoryEvent:
     """An event with what it is about. A map is a register for each key, the first that it is asked."""
     node, thread = map(plain, types[:2], told[:2])
+    if history.is_database:
+        return HistoryEvent(kind, (node, thread), value=build_database_event(method, types, told))
     if method == RECOVER and kind == "does":
         rows = _list_rows(history, types[2], told[2])
         return HistoryEvent(kind, (node, thread), None, method, rows)
@@ -182,6 +185,23 @@ def _list_rows(history: History, of: Type, recovered: t.Value) -> Rows:
         elif slot[0]:
             rows[key] = plain(t.parts(slot_type)[0], slot[1], history.options)
     return frozenset((plain(key_type, key, history.options), value) for key, value in rows.items())
+
+
+def build_database_event(
+    method: str, types: Sequence[Type], values: Sequence[t.Value]
+) -> DatabaseEvent:
+    """Return an event of a database from its client and arguments (`typecheck/database_history.py`)."""
+    node, thread, reconnects, *access = values
+    node_type, _, _, *access_types = types
+    connection = Connection(plain(node_type, node), thread, reconnects)
+    if not access:
+        return DatabaseEvent(method, connection)
+
+    table, keys, *existence = access
+    table_type, keys_type, *_ = access_types
+    assert isinstance(keys_type, t.Set)
+    rows = frozenset(f"{show(table_type, table)}.rows[{show(keys_type.of, key)}]" for key in keys)
+    return DatabaseEvent(method, connection, rows, *existence)
 
 
 #: A numbering that a search still uses must be found again after other searches evict it from the cache.
@@ -241,6 +261,8 @@ _NOTHING = ("register", "cas_register", "kv")
 def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
     if observer.refines:
         return Tracker(observer.refines, build_machine(observer.refines.abstract))
+    if observer.history.is_database:
+        return DatabaseObserver(observer.promise.guarantee)
     match observer.history.object, observer.promise.guarantee:
         case "broadcast", other:
             is_global = GLOBAL in observer.promise.words

@@ -67,6 +67,8 @@ def list_requirements(program: Program, one_way: Container[str] = ()) -> list[Re
     The `one_way` broadcasts have no responses, so only their declared guarantees count.
     """
     histories = [history for history in program.histories if history.name not in one_way]
+    # No partition cuts a database off, so it defines no class.
+    histories = [history for history in histories if not history.is_database]
     subjects = {find_subject(history) for history in histories}
     leading = next((level & subjects for level in _LEVELS if level & subjects), set())
     defining = []

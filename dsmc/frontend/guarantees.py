@@ -13,7 +13,7 @@ from dsmc.histories.declarations import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir.fresh import code_of
-from dsmc.ir.history import CANCEL, RECOVER, REFUSE, REQUEST, History, Method, Promise
+from dsmc.ir.history import CANCEL, DATABASE, RECOVER, REFUSE, REQUEST, History, Method, Promise
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.stmt import Event, walk
@@ -30,6 +30,8 @@ def find_subject(history: History) -> Subject:
     """Return the kind of a history. A custom object has operations, whatever its name."""
     if history.definition is not None:
         return Subject.OPERATIONS
+    if history.is_database:
+        return Subject.TRANSACTIONS
     return _SUBJECTS.get(history.object, Subject.OPERATIONS)
 
 
@@ -45,7 +47,21 @@ def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
     is_availability = subject is Subject.REPLICAS and parts[0].family is Family.AVAILABILITY
     if is_availability and has_requests(program, promise.history):
         return (replace(parts[0], needs=(_REQUEST,)),)
+    if find_history(program, promise).is_database:
+        return tuple(map(_adapt_to_database, parts))
     return parts
+
+
+def _adapt_to_database(declaration: Declaration) -> Declaration:
+    """Return a declaration whose needs name the events of a `Database`."""
+
+    def adapt(need: Need) -> Need:
+        methods = tuple("search" if name == "read_where" else name for name in need.methods)
+        return replace(need, kind=DATABASE, methods=methods, after=need.after and adapt(need.after))
+
+    needs = tuple(map(adapt, declaration.needs))
+    partly_needs = tuple(map(adapt, declaration.partly_needs))
+    return replace(declaration, needs=needs, partly_needs=partly_needs)
 
 
 def suggest_members(name: str) -> str:

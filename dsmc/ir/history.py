@@ -31,6 +31,8 @@ REQUEST, CANCEL, REFUSE = "request", "cancel", "refuse"
 #: The event with which a store lists its rows after recovery. It is among the methods of a history only
 #: if the spec records it, and the type of its argument differs from event to event.
 RECOVER = "recover"
+#: The object of the history that a `Database` records, and the kind of all its events.
+DATABASE = "database"
 #: The built-in methods whose last argument has a value type of the history.
 _TAKE_VALUES = ("write", "put", "enqueue", "add", "send", "apply", "show")
 
@@ -85,6 +87,11 @@ class History(Node):
     delegated: bool = False
     #: Whether it is a `broadcast<K, M>`, whose messages are pairs that begin with a key.
     has_keys: bool = False
+
+    @property
+    def is_database(self) -> bool:
+        """Whether the standard `Database` records it. A spec may have a custom object of that name."""
+        return self.object == DATABASE and self.definition is None
 
     @property
     def options(self) -> tuple[Type, ...]:

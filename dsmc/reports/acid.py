@@ -11,6 +11,7 @@ from dsmc.ir.history import RECOVER
 from dsmc.ir.system import Invariant, Observer, System
 from dsmc.reports.document import brief
 
+_ASSUMED = "assumed by the component `Database`"
 _WORST_FIRST = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
 
 
@@ -23,6 +24,8 @@ def describe_acid(system: System, results: Sequence[Result]) -> Iterator[str]:
         if promise.stated_by == "acid" and promise.property in by_name:
             of_history = verdicts.setdefault(promise.history, {})
             of_history[promise.guarantee] = brief(by_name[promise.property])
+            if observer.history.is_database:
+                of_history["atomicity"] = of_history["durability"] = _ASSUMED
 
     for history, of_history in verdicts.items():
         yield f"acid({history}):"

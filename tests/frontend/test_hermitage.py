@@ -9,17 +9,37 @@ import pytest
 
 from bench.hermitage import POSTGRESQL, SCHEDULES
 from tests.support.common import ROOT
-from tests.support.sql_sessions import LEVELS, list_answers
+from tests.support.sql_sessions import LEVELS, list_outcomes
 
 _LINES = (ROOT / "tests/data/hermitage/postgresql_15.jsonl").read_text().splitlines()
 RECORDED = {(name, level): rest for name, level, *rest in map(json.loads, _LINES)}
+#: The guarantee on the database's own history that detects a schedule, or else its anomaly.
+GUARANTEES = {
+    "G0": "dirty_write",
+    "G1a": "aborted_read",
+    "G1b": "intermediate_read",
+    "G1c": "circular_information_flow",
+    "OTV": "read_committed_monotonic",
+    "PMP": "phantom",
+    "PMP of a delete": "non_repeatable_read",  # an update changes which rows match
+    "P4": "lost_update",
+    "G-single": "read_skew",
+    "G2-item": "write_skew",
+    "G2": "phantom",
+    "G2 with a reader": "g2",
+}
+PROVIDED = {
+    "read committed": "read_committed_monotonic",
+    "repeatable read": "snapshot_isolation",
+    "serializable": "serializable",
+}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("schedule", SCHEDULES, ids=lambda schedule: schedule.name)
 def test_anomalies_and_answers_are_those_of_postgresql(schedule, level):
-    runs = list_answers(level, schedule.steps)
+    runs, violations = zip(*list_outcomes(level, schedule.steps), strict=True)
     is_allowed = schedule.anomaly in POSTGRESQL[level]
     assert {schedule.occurred(schedule.steps, run) for run in runs} == {is_allowed}
     answers, rows = RECORDED[schedule.name, level]
@@ -27,3 +47,9 @@ def test_anomalies_and_answers_are_those_of_postgresql(schedule, level):
     assert (answers, rows) in found
     # Only the moment of a serialization failure is left open.
     assert level == "serializable" or len(found) == 1
+
+    guarantee = GUARANTEES.get(schedule.name) or GUARANTEES[schedule.anomaly]
+    for violated in violations:
+        assert (guarantee in violated) == is_allowed
+        assert "serializable" in violated or not is_allowed
+        assert PROVIDED[level] not in violated

@@ -11,7 +11,7 @@ is well typed.
 | Actions, roles, processes | `state`, `statements`, `processes`, `roles`, `messages`, `calls` |
 | Faults and time | `faults`, `servers`, `timing`, `waits` |
 | Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
-| Guarantees | `histories`, `guarantees`, `availability`, `aborts`, `updates`, `paths` |
+| Guarantees | `histories`, `databases`, `guarantees`, `availability`, `aborts`, `updates`, `paths` |
 
 It raises `Unsupported` for:
 

@@ -10,7 +10,7 @@ from dsmc.histories.isolation import levels
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir.ops import RangeError
-from tests.reference import availability, datatypes, histories, liveness, scopes
+from tests.reference import availability, databases, datatypes, histories, liveness, scopes
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported
 from tests.reference.expressions import Context
 from tests.reference.liveness import always, eventually, make_test
@@ -31,26 +31,28 @@ def list_words(node):
     return [word, *map(scopes.spell, node.arguments[1:])]
 
 
-def list_stated(node):
+def list_stated(code):
     """Return the words of each guarantee that a declaration states."""
-    if node.name == "acid":
-        return [["atomicity"], ["serializable"], ["durability"]]
-    return [list_words(node)]
+    if code.node.name != "acid":
+        return [list_words(code.node)]
+    if isinstance(histories.find_recorder(code), databases.Recorder):
+        return [["serializable"]]
+    return [["atomicity"], ["serializable"], ["durability"]]
 
 
 @PROPERTIES(ast.Guarantee, ast.NoAnomaly)
 def check_declaration(graph, code):
     verdicts = {}
-    for word, *variants in list_stated(code.node):
+    for word, *variants in list_stated(code):
         verdicts |= check_guarantee(graph, histories.find_recorder(code), word, variants)
     return verdicts
 
 
 def check_guarantee(graph, recorder, word, variants):
     name = "_".join([word, *variants])
-    guarantees = [c.node for c in graph.spec.properties if isinstance(c.node, _GUARANTEE)]
-    if sum([word, *variants] in list_stated(node) for node in guarantees) > 1:
-        name += f"_{recorder.code.scope.prefix}{recorder.code.node.name.text}"
+    guarantees = [c for c in graph.spec.properties if isinstance(c.node, _GUARANTEE)]
+    if sum([word, *variants] in list_stated(code) for code in guarantees) > 1:
+        name += f"_{recorder.name}"
     is_object = isinstance(recorder, histories.Operations)
     if word == "available" and not is_object and recorder.has_requests:
         negated = availability.negate(recorder, variants, graph.states)
@@ -88,6 +90,8 @@ def find_invariant(recorder, word, variants):
     key = ("object" if is_object else recorder.kind, word)
     if is_object and key not in ALWAYS:
         return lambda recorder, record, _: check_operations(recorder, record, word)
+    if isinstance(recorder, databases.Recorder):
+        return lambda recorder, log, _: databases.check_log(log, word.removeprefix("no_"))
     if recorder.kind == "transactions":
         return lambda recorder, record, _: check_transactions(recorder, record, word)
     is_termination = set(variants) - {"recovered"} == {"ac5"}
@@ -98,7 +102,7 @@ def report_misuse(recorder, record, text):
     """Raise a range error, unless the run has violated every safety guarantee on the history."""
     for code in recorder.spec.properties:
         if isinstance(code.node, _GUARANTEE) and histories.find_recorder(code) is recorder:
-            for word, *variants in list_stated(code.node):
+            for word, *variants in list_stated(code):
                 if is_liveness(recorder, word):
                     continue
                 decide = find_invariant(recorder, word, variants)

@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import availability, datatypes, guarantees, scopes
+from tests.reference import availability, databases, datatypes, guarantees, scopes
 from tests.reference.dispatch import Table, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import Event, put
@@ -20,11 +20,22 @@ def prepare(spec):
         is_custom = isinstance(code.scope.find(kind), scopes.Code)
         make = Events if kind in EVENTS and not is_custom else Operations
         spec.recorders[code] = make(code, number, kind)
+    for code in spec.properties:
+        if isinstance(code.node, ast.Guarantee | ast.NoAnomaly):
+            subject = find_subject(code)
+            if subject not in spec.recorders:
+                spec.recorders[subject] = databases.Recorder(subject, len(spec.recorders))
+
+
+def find_subject(code):
+    """Return the history that a guarantee names, or the first table of its database."""
+    named = code.scope.resolve(code.node.arguments[0])
+    return named.group[0] if isinstance(named, scopes.Namespace) else named
 
 
 def find_recorder(code):
     """Return the recorder of the history that a guarantee names."""
-    return code.scope.spec.recorders[code.scope.resolve(code.node.arguments[0])]
+    return code.scope.spec.recorders[find_subject(code)]
 
 
 def record_crash(spec, state, node):
@@ -50,6 +61,7 @@ def record_fault(spec, step):
 class Recorder:
     def __init__(self, code, number, kind):
         self.code, self.number, self.kind, self.spec = code, number, kind, code.scope.spec
+        self.name = f"{code.scope.prefix}{code.node.name.text}"
         arguments = getattr(code.node.type, "arguments", ())
         self.types = [code.scope.make_argument(argument) for argument in arguments]
         self.given = [code.scope.compute(code.node.start.value)] if code.node.start else []

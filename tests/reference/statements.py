@@ -9,6 +9,7 @@ from dsmc.frontend.syntax import ast
 from tests.reference import (
     aborts,
     calls,
+    databases,
     datatypes,
     expressions,
     faults,
@@ -203,6 +204,9 @@ def run_local_variable(run, node, context):
 
 @STATEMENTS(ast.IfStatement)
 def run_if(run, node, context):
+    if context.scope.instance and databases.is_recording_test(node.condition):
+        is_recorded = databases.find_recorder(context.scope)
+        return [run.enter(node.then, context.scope) if is_recorded else run]
     branch = node.then if evaluate(node.condition, context) else node.orelse
     if isinstance(branch, ast.IfStatement):
         return [run.push("statement", context.scope.locate(branch), ())]

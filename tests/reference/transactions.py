@@ -7,7 +7,7 @@ each key has deferred. An effect is a statement with the locals and variables th
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import histories, processes, scopes
+from tests.reference import databases, histories, processes, scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
 
@@ -52,6 +52,9 @@ def crash(state, node):
 
 def run_statement(run, call, context):
     kind, instance = find_kind(call, context.scope), context.scope.instance.group[0]
+    if kind.startswith("record_"):
+        databases.record(run, kind.removeprefix("record_"), call, context)
+        return [run]
     key = call.arguments and evaluate(call.arguments[0], context)
     if kind == "expect":
         return [run]

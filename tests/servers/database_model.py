@@ -12,8 +12,8 @@ ERRORS = ("deadlock", "serialization_failure", "duplicate_key")
 class Model:
     """The spec `clients.dsm`, which is compiled once for all programs."""
 
-    def __init__(self, table_scans, disconnects):
-        path = ROOT / "tests/data/servers/clients.dsm"
+    def __init__(self, table_scans, disconnects, file="clients.dsm"):
+        path = ROOT / "tests/data/servers" / file
         self.graph = StateGraph(path, TABLE_SCANS=table_scans, DISCONNECTS=disconnects)
         self._statements, self._answers = (
             [kind.name for kind in self.graph.machine.system.variable(name).type.value.kinds]

@@ -2,9 +2,11 @@
 
 import itertools
 import random
+from typing import NamedTuple
 
 import pytest
 
+from dsmc.ir.history import BROKEN
 from tests.servers.database_model import ERRORS, build_model
 from tests.servers.sql_programs import (
     AIMED,
@@ -19,9 +21,17 @@ from tests.servers.sql_programs import (
 _SERIALIZABLE = tuple(name for name in ARGUMENTS if name not in ("claim", "insert_if_absent"))
 
 
+class Walk(NamedTuple):
+    committed: list
+    failures: int
+    rows: dict
+    #: Whether the database's own history has a dependency cycle.
+    has_cycle: bool
+
+
 def walk(text, rng):
-    """Run a program on the model at random. Return the committed transactions, the errors and the rows."""
-    model, (rows, clients) = build_model(False, 0), parse_program(text)
+    """Run a program on the model at random."""
+    model, (rows, clients) = build_model(False, 0, "recorded_clients.dsm"), parse_program(text)
     graph, scripts = model.graph, [Script(statements) for statements in clients]
     state = graph.observe(graph.initial, model.load(rows))
     running, logs, committed, failures = {}, [[] for _ in clients], [], 0
@@ -46,7 +56,8 @@ def walk(text, rng):
                 committed.append(logs[client][1:-1])
             if answer in ERRORS or statement in ("commit", "rollback"):
                 logs[client] = []
-    return committed, failures, {key: row[1] for key, row in enumerate(values["db.rows"]) if row[0]}
+    final = {key: row[1] for key, row in enumerate(values["db.rows"]) if row[0]}
+    return Walk(committed, failures, final, has_cycle=values["db.pl_3"] == BROKEN)
 
 
 def run_alone(statement, table):
@@ -65,13 +76,13 @@ def run_alone(statement, table):
     return answer
 
 
-def is_serializable(text, rng):
-    committed, _, final = walk(text, rng)
-    for order in itertools.permutations(committed):
+def is_serializable(text, run):
+    """Does some serial order give the same answers and rows?"""
+    for order in itertools.permutations(run.committed):
         table = dict(parse_program(text)[0])
         if (
             all(run_alone(s, table) == answer for log in order for s, answer in log)
-            and table == final
+            and table == run.rows
         ):
             return True
     return False
@@ -88,14 +99,26 @@ def test_serializable_transactions_have_a_serial_order():
     )
     programs = [AIMED[name] for name in aimed] * 30
     programs += [generate_program(rng, ("ser",), _SERIALIZABLE) for _ in range(150)]
-    assert [text for text in programs if not is_serializable(text, rng)] == []
+    runs = [(text, walk(text, rng)) for text in programs]
+    assert [text for text, run in runs if run.has_cycle or not is_serializable(text, run)] == []
+
+
+@pytest.mark.slow
+def test_the_history_has_a_cycle_whenever_no_serial_order_explains_the_answers():
+    rng = random.Random(1)
+    programs = [generate_program(rng, ("rc", "si"), _SERIALIZABLE) for _ in range(400)]
+    runs = [(text, walk(text, rng)) for text in programs]
+    anomalous = [(text, run) for text, run in runs if not is_serializable(text, run)]
+    assert len(anomalous) >= 5
+    assert [text for text, run in anomalous if not run.has_cycle] == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["write skew", "read-only anomaly"])
 def test_snapshot_isolation_has_none(name):
     rng = random.Random(1)
-    assert not all(is_serializable(AIMED[name].replace("ser,", "si,"), rng) for _ in range(1000))
+    text = AIMED[name].replace("ser,", "si,")
+    assert not all(is_serializable(text, walk(text, rng)) for _ in range(1000))
 
 
 @pytest.mark.slow
@@ -109,4 +132,4 @@ def test_snapshot_isolation_has_none(name):
 )
 def test_nothing_fails_without_a_reason(text):
     rng = random.Random(1)
-    assert not any(walk(text, rng)[1] for _ in range(40))
+    assert not any(walk(text, rng).failures for _ in range(40))

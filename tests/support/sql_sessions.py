@@ -7,6 +7,7 @@ from bench.hermitage import Answers
 from dsmc import load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
+from dsmc.ir.history import BROKEN
 from tests.support.common import ROOT
 
 LEVELS = ("read committed", "repeatable read", "serializable")
@@ -23,13 +24,13 @@ def _build_machine():
     return PythonMachine(compile_job(job))
 
 
-def list_answers(level, steps):
-    """Return the answers to a schedule for each way in which the component can choose."""
+def list_outcomes(level, steps):
+    """Return the answers to a schedule and the violated guarantees, for each choice of the component."""
     found, scripts = [], [()]
     while scripts:
         script = scripts.pop()
         run = Run(level, script)
-        found.append(run.answer(steps))
+        found.append((run.answer(steps), run.list_violated()))
         for index, count in list(enumerate(run.options))[len(script) :]:
             padding = (0,) * (index - len(script))
             scripts += [(*script, *padding, choice) for choice in range(1, count)]
@@ -70,6 +71,11 @@ class Run:
         assert not running
         rows = self._read_rows(self._state["db.rows"])
         return Answers(lines, tuple(f"{key}|{value}" for key, value in rows.items()))
+
+    def list_violated(self):
+        """Return the guarantees on the database's history that the run has violated."""
+        observers = self._machine.system.observers
+        return {one.promise.guarantee for one in observers if self._state[one.variable] == BROKEN}
 
     def _run_statement(self, session, text):
         """Yield while the statement waits, and return its answer."""

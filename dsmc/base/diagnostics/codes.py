@@ -757,6 +757,21 @@ CODES: dict[str, Page] = {
         "history tx: transactions<1..2, bool>\nrole Store { on start { tx.recover(false) } }",
         "history tx: transactions<1..2, bool>\nrole Store { on start { tx.recover([1: false]) } }",
     ),
+    "D620": Page(
+        "this component records no history",
+        "A guarantee is about a `history`, or about a standard `Database`, which records its own. For"
+        " any other component, declare a `history` and record its events.",
+        _FLAG + "use flag: Flag<bool>\nrole R {}\nguarantee serializable(flag)",
+        _DATABASE + "role R {}\nguarantee serializable(db)",
+    ),
+    "D621": Page(
+        "a database assumes this guarantee",
+        "The component `Database` is atomic, durable and available by construction, so a check would"
+        " show nothing about your design. Only its isolation depends on how you use it. To check a"
+        " store of your own, record its events in a `transactions` history.",
+        _DATABASE + "role R {}\nguarantee durability(db)",
+        _DATABASE + "role R {}\nguarantee serializable(db)",
+    ),
     # ------------------------------------------------------------ files, the command line
     "D701": Page(
         "cannot read file", "The file does not exist, or you do not have permission to read it."
@@ -1420,6 +1435,14 @@ CODES: dict[str, Page] = {
         " recorded writes on disk, and the guarantee holds. Record each write before it is stored.",
         _STORE + "for k in 1..2 { atomic { tx.write(k, 1); rows[k] := 1 } }; tx.commit }\n}",
         _STORE + "for k in 1..2 { tx.write(k, 1); rows[k] := 1 }; tx.commit }\n}",
+    ),
+    "D867": Page(
+        "a change of rows that the history does not record",
+        "A `Database` records only its operations. An assignment to `rows` takes no lock and belongs"
+        " to no transaction, so a guarantee may hold although that change is lost. Assign to `rows`"
+        " only in `init`.",
+        _DATABASE + "role R { process { db.read(0); db.rows[0] := true } }\nno lost_update(db)",
+        _DATABASE + "role R { process { db.read(0); db.write(0, true) } }\nno lost_update(db)",
     ),
 }
 

@@ -201,6 +201,8 @@ class _Histories:
 
 def _types(event: s.Event, of: History) -> tuple[t.Type, ...]:
     """The types of what was asked, or of the answer."""
+    if of.is_database:
+        return tuple(argument.type for argument in event.args)
     method = of.method(event.method)
     if method is None:
         return ()

@@ -14,6 +14,7 @@ from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
     aborts,
     constants,
+    databases,
     effects,
     faults,
     liveness,
@@ -39,6 +40,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     yield from map(Suspect, (*effects.check_histories(inlined), *effects.check_labels(inlined)))
     yield from map(Suspect, constants.check_conditions(inlined))
     yield from map(Suspect, transactions.check_transactions(written))
+    yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, (*threads.check_sessions(inlined), *threads.check_holders(inlined)))
     yield from sessions.check_clients(inlined, inlined.promises)
     if has_partition(inlined):

@@ -45,6 +45,8 @@ def check_histories(program: Program) -> Iterator[Diagnostic]:
     recorded = {st.history for st in code if isinstance(st, s.Event)}
     for promise in (promise for promise in program.promises if promise.history not in recorded):
         (history,) = (one for one in program.histories if one.name == promise.history)
+        if history.is_database:
+            continue  # the spec cannot record its events, and the report calls the guarantee vacuous
         methods = ", ".join(f"`{method.name}`" for method in history.methods)
         yield Diagnostic(
             "D841",

@@ -41,7 +41,7 @@ def check_fault_handlers(
 
 
 def check_assumptions(scope: Scope, items: Items) -> Iterator[tuple[str, str]]:
-    """Yield the instance and the text of each `assume "…"` whose condition is true."""
+    """Yield the instance and the text of each `assume "…"` whose condition is true, and of a history."""
     for node, _ in declared_as(items, ast.Assumption):
         text, when = node.description, node.when or ast.Truth(True)
         with scope.unit():
@@ -50,3 +50,7 @@ def check_assumptions(scope: Scope, items: Items) -> Iterator[tuple[str, str]]:
             values = [constants.value_of(scope, e) for e in inferred]
         if applies.value and not scope.problems:
             yield text.instance, text.text.format(*(show(v.type, v.value) for v in values))
+    for history in scope.histories.values():
+        if history.is_database:
+            # Otherwise "no lost update" might be taken to cover a read and a write without `begin`.
+            yield history.name, "each statement outside a transaction is judged by itself"

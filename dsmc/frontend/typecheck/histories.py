@@ -16,6 +16,12 @@ from dsmc.ir import types as t
 from dsmc.ir.history import ANY_ORDER, PER_KEY, RECOVERED, History, Promise
 from dsmc.ir.types import Type
 
+_ASSUMED_OF_DATABASES = {
+    "available": "the server never crashes, and no partition cuts it off",
+    "atomicity": "a commit installs all its writes in one step",
+    "durability": "committed rows are never lost",
+}
+
 
 def history(scope: Scope, node: ast.History) -> History | None:
     """A declared history; None if it has a mistake, or cannot be executed yet."""
@@ -129,7 +135,7 @@ def begun(scope: Scope, of: History) -> History:
 def promises(scope: Scope, items: list[tuple[Node, str]]) -> tuple[Promise, ...]:
     """The guarantees of a spec, each with the text above it."""
     asked = [(node, doc) for node, doc in items if isinstance(node, ast.Guarantee | ast.NoAnomaly)]
-    stated = [(name, node, doc) for node, doc in asked for name in expand_guarantee(node.name)]
+    stated = [(name, node, doc) for node, doc in asked for name in _list_stated(scope, node)]
     names = [name for name, _ in {(name, _history(node)) for name, node, _ in stated}]
     found: dict[str, Promise] = {}
     for name, node, doc in stated:
@@ -144,6 +150,15 @@ def promises(scope: Scope, items: list[tuple[Node, str]]) -> tuple[Promise, ...]
         elif made is not None:
             found[made.property] = made
     return tuple(found.values())
+
+
+def _list_stated(scope: Scope, node: ast.Guarantee | ast.NoAnomaly) -> list[str]:
+    """Return the guarantees that a line states. Of `acid`, a database leaves only isolation to check."""
+    names = list(expand_guarantee(node.name))
+    of = scope.histories.get(_history(node))
+    if of is not None and of.is_database and len(names) > 1:
+        return [name for name in names if name not in _ASSUMED_OF_DATABASES]
+    return names
 
 
 def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
@@ -164,7 +179,8 @@ def _promise(
         return None
     history, *words = names
     declared = scope.declared.get(history)
-    if declared is None or not isinstance(declared.node, ast.History):
+    is_declared = declared is not None and isinstance(declared.node, ast.History)
+    if not is_declared and history not in scope.histories:  # a database has no declaration
         known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.History)]
         help = did_you_mean(history, known) or suggest_argument(scope, node.name, history)
         scope.unknown(history, node.arguments[0].span, "history", known, help=help)
@@ -200,6 +216,12 @@ def _is_known(
         )
         help = "declare each reading operation as in `fun size -> n: T when n == items.len = items`"
         scope.problems.add("D303", node.span, message, help=help)
+        return False
+    if of.is_database and node.name in _ASSUMED_OF_DATABASES:
+        message = f"`{node.name}` cannot be checked of a `Database`, which assumes it"
+        help = f"to check its isolation, write `guarantee serializable({of.name})`"
+        label = _ASSUMED_OF_DATABASES[node.name]
+        scope.problems.add("D621", node.span, message, label=label, help=help)
         return False
     if node.name not in names:
         help = explain_mismatch(scope, node.name, of)

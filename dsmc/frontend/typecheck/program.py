@@ -13,6 +13,7 @@ from dsmc.frontend.typecheck import (
     binding,
     components,
     constants,
+    database_history,
     defaults,
     definitions,
     emits,
@@ -32,6 +33,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.declare import declare
 from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances
+from dsmc.frontend.typecheck.expansion.renaming import DatabaseName
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.roles import role_env
@@ -199,6 +201,9 @@ def _everything_named(scope: Scope, items: Items) -> None:
                     made = histories.history(scope, item)
                     if made is not None:
                         scope.histories[made.name] = made
+                case ast.Guarantee(_, (first, *_)) | ast.NoAnomaly(_, (first, *_)):
+                    if isinstance(first, DatabaseName):
+                        database_history.declare_history(scope, first)
                 case ast.Object(_, ()):
                     definitions.defined(scope, item, {})
                 case ast.Role(name, _, members):

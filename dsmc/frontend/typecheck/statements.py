@@ -12,6 +12,7 @@ from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck import (
     assignments,
     binding,
+    database_history,
     durations,
     emits,
     events,
@@ -31,7 +32,12 @@ from dsmc.frontend.typecheck import (
     types,
 )
 from dsmc.frontend.typecheck.elsewhere import a_function
-from dsmc.frontend.typecheck.expansion.renaming import RenumberCall, TransactionCall
+from dsmc.frontend.typecheck.expansion.renaming import (
+    RecordCall,
+    RecordingBlock,
+    RenumberCall,
+    TransactionCall,
+)
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -148,6 +154,10 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
             return assignments.assign(scope, target, op, value, frame.env, written.span)
         case ast.CallStatement(call):
             return _call(scope, call, _seeing_ghosts(scope, written, frame))
+        case RecordingBlock():
+            if not database_history.is_recorded(scope, written):
+                return ()
+            return block(scope, written.then, frame)
         case ast.IfStatement():
             return (_if(scope, written, frame),)
         case ast.ForStatement():
@@ -403,6 +413,8 @@ def _call(scope: Scope, call: ast.Expr, frame: Frame) -> tuple[s.Statement, ...]
     """A procedure; or a function that changes what it is called on: `clock.tick()`."""
     if isinstance(call, TransactionCall):
         return transactions.check_call(scope, call, frame)
+    if isinstance(call, RecordCall):
+        return database_history.check_record(scope, call, frame.env)
     if isinstance(call, RenumberCall):
         return _renumber(scope, call, frame.env)
     if events.is_history(scope, call):

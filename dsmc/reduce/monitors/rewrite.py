@@ -61,7 +61,7 @@ def add_monitors(
             n for n, prop in enumerate(system.properties) if prop.name in observer.properties
         }
         for observer in system.observers
-        if observer.refines is None
+        if observer.refines is None and not observer.history.is_database  # already finite
     }
     active = [observer for observer, own in numbers.items() if not own.isdisjoint(wanted)]
     shared: dict[tuple[str, Checks], Monitor] = {}

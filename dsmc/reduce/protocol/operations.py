@@ -27,6 +27,8 @@ def find_operations(original: y.System, monitored: y.System) -> Operations:
     observers = {observer.variable: observer for observer in original.observers}
     if not all(one.refines is None and is_sequential(original, one) for one in observers.values()):
         return Operations()
+    if any(one.history.is_database for one in observers.values()):
+        return Operations()
     invocations, responses = set(), set()
     for action in original.actions:
         kinds = {observers[e.observer].occasions[e.event].kind for e in find_events(action.body)}

@@ -13,6 +13,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import default
+from dsmc.ir.history import DATABASE
 from dsmc.ir.names import own
 
 _RECORDED = x.Global(own("recorded"), t.BOOL)
@@ -34,6 +35,8 @@ def build_recording_test(body: s.Block) -> x.Expr:
         match statement:
             case s.Atomic(inner):
                 return translate(inner)
+            case s.Event(kind=kind) if kind == DATABASE:
+                return ()  # naming a database in a guarantee must not hide a thread that polls forever
             case s.Event():
                 return (s.Assign(s.Place(_RECORDED), x.TRUE),)
             case s.SetLocal(name, _, value):

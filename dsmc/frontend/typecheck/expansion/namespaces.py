@@ -81,6 +81,13 @@ class Namespace:
         members = self.component.members if self.component else ()
         return [member.member for member in members if isinstance(member, ast.Shared)]
 
+    @property
+    def is_database(self) -> bool:
+        """Whether it is an instance of the standard `Database`."""
+        if self.component is None or not is_prelude(self.component.span.source):
+            return False
+        return self.component.name.text == "Database"
+
     def add(self, name: str, node: Node, inner: Namespace | None = None) -> None:
         """Declare a name."""
         is_per_node = self.component is not None and isinstance(node, PER_NODE)

@@ -46,6 +46,7 @@ _REFERRING = (ast.Pick | ast.ForStatement | ast.LocalVariable | ast.LocalValue |
     ast.Answer | ast.Sender | ast.SomethingPattern | ast.TypeName | ast.Sync
 )
 _OPERATORS = frozenset((*(word for _, word in WRITTEN), "network", "signed", "suspects"))
+_RECORD = "transaction.record_"
 _FAULT_WORDS = frozenset(
     word for name, form in FAULTS.items() for words in (name, *form.words) for word in words.split()
 ) - {SERVERS}  # outside a partition, this may be the name of a role or a message
@@ -62,6 +63,24 @@ class TransactionCall(ast.Call):
 
     kind: str
     instance: str
+
+
+class DatabaseName(ast.Name):
+    """The argument of a guarantee that names a `Database`. It has the name of the first joined table."""
+
+
+class RecordingBlock(ast.IfStatement):
+    """`if transaction.is_recorded { … }` in the `Database`."""
+
+    database: str
+
+
+class RecordCall(ast.Call):
+    """`transaction.record_METHOD(…)` in a table of the `Database`."""
+
+    method: str
+    database: str
+    table: str
 
 
 class RenumberCall(ast.Call):
@@ -143,6 +162,9 @@ class Renamer:
                 return ast.Atomic(block.at(node.span)).at(node.span)
             case ast.Call() if calls := self._call_each(node):
                 return ast.SeqValue(calls).at(node.span)
+            case ast.IfStatement(condition, then, None) if self._is_recording_test(condition):
+                database = self.space.group[0].prefix[:-1]
+                return RecordingBlock(condition, self.rewrite(then), None, database).at(node.span)
             case ast.Object(members=members):
                 return self.enter(members).rewrite_fields(node)
         return self.rewrite_fields(node, **self._rewrite_special(node))
@@ -180,6 +202,13 @@ class Renamer:
                 return {"variable": variable}
             case ast.Hide(variables):
                 return {"variables": variables}
+            case ast.CallStatement(ast.Call(callee, given)) if (
+                self.space.is_database and _read_path(callee).startswith(_RECORD)
+            ):
+                method = _read_path(callee).removeprefix(_RECORD)
+                database, table = self.space.group[0].prefix[:-1], self.space.prefix[:-1]
+                record = RecordCall(callee, self.rewrite(given), method, database, table)
+                return {"call": record.at(span)}
             case ast.CallStatement(
                 ast.Call(ast.Member(ast.Name(ast.Ident("transaction")), kind) as callee, given)
             ) if self._is_built_in("transaction"):
@@ -214,7 +243,7 @@ class Renamer:
             case ast.History(type=ast.TypeName(name) as of):
                 return {"type": replace(of, name=self._qualify(name, kinds(ast.Object)))}
             case ast.Guarantee(_, (history, *words)) | ast.NoAnomaly(_, (history, *words)):
-                return {"arguments": (self.rewrite(history), *words)}
+                return {"arguments": (self._rewrite_history(history), *words)}
             case ast.Pattern(message):
                 return {"message": self._look_up(message, span, _MESSAGES)}
             case ast.NamePattern(name):
@@ -302,6 +331,22 @@ class Renamer:
 
     def _is_built_in(self, name: str) -> bool:
         return self._lacks(name) and not self.scope.find(name, NAMESPACES)
+
+    def _is_recording_test(self, condition: ast.Expr) -> bool:
+        is_test = _read_path(condition) == "transaction.is_recorded"
+        return is_test and self._is_built_in("transaction")
+
+    def _rewrite_history(self, argument: ast.Expr | ast.NamedArgument) -> Any:
+        """Return the first argument of a guarantee, which is a history or a table of a database."""
+        name, span = _read_path(argument), argument.span
+        instance = self.scope.find_namespace(name)
+        if instance is None or instance.component is None:
+            return self.rewrite(argument)
+        if not instance.is_database:
+            message = f"`{name}` is a `{instance.component.name.text}`, which records no history"
+            help = "only the standard `Database` does; declare a `history`, and record its events"
+            self._project.problems.add("D620", span, message, help=help)
+        return DatabaseName(ast.Ident(instance.group[0].prefix[:-1]).at(span)).at(span)
 
     def _call_each(self, call: ast.Expr) -> tuple[ast.Expr, ...]:
         """Return the calls for which `each.f(x)` stands, one for each joined instance."""

@@ -17,6 +17,7 @@ from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.data import AnyTrace, Tag
 from dsmc.traces.record.events import DOES, Story, list_entries
 from dsmc.traces.record.operations import Recording, list_transactions
+from dsmc.traces.wording.diagnosis.of_database import diagnose_database
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
 from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request, list_refusals
 from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
@@ -40,6 +41,8 @@ def diagnose(
     if observer is not None:
         broken = (n for n, state in enumerate(trace.states) if state[observer.variable] == BROKEN)
         story = story[: next(broken, len(story)) + 1]
+        if observer.history.is_database:
+            return diagnose_database(trace, observer, story)
         own = [e for e in list_entries(story) if e.history == observer.history.name]
         own = [e for e in own if (e.kind, e.method) != (DOES, REQUEST)]  # no observer sees it
         kind = observer.history.object if observer.history.definition is None else ""

@@ -169,6 +169,23 @@ transition needs_worker {{ old(Worker.up) or {state} == old({state}) }}
 quiescent unused {{ {state} == {empty} }}"""
 
 
+def write_database_race(either: Either) -> str:
+    """A statement may come between those of a transaction, and a guarantee names the database."""
+    level = either("read_committed", "read_committed", "snapshot_isolation")
+    first = either("read(true)", "read_for_update(true)", "scan()")
+    second = either("write(true, true)", "update_if(true, false, true)", "scan()")
+    rival = either("update_if(true, false, true)", "delete(true)", "insert(false, true)")
+    guarantee = either("guarantee serializable", "no lost_update", "no phantom", "no read_skew")
+    return f"""import "std/database.dsm"
+use db: Database<bool, bool>
+init {{ db.rows[true] := false }}
+role Clerk {{ process {{
+  try {{ db.begin({level}); db.{first}; db.{second}; db.commit() }} catch {{ skip }}
+}} }}
+role Rival {{ process {{ db.{rival} }} }}
+{guarantee}(db)"""
+
+
 def write_server(either: Either) -> str:
     """A component has a step of its own, while its only user may fail or has yet to start."""
     fault = either("crash", "restart", "restart", "outage", "pause", "slow")
@@ -219,6 +236,7 @@ _DESIGNS = (
     write_session,
     write_group,
     write_component_user,
+    write_database_race,
     write_server,
     write_observer,
 )

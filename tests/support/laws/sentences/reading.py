@@ -11,7 +11,14 @@ from dsmc.traces.wording.words import list_causes, marks
 from tests.support.laws.evidence import Refuted
 from tests.support.laws.following import Unfollowed
 from tests.support.laws.law import differ, skip
-from tests.support.laws.sentences import messages, orders, refinements, transactions, verdicts  # noqa: F401 - they add forms
+from tests.support.laws.sentences import (  # noqa: F401 - they add forms
+    databases,
+    messages,
+    orders,
+    refinements,
+    transactions,
+    verdicts,
+)
 from tests.support.laws.sentences.captions import CAPTION
 from tests.support.laws.sentences.counterfactuals import CAUSE
 from tests.support.laws.sentences.grammar import CATEGORIES, list_forms

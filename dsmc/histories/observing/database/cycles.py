@@ -1,0 +1,218 @@
+"""The dependency cycles that each isolation level or anomaly forbids (Adya, 1999).
+
+In a database that shows only committed data, every dependency follows the order of the commits,
+except an *anti-dependency*: a reader precedes the writer of a version that it missed. A cycle is
+listed from the transaction that commits last, so it always begins with an anti-dependency.
+
+A rule also shortens paths to the few edges that it needs. This makes the observer finite.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from enum import Enum
+from typing import NamedTuple, TypeAlias
+
+
+class Kind(Enum):
+    """Why one transaction must precede another. The *existence* of a row is what a search tests."""
+
+    WW = "the second overwrote the first's version"
+    WR = "the second read the first's version"
+    RW = "the second overwrote the version that the first read"
+    EXISTENCE_WR = "the second saw that the first had inserted or deleted a row"
+    EXISTENCE_RW = "the first missed that the second inserted or deleted a row"
+    SESSION = "the second ran later on the first's connection"
+    REAL_TIME = "the second began after the first had committed"
+    SAME_READ = "both read the same version"
+
+
+class Edge(NamedTuple):
+    """One dependency, and the name of its row if it has one that matters."""
+
+    kind: Kind
+    row: str = ""
+
+
+Edges: TypeAlias = tuple[Edge, ...]
+
+ANTI = frozenset({Kind.RW, Kind.EXISTENCE_RW})
+_READS_FROM = frozenset({Kind.WR, Kind.EXISTENCE_WR})
+_FLOW = _READS_FROM | {Kind.WW}
+_ITEMS = _FLOW | {Kind.RW}
+_DATA = _FLOW | ANTI
+_SESSIONS = _DATA | {Kind.SESSION}
+_REAL_TIME = _DATA | {Kind.REAL_TIME}
+_CAUSAL = _READS_FROM | {Kind.SESSION}
+
+#: Stands for a path about which a rule needs to know nothing more.
+_PLAIN_PATH = (Edge(Kind.RW), Edge(Kind.WR))
+
+
+class Rule(ABC):
+    """Recognises the forbidden cycles among those whose edges have the given `kinds`."""
+
+    def __init__(self, kinds: frozenset[Kind]) -> None:
+        self.kinds = kinds
+
+    @abstractmethod
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        """Return a short equivalent of two consecutive paths, or None if no forbidden cycle has them.
+
+        The result has at least two edges, so that it cannot be taken for a direct dependency.
+        """
+
+    def forbids(self, cycle: Edges) -> bool:
+        """Return whether a path that leads back to its start violates the guarantee."""
+        return True
+
+    def excludes_reader(self, cycle: Edges) -> bool:
+        """Return whether the anti-dependencies of a transaction with this cycle no longer count."""
+        return False
+
+
+class _AnyCycle(Rule):
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        return _PLAIN_PATH
+
+
+class _SingleAntiDependency(Rule):
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        return None if second[0].kind in ANTI else _PLAIN_PATH
+
+
+class _SeparatedAntiDependencies(Rule):
+    """Each anti-dependency directly follows one of the `separators`, which include `WR`."""
+
+    def __init__(self, kinds: frozenset[Kind], separators: frozenset[Kind] | None = None) -> None:
+        super().__init__(kinds)
+        self._separators = separators or kinds - ANTI
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        if second[0].kind in ANTI and first[-1].kind not in self._separators:
+            return None
+        if second[-1].kind in self._separators:
+            return _PLAIN_PATH
+        return Edge(Kind.RW), Edge(Kind.RW)
+
+    def forbids(self, cycle: Edges) -> bool:
+        return cycle[-1].kind in self._separators
+
+
+class _Phantom(Rule):
+    """Some transaction missed an insert or a delete."""
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        if self.forbids(first + second):
+            return Edge(Kind.EXISTENCE_RW), Edge(Kind.WR)
+        return _PLAIN_PATH
+
+    def forbids(self, cycle: Edges) -> bool:
+        return any(edge.kind is Kind.EXISTENCE_RW for edge in cycle)
+
+
+class _WriteSkew(Rule):
+    """Two anti-dependencies on different rows."""
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        path = first + second
+        return path if len(path) == 2 and path[0].row != path[1].row else None
+
+
+class _LostUpdate(Rule):
+    """Two transactions read one version of a row, and writes of that row lead from one to the other."""
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        read, write = first[0], second[0]
+        if read.kind is Kind.SAME_READ and write == Edge(Kind.WW, read.row):
+            return read, write
+        return None
+
+
+class _MissedVisibleWrite(Rule):
+    """A read missed a later version of its row, although that version's writer is visible to it.
+
+    The cycle is an anti-dependency, any further writes of the row, and a path from the last writer.
+    """
+
+    @abstractmethod
+    def _keeps_visible(self, path: Edges, edge: Edge) -> bool:
+        """Return whether the writer is visible to the transaction that one more edge leads to."""
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        missed, edge = first[0], second[0]
+        if edge == Edge(Kind.WW, missed.row) and not self.forbids(first):
+            return missed, edge
+        return _PLAIN_PATH if self._keeps_visible(first, edge) else None
+
+    def forbids(self, cycle: Edges) -> bool:
+        return cycle == _PLAIN_PATH
+
+
+class _NonRepeatableRead(_MissedVisibleWrite):
+    def _keeps_visible(self, path: Edges, edge: Edge) -> bool:
+        return edge == Edge(Kind.WR, path[0].row)
+
+
+class _FracturedRead(_MissedVisibleWrite):
+    def _keeps_visible(self, path: Edges, edge: Edge) -> bool:
+        return edge.kind is Kind.WR and path != _PLAIN_PATH
+
+
+class _CausalityViolation(_MissedVisibleWrite):
+    def _keeps_visible(self, path: Edges, edge: Edge) -> bool:
+        return edge.kind in _CAUSAL
+
+
+class _LongFork(Rule):
+    """Two anti-dependencies on different rows, each after a read, and neither reader has a read skew."""
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        missed = [edge for edge in first + second if edge.kind is Kind.RW]
+        if len(missed) > 2 or len(set(missed)) < len(missed):
+            return None
+        if second[0].kind is Kind.RW and first[-1].kind not in _READS_FROM:
+            return None
+        ending = Kind.WR if second[-1].kind in _READS_FROM else Kind.WW
+        return *missed, Edge(ending)
+
+    def forbids(self, cycle: Edges) -> bool:
+        return not self.excludes_reader(cycle) and cycle[-1].kind is Kind.WR
+
+    def excludes_reader(self, cycle: Edges) -> bool:
+        return sum(edge.kind is Kind.RW for edge in cycle) == 1
+
+
+#: The rule of the guarantees that every level of the database provides, because it installs writes at
+#: the commit, and a later read never sees an earlier state. No cycle lacks an anti-dependency.
+_READ_COMMITTED = _AnyCycle(_FLOW)
+
+RULES: dict[str, Rule] = {
+    "strict_serializable": _AnyCycle(_REAL_TIME),
+    "serializable": _AnyCycle(_SESSIONS),
+    "pl_3": _AnyCycle(_DATA),
+    "strong_snapshot_isolation": _SeparatedAntiDependencies(_REAL_TIME),
+    "snapshot_isolation": _SeparatedAntiDependencies(_SESSIONS),
+    "generalized_snapshot_isolation": _SeparatedAntiDependencies(_DATA),
+    "parallel_snapshot_isolation": _SingleAntiDependency(_SESSIONS),
+    "prefix_consistency": _SeparatedAntiDependencies(_SESSIONS, separators=_CAUSAL),
+    "repeatable_read": _AnyCycle(_ITEMS),
+    "causal": _CausalityViolation(_ITEMS | _CAUSAL),
+    "read_atomic": _FracturedRead(_ITEMS),
+    "read_committed_monotonic": _READ_COMMITTED,
+    "read_committed": _READ_COMMITTED,
+    "read_uncommitted": _READ_COMMITTED,
+    "dirty_write": _READ_COMMITTED,
+    "dirty_read": _READ_COMMITTED,
+    "aborted_read": _READ_COMMITTED,
+    "intermediate_read": _READ_COMMITTED,
+    "circular_information_flow": _READ_COMMITTED,
+    "non_repeatable_read": _NonRepeatableRead(_ITEMS),
+    "lost_update": _LostUpdate(frozenset({Kind.SAME_READ, Kind.RW, Kind.WW})),
+    "read_skew": _SingleAntiDependency(_ITEMS),
+    "write_skew": _WriteSkew(frozenset({Kind.RW})),
+    "long_fork": _LongFork(_ITEMS),
+    "g2_item": _AnyCycle(_ITEMS),
+    "phantom": _Phantom(_DATA),
+    "g2": _AnyCycle(_DATA),
+}

@@ -1,0 +1,192 @@
+"""Follows the transactions of a database, and tells the dependency graph which versions they read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from dsmc.histories.declarations import Subject, list_parts
+from dsmc.histories.model import Value
+from dsmc.histories.observing.database.cycles import RULES, Rule
+from dsmc.histories.observing.database.graph import DependencyGraph, Evidence, Item, Path
+from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+
+COMMITS = ("commit", "autocommit")
+
+
+class Connection(NamedTuple):
+    """A session of the database. A thread that has lost its connection gets a new one."""
+
+    node: Value
+    thread: Value
+    reconnects: int
+
+
+class DatabaseEvent(NamedTuple):
+    """One `transaction.record_METHOD` of the component. A row has a name such as `db.rows[1]`."""
+
+    method: str
+    connection: Connection
+    rows: frozenset[str] = frozenset()
+    #: For a write: whether the row exists among the committed ones, and after the write.
+    existed: bool = False
+    exists: bool = False
+
+
+class _Transaction(NamedTuple):
+    """An open transaction. A statement outside `begin` and `commit` is one too."""
+
+    written: frozenset[Item] = frozenset()
+    #: The rows that it has deleted, even if it has inserted them again.
+    deleted: frozenset[str] = frozenset()
+    #: The written rows that will exist after its commit.
+    present: frozenset[str] = frozenset()
+    has_snapshot: bool = False
+    #: The items of which others have committed a version since its snapshot.
+    stale: frozenset[Item] = frozenset()
+    #: The row that its statement has found, and waits to lock.
+    awaited: frozenset[str] = frozenset()
+
+
+class _OldVersion(NamedTuple):
+    """A node with the dependencies that a transaction gets if it reads a stale item of its snapshot."""
+
+    connection: Connection
+    item: Item
+
+
+class _State(NamedTuple):
+    transactions: frozenset[tuple[Connection, _Transaction]] = frozenset()
+    paths: frozenset[Path] = frozenset()
+
+
+class DatabaseObserver:
+    """Checks an isolation level, or the absence of an anomaly, at each commit."""
+
+    def __init__(self, guarantee: str) -> None:
+        self.initial: ObserverState = _State()
+        self.undecided_reason = ""
+        self._rule = RULES[list_parts(Subject.TRANSACTIONS, guarantee)[0].name]
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`. The value of the event is a `DatabaseEvent`."""
+        assert isinstance(state, _State)
+        assert isinstance(event.value, DatabaseEvent)
+        tracker = _Tracker(self._rule, state)
+        cycle = tracker.apply(event.value)
+        return VIOLATED if cycle else tracker.freeze()
+
+    def find_cycle(self, events: Iterable[DatabaseEvent]) -> Evidence | None:
+        """Return the first forbidden cycle of a history.
+
+        Its `commits` have, for each edge, the position of the event that commits the edge's source.
+        """
+        tracker = _Tracker(self._rule, _State())
+        for time, event in enumerate(events):
+            if cycle := tracker.apply(event, time):
+                return cycle._replace(commits=(time, *cycle.commits))
+        return None
+
+
+class _Tracker:
+    """A mutable copy of the observer's state."""
+
+    def __init__(self, rule: Rule, state: _State) -> None:
+        self._open = dict(state.transactions)
+        self._graph = DependencyGraph(rule, state.paths)
+
+    def freeze(self) -> _State:
+        return _State(frozenset(self._open.items()), frozenset(self._graph.paths))
+
+    def apply(self, event: DatabaseEvent, time: int = 0) -> Evidence | None:
+        """Take one event. Return the forbidden cycle that it closes, if any."""
+        connection = event.connection
+        if connection not in self._open:
+            self._graph.begin(connection)
+        # Any further event of a connection shows that its wait is over.
+        transaction = self._open.pop(connection, _Transaction())._replace(awaited=frozenset())
+
+        match event.method:
+            case "commit" | "autocommit":
+                return self._commit(event, transaction, time)
+            case "abort":
+                self._drop_snapshot(connection, transaction)
+                self._graph.remove(connection)
+                return None
+            case "snapshot":
+                transaction = transaction._replace(has_snapshot=True)
+            case "wait" if not transaction.has_snapshot:
+                transaction = transaction._replace(awaited=event.rows)
+            case "read" | "search":
+                for row in event.rows:
+                    item = Item(row, is_existence=event.method == "search")
+                    self._read(connection, transaction, item)
+            case "write":
+                transaction = _add_write(transaction, event)
+        self._open[connection] = transaction
+        return None
+
+    def _read(self, connection: Connection, transaction: _Transaction, item: Item) -> None:
+        if Item(item.row) in transaction.written:
+            return  # it sees its own write
+        if item in transaction.stale:
+            self._graph.merge(_OldVersion(connection, item), connection)
+        else:
+            self._graph.read(connection, item)
+
+    def _commit(
+        self, event: DatabaseEvent, transaction: _Transaction, time: int
+    ) -> Evidence | None:
+        self._drop_snapshot(event.connection, transaction)
+        self._keep_old_versions(transaction.written)
+
+        # A statement that has waited for a deleted row reports that the row is missing, whatever is
+        # committed before it resumes. So it reads now, on the side of this commit that lacks the row.
+        # If the row was inserted again, neither side does, and it counts as reading both.
+        waiters = self._wake_waiters(transaction.deleted) if event.method == "commit" else {}
+        for waiter, row in waiters.items():
+            if row in transaction.present:
+                self._graph.read(waiter, Item(row))
+        for item in transaction.written:
+            self._graph.write(event.connection, item)
+        for waiter, row in waiters.items():
+            is_new = (
+                row in transaction.present and Item(row, is_existence=True) in transaction.written
+            )
+            if not is_new:
+                self._graph.read(waiter, Item(row))
+
+        return self._graph.commit(event.connection, time)
+
+    def _keep_old_versions(self, overwritten: frozenset[Item]) -> None:
+        """Prepare for reads of the versions that a commit replaces, by those who have a snapshot."""
+        for connection, other in self._open.items():
+            if other.has_snapshot:
+                for item in overwritten - other.stale:
+                    self._graph.read(_OldVersion(connection, item), item)
+                self._open[connection] = other._replace(stale=other.stale | overwritten)
+
+    def _wake_waiters(self, rows: frozenset[str]) -> dict[Connection, str]:
+        """End the waits for some rows, and return the row of each waiter."""
+        waiters = {}
+        for connection, other in self._open.items():
+            for row in other.awaited & rows:
+                waiters[connection] = row
+                self._open[connection] = other._replace(awaited=frozenset())
+        return waiters
+
+    def _drop_snapshot(self, connection: Connection, transaction: _Transaction) -> None:
+        for item in transaction.stale:
+            self._graph.remove(_OldVersion(connection, item))
+
+
+def _add_write(transaction: _Transaction, write: DatabaseEvent) -> _Transaction:
+    (row,) = write.rows
+    existence = Item(row, is_existence=True)
+    written = transaction.written | {Item(row), existence}
+    if write.exists == write.existed:
+        written -= {existence}
+    if write.exists:
+        return transaction._replace(written=written, present=transaction.present | {row})
+    present, deleted = transaction.present - {row}, transaction.deleted | {row}
+    return transaction._replace(written=written, present=present, deleted=deleted)
