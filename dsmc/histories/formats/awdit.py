@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 
+from dsmc.base.limits import polled
 from dsmc.base.source import Source
 from dsmc.histories.formats.files import list_lines
 from dsmc.histories.formats.mistakes import refuse, span_line
@@ -22,7 +23,7 @@ def transactions(source: Source) -> Transactions:
     found: list[Transaction] = []
     session, accesses, last = 0, list[Access](), 0
     lines = list(list_lines(source))
-    rows = [_split(source, at, line) for at, line in lines if not SEPARATOR.fullmatch(line)]
+    rows = [_split(source, at, line) for at, line in polled(lines) if not SEPARATOR.fullmatch(line)]
     parsed = iter(parse_accesses(rows))
     for at, line in [*lines, (len(source.text), "=====")]:
         if SEPARATOR.fullmatch(line):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import struct
 from pathlib import Path
 
+from dsmc.base.limits import poll
 from dsmc.histories.formats.mistakes import UNREADABLE, refuse_all
 from dsmc.histories.formats.registers import with_initial
 from dsmc.histories.model import Access, Read, Status, Transaction, Transactions, Write
@@ -78,6 +79,7 @@ class _Reader:
 
     def _event(self) -> Access | None:
         """A read or a write, if it succeeded."""
+        poll()
         write, key, value, success = _EVENT.unpack_from(self._content, self.at)
         self.at += _EVENT.size
         if not success:

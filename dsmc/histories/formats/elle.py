@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any
 
+from dsmc.base.limits import polled
 from dsmc.base.source import Source
 from dsmc.histories.formats.jepsen import Call, Event, reject_mismatch, require_value
 from dsmc.histories.formats.mistakes import refuse, span_line
@@ -41,7 +42,7 @@ def transactions(source: Source, calls: Iterable[Call]) -> Transactions:
 def are_transactions(calls: Iterable[Call]) -> bool:
     """Are the values lists of reads and writes, in the words of Elle?"""
     values = [call.event.value or (call.completion or call.event).value for call in calls]
-    return any(values) and all(not value or is_transaction(value, OWN) for value in values)
+    return any(values) and all(not value or is_transaction(value, OWN) for value in polled(values))
 
 
 def is_transaction(value: Any, words: Collection[str] = WORDS) -> bool:
@@ -92,7 +93,7 @@ def _match(requested: Rows, returned: Rows) -> bool:
 
 def _has_lists(calls: Iterable[Call]) -> bool:
     """Are there appends, or else, where nothing is written, reads of lists?"""
-    events = (event for call in calls for event in (call.invocation, call.completion))
+    events = (event for call in polled(calls) for event in (call.invocation, call.completion))
     values = (event.value for event in events if event is not None and is_transaction(event.value))
     kinds = {
         (one[0], isinstance(one[2], tuple)) for value in values for one in value if len(one) == 3

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import io
 import os
+import re
 import sys
 import zlib
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
@@ -19,6 +20,7 @@ from dsmc.histories.formats.mistakes import UNREADABLE, refuse_all
 
 STDIN = Path("-")
 _CHUNK = 1 << 20
+_LINE = re.compile(r".*\n|.+")
 _GZIP = b"\x1f\x8b"
 #: The files of a store folder that contain the history, the most complete first.
 _STORED = ("history.edn", "history.json", "history.txt", "jepsen.log")
@@ -87,7 +89,15 @@ def decode(path: Path, content: bytes) -> Source:
 def list_lines(source: Source) -> Iterator[tuple[int, str]]:
     """Yield the offset and the stripped text of each line that is not blank."""
     at = 0
-    for line in source.text.splitlines(keepends=True):
-        if text := line.strip():
-            yield at, text
-        at += len(line)
+    for chunk in split_lines(source.text):
+        for line in chunk.splitlines(keepends=True):  # a form feed, for one, also ends a line
+            if text := line.strip():
+                yield at, text
+            at += len(line)
+
+
+def split_lines(text: str) -> Iterator[str]:
+    """Yield each line with its line feed, and poll. A list of all lines might not fit the memory limit."""
+    for line in _LINE.finditer(text):
+        poll()
+        yield line[0]

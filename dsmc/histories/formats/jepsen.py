@@ -12,6 +12,7 @@ from typing import Any, NoReturn
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import parse_integer
+from dsmc.base.limits import polled
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse
@@ -77,7 +78,7 @@ def events(source: Source, rows: Iterable[Any], skip: Skip = discard) -> tuple[E
     found = [_event(source, row) for row in _flat(rows)]
     if not found:
         refuse(source, 0, "the history contains no events", _SHAPE)
-    for event in found:
+    for event in polled(found):
         if event.process == NEMESIS:
             skip(source, event.at, "nemesis event")
     return tuple(event for event in found if event.process != NEMESIS)
@@ -112,7 +113,7 @@ def calls(source: Source, history: Iterable[Event], skip: Skip = discard) -> tup
     """The calls in the order of their invocations. Raises `Mistakes`."""
     found: list[Call] = []
     open_calls: dict[Hashable, int] = {}  # process -> which of those found is open
-    for position, event in enumerate(history):
+    for position, event in enumerate(polled(history)):
         number = open_calls.pop(event.process, None)
         if event.type == "invoke":
             if number is not None:
@@ -197,12 +198,12 @@ def _sort_by(source: Source, history: Sequence[Event], field: str) -> list[Event
 
     An event without the field stays after the previous line and the previous event of its process.
     """
-    stamps = [_parse_stamp(event.fields.get(field)) for event in history]
+    stamps = [_parse_stamp(event.fields.get(field)) for event in polled(history)]
     if all(stamp is None for stamp in stamps):
         return None
     last: dict[Hashable, tuple[float, str]] = {}
     keys: list[float] = []
-    for event, stamp in zip(history, stamps, strict=True):
+    for event, stamp in zip(polled(history), stamps, strict=True):
         before, kind = last.get(event.process, (-inf, ""))
         key = max([before, *keys[-1:]]) if stamp is None else stamp
         if key < before and kind == "invoke":

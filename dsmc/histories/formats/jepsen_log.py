@@ -12,6 +12,7 @@ from typing import Any
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
+from dsmc.histories.formats.files import split_lines
 from dsmc.histories.formats.mistakes import refuse
 from dsmc.histories.formats.numbers import number, parse_name
 from dsmc.histories.formats.skipped import Skip, discard
@@ -43,21 +44,21 @@ _SHAPE = "an event line ends in `PROCESS :TYPE :F VALUE`, separated by tabs or s
 
 def has_event(text: str) -> bool:
     """Whether some line of the text is an event."""
-    return LINE.search(_COLOUR.sub("", text)) is not None
+    return any(LINE.search(_COLOUR.sub("", line)) for line in split_lines(text))
 
 
 def events(source: Source, skip: Skip = discard) -> tuple[jepsen.Event, ...]:
     """The events of clients. Raises `Mistakes`."""
     rows, at = [], 0
-    for raw in source.text.split("\n"):
-        line = _COLOUR.sub("", raw)
+    for raw in split_lines(source.text):
+        line = _COLOUR.sub("", raw.removesuffix("\n"))
         if found := LINE.search(line):
             rows.append(_parse_row(source, at, found))
         elif _DAMAGED.search(line):
             refuse(source, at, "this line looks like a malformed or truncated event", _SHAPE)
         elif line.strip():
             skip(source, at, "log line that is not an event")
-        at += len(raw) + 1
+        at += len(raw)
     if not rows:
         refuse(source, 0, "the log contains no events", _SHAPE)
     return jepsen.events(source, rows, skip)

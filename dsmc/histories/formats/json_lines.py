@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from math import isfinite
+from operator import itemgetter
 from typing import Any
 
+from dsmc.base.limits import polled
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats import jsons
@@ -27,12 +29,15 @@ _MORE = frozenset({
 
 def operations(source: Source) -> Operations:
     """The operations of a text, in the order of their invocations. Raises `Mistakes`."""
-    rows = [_checked(source, row) for row in jsons.read(source)]
-    rows.sort(key=lambda row: row["invoked"])
+    rows = [_checked(source, row) for row in polled(jsons.read(source))]
+    rows.sort(key=itemgetter("invoked"))
     times = {
-        row[key] for row in rows for key in ("invoked", "returned") if row.get(key) is not None
+        row[key]
+        for row in polled(rows)
+        for key in ("invoked", "returned")
+        if row.get(key) is not None
     }
-    ranks = {time: rank for rank, time in enumerate(sorted(times))}
+    ranks = {time: rank for rank, time in enumerate(polled(sorted(times)))}
     return Operations(
         tuple(
             _operation(id, row, ranks).at(span_line(source, row.at)) for id, row in enumerate(rows)

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from dsmc.base.interpreter import parse_integer
+from dsmc.base.limits import poll, polled
 from dsmc.base.source import Source
 from dsmc.histories.formats.edn import Map, describe_duplicate, join_surrogates
 from dsmc.histories.formats.mistakes import refuse
@@ -15,11 +16,19 @@ from dsmc.histories.formats.numbers import parse_float
 from dsmc.histories.model import Truth
 
 _ACCESSES = (":r", ":w", ":read", ":write", ":append")
-_DECODER = json.JSONDecoder(
-    object_pairs_hook=tuple, parse_int=parse_integer, parse_float=parse_float
-)
 _BRACE = re.compile(r'"(?:[^"\\]+|\\.)*+"|\{')  # matches strings too, to pass over their braces
 _SPACE = re.compile(r"\s*")
+
+
+def _collect_pairs(pairs: list[tuple[str, Any]]) -> tuple[tuple[str, Any], ...]:
+    """Poll for each object, because a single call of the decoder may read the whole history."""
+    poll()
+    return tuple(pairs)
+
+
+_DECODER = json.JSONDecoder(
+    object_pairs_hook=_collect_pairs, parse_int=parse_integer, parse_float=parse_float
+)
 
 
 def read(source: Source) -> tuple[Any, ...]:
@@ -27,6 +36,7 @@ def read(source: Source) -> tuple[Any, ...]:
     text, rows = source.text, list[Any]()
     at = _after_space(text, 0)
     while at < len(text):
+        poll()
         value, at = _decode(source, at)
         rows += value if isinstance(value, tuple) else [value]
         at = _after_space(text, at)
@@ -84,7 +94,7 @@ def _convert(source: Source, value: Any, braces: Iterator[int]) -> Any:
     if isinstance(value, str):
         return value if value.isascii() else join_surrogates(value)
     if isinstance(value, list):
-        return tuple(_convert(source, one, braces) for one in value)
+        return tuple(_convert(source, one, braces) for one in polled(value))
     if isinstance(value, bool):
         return Truth(value)
     if not isinstance(value, tuple):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from fractions import Fraction
 
+from dsmc.base.limits import polled
 from dsmc.histories.model import Access, Read, Value, Write
 
 _INTEGER = re.compile(r"[+-]?[0-9]{1,4000}")
@@ -43,9 +44,9 @@ def parse_column(
 
     If one word of a form is a name, all are: `1e2` beside `1ef`, and `1.0` beside `1.1`.
     """
-    values = {word: number(word) for word in set(words)}
+    values = {word: number(word) for word in polled(set(words))}
     for form in forms:
-        names = {word: word for word in values if form.fullmatch(word)}
+        names = {word: word for word in polled(values) if form.fullmatch(word)}
         if any(values[word] == word for word in names):
             values.update(names)
     return [values[word] for word in words]
@@ -64,7 +65,7 @@ def parse_accesses(lines: Sequence[Sequence[str]]) -> list[Access]:
         for line, key, value in zip(lines, keys, values, strict=True)
     ]
     written: dict[tuple[Value, Fraction], list[str]] = {}
-    for one in accesses:
+    for one in polled(accesses):
         if isinstance(one, Write) and (fraction := _parse_fraction(one.value)):
             written.setdefault((one.key, fraction), []).append(str(one.value))
 
@@ -73,7 +74,7 @@ def parse_accesses(lines: Sequence[Sequence[str]]) -> list[Access]:
         spellings = written.get((one.key, fraction)) if fraction else None
         return Read(one.key, spellings[0]) if spellings and one.value not in spellings else one
 
-    return list(map(respell, accesses))
+    return list(map(respell, polled(accesses)))
 
 
 def _parse_fraction(value: Value) -> Fraction | None:

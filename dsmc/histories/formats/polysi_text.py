@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 
+from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.histories.formats.files import list_lines
 from dsmc.histories.formats.mistakes import refuse, span_line
@@ -37,6 +38,7 @@ def parse(source: Source) -> Transactions:
     rows = list(lines.values())
     sessions, ids = (parse_column([row[field] for row in rows]) for field in (3, 4))
     for at, session, id, access in zip(lines, sessions, ids, parse_accesses(rows), strict=True):
+        poll()
         if id == ABORTED and (last is None or last[:2] != (session, ABORTED)):
             aborted += 1
         last = session, id, aborted if id == ABORTED else 0

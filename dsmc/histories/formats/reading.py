@@ -23,7 +23,7 @@ from dsmc.histories.formats import (
     jsons,
     polysi_text,
 )
-from dsmc.histories.formats.files import STDIN, decode, load, locate
+from dsmc.histories.formats.files import STDIN, decode, list_lines, load, locate
 from dsmc.histories.formats.jepsen import Call, Event
 from dsmc.histories.formats.mistakes import (
     UNFIT,
@@ -76,9 +76,10 @@ class Format(Frozen):
 
 def _lines(head: bytes) -> list[str]:
     """The lines that are whole, without empty ones."""
-    lines = head.decode("utf-8", "replace").splitlines()
-    whole = lines[:-1] if len(head) == _LOOKED_AT else lines
-    return [line.strip() for line in whole if line.strip()]
+    text = head.decode("utf-8", "replace")
+    if len(head) == _LOOKED_AT:
+        text = "\n".join(text.splitlines()[:-1])
+    return [line for _, line in list_lines(Source("", text))]
 
 
 def _is_awdit(path: Path, head: bytes) -> bool:

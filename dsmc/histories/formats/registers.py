@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse_all
 from dsmc.histories.model import (
@@ -55,7 +56,7 @@ def with_initial(transactions: Iterable[Transaction], initial: Value) -> Transac
     everything = tuple(transactions)
     rewritten = {
         key
-        for transaction in everything
+        for transaction in polled(everything)
         if transaction.status is not Status.FAIL
         for key, value in _written(transaction)
         if value == initial

@@ -17,6 +17,7 @@ from dsmc.analyses.conformance.reading.records import (
     split_text,
 )
 from dsmc.analyses.conformance.reading.rules import Rules
+from dsmc.base.limits import polled
 from dsmc.base.source import Source
 
 _CRI = re.compile(r"(?P<time>\d{4}-\S+) (?P<stream>stdout|stderr) (?P<tag>[FP])(?: |$)(?P<log>.*)")
@@ -40,7 +41,7 @@ def split_wrapped(source: Source, rules: Rules) -> Iterator[Record]:
         data = record.data or {}
         if signal := next((signal for signal in _SIGNALS if signal[0] in data), None):
             try:
-                batch = list(_split_batch(record.offset, data, *signal))
+                batch = list(polled(_split_batch(record.offset, data, *signal)))
             except (AttributeError, LookupError, TypeError, RecursionError):
                 error = LineError(DAMAGED, "this line is not a valid OTLP batch")
                 raise error.locate(source, record.offset) from None

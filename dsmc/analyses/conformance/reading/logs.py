@@ -20,7 +20,7 @@ from dsmc.analyses.conformance.reading.values import convert
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
-from dsmc.base.limits import poll
+from dsmc.base.limits import poll, polled
 from dsmc.base.source import NOWHERE, Source
 from dsmc.frontend.project import Job
 from dsmc.ir import types as t
@@ -112,7 +112,7 @@ def _check_last_word(file: MatchedFile, files: Sequence[MatchedFile]) -> None:
     others = {
         as_text(value)
         for one in files
-        for match in one.matches
+        for match in polled(one.matches)
         for (_, type), value in zip(match.event.fields, match.values, strict=True)
         if type == of and match is not last
     }
@@ -201,7 +201,7 @@ def _name_anonymous(file: MatchedFile, fallback: str) -> None:
         error = LineError(BAD_NODE, "this event names no node, and the file has several")
         raise error.locate(file.source, anonymous.offset)
     id = ids.pop() if ids else fallback
-    file.matches = [match._replace(id=id) for match in file.matches]
+    file.matches = [match._replace(id=id) for match in polled(file.matches)]
 
 
 class _Converter:
@@ -220,7 +220,7 @@ class _Converter:
         first: dict[str, tuple[int, int]] = {}
         roles: dict[str, list[t.Role]] = {}
         for number, file in enumerate(files):
-            for match in file.matches:
+            for match in polled(file.matches):
                 first.setdefault(match.id, (number, match.offset))
                 emitters = match.event.roles or system.roles
                 roles[match.id] = [r for r in roles.get(match.id, system.roles) if r in emitters]

@@ -21,9 +21,17 @@ MISSING: Any = object()
 #: A colour code, raw or as JSON escapes it.
 _COLOUR = re.compile(r"(?:\x1b|\\(?<!\\\\)u001[bB])\[[0-9;]*[mK]")
 _LINE, _VISIBLE = re.compile(r"(?m)^.*\S"), re.compile(r"\S")
-DECODER = json.JSONDecoder(parse_int=parse_integer)
 _ARRAY = re.compile(r"\[\s*[]{]")
 _JSON = re.compile(r'\s*(\[\s*)?\{\s*"')
+
+
+def _poll_at_object(data: dict[str, Any]) -> dict[str, Any]:
+    """Poll inside the decoder, because one batch of records may be the whole log."""
+    poll()
+    return data
+
+
+DECODER = json.JSONDecoder(object_hook=_poll_at_object, parse_int=parse_integer)
 
 
 class Record(NamedTuple):
