@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from math import inf
 from pathlib import Path
@@ -13,7 +14,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.histories import check
-from dsmc.histories.budget import Budget, run_limited
+from dsmc.histories.budget import LIMITS, Budget, run_limited
 from dsmc.histories.findings import Finding, Weaker
 from dsmc.histories.fitting import normalise, parse_initial, specification
 from dsmc.histories.formats.mistakes import refuse, refuse_all
@@ -30,6 +31,7 @@ from dsmc.histories.formats.reading import (
 from dsmc.histories.formats.registers import apply_initial, has_lists
 from dsmc.histories.formats.skipped import Skipped
 from dsmc.histories.guarantees import ALL, Kind, Known, named
+from dsmc.histories.initial_hint import suggest_for_operations, suggest_for_transactions
 from dsmc.histories.isolation import anomalies, levels
 from dsmc.histories.isolation.deciders import LARGE
 from dsmc.histories.isolation.facts import Facts
@@ -191,10 +193,24 @@ class Recorded:
         if finding.by or not isinstance(verdict, Violated):
             return finding
         if self.are_asked(word):
-            return Finding(name, explain_transactions(self.transactions, verdict))
+            verdict = explain_transactions(self.transactions, verdict)
+            suggest = partial(suggest_for_transactions, self.transactions)
+            return Finding(name, self._add_initial_hint(verdict, suggest))
         spec = self._spec if isinstance(check.named(name), check.Guarantee) else None
         budget = Budget(min(_KEYS_SECONDS, (seconds or inf) / 3))
-        return Finding(name, explain_operations(self.operations, name, spec, verdict, budget))
+        verdict = explain_operations(self.operations, name, spec, verdict, budget)
+        if spec is not None:
+            suggest = partial(suggest_for_operations, self.operations, spec)
+            verdict = self._add_initial_hint(verdict, suggest)
+        return Finding(name, verdict)
+
+    def _add_initial_hint(
+        self, verdict: Violated, suggest: Callable[[], Sequence[str]]
+    ) -> Violated:
+        if self._initial is None:
+            with suppress(*LIMITS):  # a hint must not cost the verdict
+                return replace(verdict, sentences=(*verdict.sentences, *suggest()))
+        return verdict
 
     def _is_trivially_linearizable(self, word: str) -> bool:
         """As in Knossos, a history whose operations all definitely failed is linearizable."""

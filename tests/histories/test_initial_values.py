@@ -1,6 +1,7 @@
 """`dsmc history check --initial` on transactions, in every format that records them."""
 
 import json
+import shlex
 import struct
 
 import pytest
@@ -213,3 +214,51 @@ def test_a_bad_value_is_rejected(check, text, initial, form, says):
 @pytest.mark.parametrize("initial", ["[]", "nil"])
 def test_lists_start_empty(check, initial):
     assert "\n  serializable " in check("r1=[] r2=null", "--initial", initial).output
+
+
+@pytest.mark.parametrize("form", FORMATS[:-1])  # Cobra's own rule accepts any initial value
+def test_one_unwritten_value_is_suggested(check, form):
+    assert "add --initial 7." in check(SERIAL, "-g", "serializable", form=form).output
+    assert "--initial" not in check("r1=7; r2=8", "-g", "serializable", form=form).output
+    given = check(SERIAL, "-g", "serializable", "--initial", "8", form=form)
+    assert "add --initial" not in given.output
+
+
+def read(value):
+    return {"f": "read", "result": value}
+
+
+@pytest.mark.parametrize(
+    ("operations", "suggested"),
+    [
+        ([read(0), {"f": "write", "arg": 5}, read(5)], "0"),
+        ([read(0), {"f": "write", "arg": 0}], "0"),
+        ([{"f": "cas", "arg": [0, 1], "result": True}], "0"),
+        ([read(10), {"f": "add", "arg": 1}, read(11)], "10"),
+        ([read(False)], "false"),
+        ([read("empty")], "empty"),
+        ([read("nil")], '"nil"'),
+        ([read("0")], '"0"'),
+        ([{"f": "write", "arg": 5}, read(0)], None),
+        ([{"f": "write", "arg": 5, "status": "fail"}, read(5)], None),
+        ([read(None), read(0)], None),
+        ([read(0), read(1)], None),
+    ],
+)
+def test_the_value_before_the_first_update_is_suggested(operations, suggested):
+    lines = [
+        json.dumps({"session": "a", "invoked": 2 * n, "returned": 2 * n + 1, **operation})
+        for n, operation in enumerate(operations)
+    ]
+
+    def run(*options):
+        arguments = ["history", "check", "-", "-g", "linearizable", *options]
+        return CliRunner().invoke(main, arguments, input="\n".join(lines))
+
+    result = run()
+    assert result.exit_code == 1
+    if suggested is None:
+        assert "--initial" not in result.output
+    else:
+        assert f"add --initial {shlex.quote(suggested)}." in result.output
+        assert run("--initial", suggested).exit_code == 0
