@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from dsmc.backends.narrow import narrow, staged
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.source import Span
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -26,18 +26,25 @@ _HELP = (
     "use a smaller range; `dsmc check` and `dsmc simulate` handle wide ranges of integers, unless"
     " `--engine python` or `--engine c` is given"
 )
+_SUBSETS_HELP = (
+    "every subset is a choice, so use fewer nodes or elements; a crash during a `broadcast` chooses"
+    " the receivers, unless the fault is declared with `between steps`"
+)
 
 
 class TooManyChoices(Mistakes):
     """A choice has more values than the explicit engines enumerate."""
 
 
-def check_count(count: int, limit: int = MAX_CHOICES, *, span: Span) -> None:
+def check_count(count: int, limit: int = MAX_CHOICES, *, domain: x.Expr | None = None) -> None:
     """Raise `TooManyChoices` if a choice has too many values."""
     if count > limit:
         many = f"{count:,}" if count < 1 << 64 else "at least 2^64"
         message = f"cannot enumerate {many} values of a choice; the limit is {limit:,}"
-        raise TooManyChoices((Diagnostic("D306", message, span, "", _HELP),))
+        span = NOWHERE if domain is None else domain.span
+        has_subsets = isinstance(domain, x.Apply) and domain.op is Op.SUBSETS
+        advice = _SUBSETS_HELP if has_subsets else _HELP
+        raise TooManyChoices((Diagnostic("D306", message, span, "", advice),))
 
 
 def find_limit(domain: x.Expr) -> int:
@@ -60,14 +67,14 @@ def check_actions(system: System) -> None:
     for action in (staged(one, system).action for one in system.actions):
         listed += list_choices(action.params, action.body)
     for domain in (choice.domain for choice in listed):
-        check_count(_count_fewest(domain), find_limit(domain), span=domain.span)
+        check_count(_count_fewest(domain), find_limit(domain), domain=domain)
 
 
 def check_listed(system: System) -> None:
     """Raise `Mistakes` for a choice whose values are too many for a table in generated C."""
     for choice in (one for step in _list_steps(system) for one in list_choices(*step)):
         if (limit := find_limit(choice.domain)) < MAX_CHOICES:
-            check_count(_count_fewest(choice.domain), limit, span=choice.domain.span)
+            check_count(_count_fewest(choice.domain), limit, domain=choice.domain)
 
 
 def can_enumerate(system: System, most: float = _MOST_COMBINATIONS) -> bool:

@@ -54,7 +54,7 @@ def choices(emit: Expressions, choice: Param | Pick) -> str:
             return f"list_values(*{named}, {', '.join(map(emit.value, ends_of(domain) or ()))})"
     if not may_be_wide(domain):
         return _announced(emit, domain)
-    check = emit.pool.name("check", partial(check_count, span=domain.span), domain.span)
+    check = emit.pool.name("check", partial(check_count, domain=domain), domain.span)
     with emit.unnamed():
         match domain:
             case x.Apply(Op.SUBSETS, (whole,)):

@@ -36,7 +36,6 @@ from dsmc.backends.symbolic.paths import (
 )
 from dsmc.base.caching import cached_property
 from dsmc.base.limits import polled
-from dsmc.base.source import NOWHERE
 from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
@@ -371,7 +370,7 @@ def _record(offers: Offers, path: Path, values: Iterator[int]) -> None:
 
 def _list_all(_name: str, of: Type, *ends: int) -> Iterable[Register]:
     """Return every value of a choice. This is a `ValueLister`."""
-    check_count(ends[1] - ends[0] + 1 if ends else t.size(of) or 0, span=NOWHERE)
+    check_count(ends[1] - ends[0] + 1 if ends else t.size(of) or 0)
     return polled(range(ends[0], ends[1] + 1) if ends else members(of))
 
 

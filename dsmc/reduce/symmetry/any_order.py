@@ -102,7 +102,7 @@ class _Rewriter:
         if whole == loop:
             return loop
         done = x.Local(own(f"before.{loop.name}"), loop.domain.type)
-        subsets = apply(Op.SUBSETS, loop.domain, type=t.Set(done.type))
+        subsets = apply(Op.SUBSETS, loop.domain, type=t.Set(done.type)).at(loop.span)
         interrupted = (  # in this order the prefixes come first, so that traces tend to replay
             s.Pick(done.name, done.type, subsets, x.TRUE),
             s.Pick(

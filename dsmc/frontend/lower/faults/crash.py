@@ -245,7 +245,7 @@ class _Crashing:
         size = apply(Op.COUNT, nodes, type=t.Int(0, role.size))
         may = conj(read(self._up, node), x.substitute(fault.fault.when, {SELF: node}))
         allowed = quantify(x.Quantifier.FORALL, [Param(_NODE, role, nodes)], may)
-        subsets = apply(Op.SUBSETS, x.whole(role), type=t.Set(sets))
+        subsets = apply(Op.SUBSETS, x.whole(role), type=t.Set(sets)).at(fault.fault.span)
         turn = (
             s.Mark(BYZANTINE, (as_node(self._program, node),), FROM_START).at(fault.fault.span),
             *((_event("crash", node),) if self._program.histories else ()),

@@ -139,7 +139,7 @@ class Cutter:
         """The broadcast; or some, but not all, of its messages, and a stop."""
         nodes = statement.to
         some = x.Local(f"reached{self._fresh.suffix()}", nodes.type)
-        subsets = x.Apply(Op.SUBSETS, (nodes,), t.Set(nodes.type))
+        subsets = x.Apply(Op.SUBSETS, (nodes,), t.Set(nodes.type)).at(statement.span)
         proper = conj(apply(Op.NE, some, lit(frozenset(), nodes.type)), apply(Op.NE, some, nodes))
         pick = s.Pick(some.name, some.type, subsets, proper)
         return s.Choose(((statement,), (pick, replace(statement, to=some), STOP)))

@@ -116,7 +116,7 @@ def _choice(fault: Fault, program: Program, of: t.Set) -> tuple[tuple[Param, ...
         apart = apply(Op.NE, in_a, in_b)
     binders = (x.Binder(_A, nodes, members, x.TRUE), x.Binder(_B, nodes, members, apart))
     pairs = x.Fold(x.Quantifier.SET, binders, x.Make(of.of, (a, b)), of)
-    subsets = x.Apply(Op.SUBSETS, (members,), t.Set(everyone))
+    subsets = x.Apply(Op.SUBSETS, (members,), t.Set(everyone)).at(fault.span)
     return (Param(_SIDE, everyone, subsets, where),), pairs
 
 
