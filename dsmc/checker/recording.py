@@ -1,7 +1,7 @@
-"""How far recording the trace of a run may exceed the time limit of a check, or outlast Ctrl-C.
+"""How far lifting or recording a run may exceed the time limit of a check, or outlast Ctrl-C.
 
-The verdict is safe once its run is validated. The trace of a short run is cheap, and worth all the
-overtime of the check. That of a long run can take longer than the search did.
+A short run is cheap, and worth all the overtime of the check. A long run can take longer than the
+search did. Its verdict is safe once it is lifted and validated, even if its trace is never recorded.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _AFTER_INTERRUPT = 0.1
 
 @contextmanager
 def limit_recording(run: Run | None) -> Iterator[None]:
-    """Limit the time for recording a run in the block, if no verdict depends on its trace."""
+    """Limit the time for lifting or recording a run in the block."""
     with ExitStack() as stack:
         if run is not None and run.length > LONG_RUN:
             stack.enter_context(overtime(RECORDING_OVERTIME))

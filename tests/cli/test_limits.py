@@ -25,6 +25,7 @@ from dsmc.search.python import PythonSpace
 from dsmc.smt.translation import check as solve
 from dsmc.smt.translation import make_solver
 from dsmc.traces import minimal
+from dsmc.traces.lifting.lifter import Lifter
 from tests.support.common import ROOT
 
 COUNTER = "var x: 0..3 = 0\naction a { x := (x + 1) mod 4 }\n"
@@ -204,6 +205,28 @@ def test_oversized_input_is_rejected(code, write):
     assert code in result.output
 
 
+@pytest.mark.parametrize(
+    ("fault", "place"),
+    [
+        ("restart R at most 1", "broadcast Ask to others"),
+        ("partition", "partition"),
+        ("byzantine R at most 1 from start", "byzantine R at most 1 from start"),
+    ],
+)
+def test_too_many_subsets_of_nodes_name_their_cause(fault, place, write):
+    text = f"""message Ask
+role R[30] {{ var asked: bool
+  action ask when not asked {{ asked := true; broadcast Ask to others }}
+  on Ask {{ asked := true }} }}
+faults {{ {fault} }}
+invariant few {{ exists r in R: not r.asked }}"""
+    with pytest.raises(dsmc.SpecError) as caught:
+        dsmc.check(*dsmc.load(write(text)))
+    (error,) = caught.value.diagnostics
+    assert (error.code, error.span.text) == ("D306", place)
+    assert "fewer nodes" in error.help
+
+
 def test_wide_value_is_checked(write):
     (job,) = dsmc.load(write("var s: seq<0..255, 2000>\naction a when s.len < 3 { s += 1 }"))
     assert dsmc.check(job).statistics.states == 4
@@ -267,6 +290,26 @@ def test_a_long_run_is_not_recorded_in_the_long_overtime(
     assert (low.word, low.steps, low.is_unexplained) == ("violated", 600, True)
     assert (lower.trace.length, fits.word) == (2, "holds")
     assert (report.statistics.states, report.statistics.complete) == (601, True)
+
+
+PING_PONG = """message Ping
+message Pong
+role Client { var count: 0..600
+  on start { send Ping to Server }
+  on Pong when count < 600 { count += 1; send Ping to Server } }
+role Server { on Ping { reply Pong } }
+role Noise[4] { var x: 0..40; action climb when x < 40 { x += 1 } }
+invariant small { Client.count < 600 }
+"""
+
+
+@pytest.mark.slow
+def test_a_long_run_is_not_lifted_in_the_long_overtime(write, monkeypatch, expire_in):
+    monkeypatch.setattr(Lifter, "lift", wait_for_interrupt)
+    expire_in(Lifter, "lift", overtime=recording.RECORDING_OVERTIME)
+    report = dsmc.check(*dsmc.load(write(PING_PONG)), dsmc.Options(engine="python", hunt=False))
+    assert (report.result("small").word, report.statistics.complete) == ("unknown", False)
+    assert "seconds" in report.result("small").note
 
 
 def test_an_abandoned_check_reports_the_counts_of_its_search(write, monkeypatch):

@@ -14,6 +14,7 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.base.frozen import replace
+from dsmc.base.limits import poll
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -34,15 +35,46 @@ Events: TypeAlias = tuple[Event, ...]
 
 
 class _Position(NamedTuple):
-    """A state of the source, and the events still missing from each reduced step that is left.
-
-    If the first of those is a long wait, so many of its ticks are `waited`.
-    """
+    """A state of the source, and how much of the reduced run it has covered."""
 
     state: State
-    missing: tuple[Events, ...]
+    #: The number of reduced steps that are complete.
+    done: int = 0
+    #: For each step that is partly taken, its number and the events that it still lacks.
+    partial: frozenset[tuple[int, Events]] = frozenset()
+    #: Whether the next step has begun, and if it is a long wait, the number of ticks taken.
     begun: bool = False
     waited: int = 0
+
+    def find_missing(self, number: int, events: Sequence[Events]) -> Events:
+        """Return the events that a reduced step still lacks, given the `events` of all steps."""
+        return dict(self.partial).get(number, events[number])
+
+    def take_part(self, target: State, number: int, missing: Events) -> _Position:
+        """Return the position after a step of the source that belongs to a reduced step."""
+        partial = dict(self.partial) | {number: missing}
+        return self._replace(state=target, partial=frozenset(partial.items()))
+
+    def complete_step(self) -> _Position:
+        """Return the position at the start of the following reduced step."""
+        later = frozenset((n, missing) for n, missing in self.partial if n > self.done)
+        return _Position(self.state, self.done + 1, later)
+
+
+class _Path(NamedTuple):
+    """The states that lead to a position. Paths share their beginnings, so extending one is cheap."""
+
+    before: _Path | None
+    last: Sequence[State]
+
+    def list_states(self) -> tuple[State, ...]:
+        """Return all states, from the initial one."""
+        backwards: list[State] = []
+        path: _Path | None = self
+        while path is not None:
+            backwards += reversed(path.last)
+            path = path.before
+        return tuple(reversed(backwards))
 
 
 class Expansion:
@@ -130,39 +162,39 @@ class Expansion:
         self, first: State, steps: list[TracedStep], in_step: bool, early: bool
     ) -> Iterator[tuple[State, ...]]:
         """The runs that have taken all reduced steps, or all but a part of the last (`in_step`)."""
-        missing = tuple(map(self._list_events, steps))
-        # Several quorums can count a message that the source receives only once.
-        repeated = [set(events) & set().union(*missing[:n]) for n, events in enumerate(missing)]
+        events = tuple(map(self._list_events, steps))
+        repeated = _list_repeated(events)
         for start in self._source.initial()[0]:
             if not self._agrees(start, first):
                 continue
-            stack: list[tuple[_Position, tuple[State, ...]]] = [
-                (_Position(start, missing), (start,))
-            ]
+            stack = [(_Position(start), _Path(None, (start,)))]
             seen: set[_Position] = set()
             while stack and len(seen) < _POSITIONS_PER_STEP * (len(steps) + 1):
-                position, states = stack.pop()
+                poll()
+                position, path = stack.pop()
                 if position in seen:
                     continue
                 seen.add(position)
-                if len(position.missing) <= in_step:
-                    yield states
-                left = steps[len(steps) - len(position.missing) :]
-                moves = list(self._moves(position, left, early))
-                if position.begun and self._agrees(position.state, left[0].target):
-                    lacking = set(position.missing[0])
-                    if lacking <= repeated[-len(left)]:
-                        rank = 4 if lacking else 0
-                        moves.append((rank, _Position(position.state, position.missing[1:])))
+                done = position.done
+                if len(steps) - done <= in_step:
+                    yield path.list_states()
+
+                moves = list(self._moves(position, steps, events, early))
+                if position.begun and self._agrees(position.state, steps[done].target):
+                    lacking = set(position.find_missing(done, events))
+                    if lacking <= repeated[done]:
+                        moves.append((4 if lacking else 0, position.complete_step()))
                 moves.sort(key=lambda move: move[0])
                 for _, after in reversed(moves):
                     moved = after.state != position.state
-                    stack.append((after, (*states, after.state) if moved else states))
-                if left and isinstance(left[0], Wait) and (wait := self._wait(position, left[0])):
+                    stack.append((after, _Path(path, (after.state,)) if moved else path))
+
+                current = steps[done] if done < len(steps) else None
+                if isinstance(current, Wait) and (wait := self._wait(position, current)):
                     waited = position.waited + len(wait.states)
-                    is_over = waited == len(left[0].states)
-                    after = _Position(wait.target, position.missing, is_over, waited)
-                    stack.append((after, (*states, *wait.states)))
+                    is_over = waited == len(current.states)
+                    after = position._replace(state=wait.target, begun=is_over, waited=waited)
+                    stack.append((after, _Path(path, wait.states)))
 
     def _wait(self, position: _Position, reduced: Wait) -> Wait | None:
         """Take the remaining ticks of a wait, until a message that the reduction dropped is due."""
@@ -170,31 +202,34 @@ class Expansion:
         return self._ticks.wait(position.state, rest)
 
     def _moves(
-        self, position: _Position, left: list[TracedStep], early: bool
+        self, position: _Position, reduced: list[TracedStep], events: Sequence[Events], early: bool
     ) -> Iterator[tuple[int, _Position]]:
         """The positions after one step, each with a rank: the lowest is tried first."""
-        state, missing, begun, waited = position
+        state, done = position.state, position.done
+        current = reduced[done] if done < len(reduced) else None
+        missing = position.find_missing(done, events) if current else ()
         steps = self._steps_from(state)
-        if left and (self._forgotten or self._rewriting.blanked):
-            steps = sorted(steps, key=lambda step: self._rank(step, left[0]))
+        if current and (self._forgotten or self._rewriting.blanked):
+            steps = sorted(steps, key=lambda step: self._rank(step, current))
         for step in steps:
             if step.target is None:
                 continue
-            is_open = left and (not begun or left[0].action.name in self._combined)
-            if is_open and (rest := self._account(step, left[0], missing[0])) is not None:
-                yield 2, _Position(step.target, (rest, *missing[1:]), True)
+            if current and (not position.begun or current.action.name in self._combined):
+                rest = self._account(step, current, missing)
+                if rest is not None:
+                    yield 2, position.take_part(step.target, done, rest)._replace(begun=True)
             is_detour = step.action.name in self._rewriting.detours
-            if is_detour and not (left and _events(step) and not self._unblocks(step, missing[0])):
+            if is_detour and not (current and _events(step) and not self._unblocks(step, missing)):
                 yield 3, position._replace(state=step.target)
             if self._values(self._source, step.target) != self._values(self._source, state):
                 continue
             collects = any(event.text == "collected" for event in step.events)
-            for n in range(1, len(left) if early and collects else 0):
-                if (rest := self._account(step, left[n], missing[n])) is not None:
-                    later = (*missing[:n], rest, *missing[n + 1 :])
-                    yield 1, _Position(step.target, later, begun, waited)
+            for later in range(done + 1, len(reduced) if early and collects else 0):
+                rest = self._account(step, reduced[later], position.find_missing(later, events))
+                if rest is not None:
+                    yield 1, position.take_part(step.target, later, rest)
                     break
-            is_useful = self._unblocks(step, missing[0]) if left else not _only_sends(step)
+            is_useful = self._unblocks(step, missing) if current else not _only_sends(step)
             if step.action.origin.kind.is_own and is_useful:
                 yield 3, position._replace(state=step.target)
 
@@ -225,6 +260,19 @@ class Expansion:
     def _unblocks(self, step: TracedStep, missing: Events) -> bool:
         """Does the step receive from a queue from which another message is needed?"""
         return self._rewriting.shortens_queues and bool(_links(step.events) & _links(missing))
+
+
+def _list_repeated(events: Sequence[Events]) -> list[set[Event]]:
+    """Return the events of each step that an earlier step has too.
+
+    Several quorums can count a message that the source receives only once.
+    """
+    earlier: set[Event] = set()
+    repeated = []
+    for own in events:
+        repeated.append(earlier.intersection(own))
+        earlier.update(own)
+    return repeated
 
 
 def _events(step: TracedStep) -> Events:

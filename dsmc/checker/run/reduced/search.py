@@ -13,7 +13,7 @@ from functools import partial
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import replace
-from dsmc.base.limits import overtime
+from dsmc.base.limits import measure_time_since_signal, overtime
 from dsmc.checker.findings import Outcome, skip_search, summarise
 from dsmc.checker.ledger import (
     Ledger,
@@ -23,6 +23,7 @@ from dsmc.checker.ledger import (
     record_temporal,
 )
 from dsmc.checker.plan.requests import Attempt, Query, Reason
+from dsmc.checker.recording import limit_recording
 from dsmc.checker.run.hunts import run_randomly
 from dsmc.checker.run.lassos import LIMITS, find_lasso_among
 from dsmc.checker.run.reduced.growth import find_filling_run
@@ -37,7 +38,7 @@ from dsmc.engine.outcome import (
 )
 from dsmc.engine.progress import FindRun, Progress, SliceProgress, Watcher
 from dsmc.engine.pumps import find_pump
-from dsmc.engine.stop import FIRST_FOUND, Cause, cause_of
+from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, catch_stop, cause_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.reduce.interface import Reduced, list_switches
 from dsmc.search.api import open_space, search
@@ -189,11 +190,14 @@ class _Search:
     def _lift_runs(self, found: SearchResult, goal: Goal, *before: Doubt) -> Outcome:
         """Record the search with its runs in the original, and a doubt for each that does not lift."""
         asked, runs, doubts = self._attempt.properties, {}, list(before)
-        for own, run in found.runs.items():
+        for own, run in tuple(found.runs.items()):
             number = self._numbers[own]
             name, is_error = self._names[number], own == self._machine.error
-            lifted = NOT_TOLD if own in goal.untraced else self._lifter.lift(run, name)
-            if not isinstance(lifted, Spurious):
+            with catch_stop() as caught, limit_recording(run):
+                lifted = NOT_TOLD if own in goal.untraced else self._lifter.lift(run, name)
+            if caught.reason:
+                found = _drop_run(found, own, caught.reason)
+            elif not isinstance(lifted, Spurious):
                 keeps_length = (number in asked or is_error) and number in self._claims.shortest
                 runs[number] = RunFound(lifted, keeps_length or lifted is NOT_TOLD)
             elif is_error or number in asked:
@@ -233,3 +237,14 @@ class _Search:
         """Return a doubt about the whole result, if some reduction has a fallback for it."""
         suspects = list_switches(record for record in self._part.applied if record.answers(kind))
         return Doubt(kind, suspects) if suspects else None
+
+
+def _drop_run(found: SearchResult, number: int, stop: str) -> SearchResult:
+    """Return a result without a run that a stop has kept from being lifted.
+
+    It proves nothing, because that run might have raised a doubt about the whole search.
+    """
+    if measure_time_since_signal() is not None:
+        stop = INTERRUPTED  # `limit_recording` enforces Ctrl-C as a time limit
+    runs = {other: run for other, run in found.runs.items() if other != number}
+    return replace(found.revoke(stop), runs=runs)
