@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Node
 from dsmc.frontend.project import Job
 from dsmc.frontend.quantities import find_node_counts, list_names
 from dsmc.frontend.syntax import ast
@@ -58,22 +58,6 @@ def list_fixed_roles(job: Job) -> list[ast.Role]:
     """Return the large roles whose sizes no constant sets."""
     large = _list_large_roles(job, Numbers(job.files, job.instance))
     return [one.node for one in large if not one.constants]
-
-
-def resize_fixed_roles(job: Job) -> Job:
-    """Return a job as if those roles were written with three nodes."""
-    spans = {role.span for role in list_fixed_roles(job)}
-
-    def resize(item: ast.Declaration) -> ast.Declaration:
-        if isinstance(item, ast.Role) and item.count and item.span in spans:
-            return replace(item, count=ast.Number(FEW_NODES).at(item.count.span))
-        return item
-
-    files = (
-        replace(one, file=replace(one.file, items=tuple(map(resize, one.file.items))))
-        for one in job.files
-    )
-    return replace(job, files=tuple(files))
 
 
 class _LargeRole(NamedTuple):

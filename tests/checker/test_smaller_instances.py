@@ -123,7 +123,8 @@ def test_instances_after_the_time_limit_decide_and_keep_the_report(spec, monkeyp
         if not expired:
             expired.append(True)
             arguments[0].runner.seconds_left = lambda: 0
-            limits._local.canceller.scopes[0].began -= 1e6 + 1e3  # only its overtime is left
+            for scope in limits._local.canceller.scopes:
+                scope.began -= 1e6 + 1e3  # only its overtime is left
             if is_abandoned:
                 raise limits.LimitReached("time", 1e6)
         return found
@@ -333,6 +334,19 @@ def test_the_time_for_instances_is_not_called_the_limit(spec, monkeypatch):
     report = check(*load(spec(DIGITS + DEEP)), LIMITED)
     stops = [entry.statistics.stopped for entry in report.attempts if entry.reason == "smaller"]
     assert stops == ["the plan moved on"]
+
+
+def test_no_instance_follows_one_that_runs_out_of_memory(spec, monkeypatch):
+    run = trial.Trial.run
+
+    def run_without_memory(*arguments):
+        monkeypatch.setattr("dsmc.search.loop.is_full", lambda _: True)
+        return run(*arguments)
+
+    monkeypatch.setattr(trial.Trial, "run", run_without_memory)
+    report = check(*load(spec(DIGITS + DEEP)), LIMITED)
+    (stop,) = (entry.statistics.stopped for entry in report.attempts if entry.reason == "smaller")
+    assert "memory" in stop
 
 
 def test_an_instance_stops_when_its_work_runs_out(spec):

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Overrides, Reductions, SpecError, check, load
 from dsmc.checker.known import KnownResults
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.smaller.confirming import ConfirmedRuns
@@ -39,7 +39,7 @@ def try_three_nodes(path, *works):
         (f"const F = 3\nconst N = 2 * F + 1\nrole A[N] {BODY}\nrole B[F + 1] {{}}", ["-D F=1"]),
         (f"const F = 2\nrole A[3 * F + 1] {BODY}", ["-D F=1"]),
         (f"const X = 5\nconst Y = 4\nrole A[X] {BODY}\nrole B[Y] {{}}", ["-D X=3 -D Y=3"]),
-        (f"const X = 5\nrole A[5] {BODY}\nrole B[X] {{}}", ["`role A[3]` and -D X=3"]),
+        (f"const X = 5\nrole A[5] {BODY}\nrole B[X] {{}}", ["-D X=3 -D A=3"]),
         (f"const NODES = 5\nrole A[3] {BODY}", []),
         (f"const N = 5\nconst Q = N div 2 + 1\n{VOTES}", ["-D N=3"]),
         (f"const N = 5\nconst Q = 3\n{VOTES}", ["-D N=3", "-D N=3 -D Q=2"]),
@@ -133,3 +133,19 @@ def test_a_lasso_from_three_nodes_ends_the_search(spec, monkeypatch, quiescence)
     )
     assert (report.result("odd").word, report.result("odd").steps) == ("violated", 81)
     assert report.most_states < 400_000
+
+
+def test_the_name_of_a_role_sets_its_size(spec):
+    path = spec(f"const TOP = 2\nrole A[5] {BODY}")
+    (job,) = load(path, Overrides(("A=2",)))
+    assert [role.size for role in derive(job).system.roles] == [2]
+    assert [dimension.name for dimension in list_dimensions(job)] == ["TOP"]
+
+
+@pytest.mark.parametrize(
+    ("size", "value"), [("[TOP + 1]", 2), ("", 2), ("[5]", 0), ("[5]", "true")]
+)
+def test_only_a_plain_size_can_be_set_and_only_to_a_count(spec, size, value):
+    path = spec(f"const TOP = 2\nrole A{size} {BODY}")
+    with pytest.raises(SpecError):
+        check(*load(path, Overrides((f"A={value}",))))

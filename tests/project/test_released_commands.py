@@ -19,7 +19,7 @@ pytestmark = pytest.mark.required
 #: These start many processes or compile C.
 SLOW = re.compile(
     r"client|driver|pytest_plugin|flags|examples|queue|remote_calls|topic|joined_tables|without"
-    r"|smaller_traces|.*_keys|(checkpoint|database|itf|drive|wide)_.*"
+    r"|smaller_traces|smaller_flags|.*_keys|(checkpoint|database|itf|drive|wide)_.*"
     r"|watch|manual|nested_patterns|request_cancel_refuse|inferred_json"
     r"|notation.*|punctual|alternatives|integers_64|products|long_delays|prove_learnt|stored_mismatch"
     r"|abandoned_requests|history_initial|manual_and_codes"

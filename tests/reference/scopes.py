@@ -356,7 +356,12 @@ def has_hide_line(scope):
 class Role(datatypes.Group):
     def __init__(self, node, scope, rank):
         name = scope.prefix + node.name.text
-        super().__init__(name, rank, lambda: scope.compute(node.count) if node.count else 1)
+
+        def count_nodes():
+            size, where = scope.spec.settings.get(name, (node.count, scope))
+            return where.compute(size) if size else 1
+
+        super().__init__(name, rank, count_nodes)
         self.node = node
         self.scope = Scope(scope.spec, scope)
         self.scope.role = self

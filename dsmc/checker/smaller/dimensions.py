@@ -10,6 +10,7 @@ from dsmc.base.frozen import Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses, write_overrides
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.quantities import find_durations, find_sizes, find_thresholds, list_names
+from dsmc.frontend.resizing import FEW_NODES, list_fixed_roles
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.numbers import Numbers
@@ -57,7 +58,7 @@ def _list_constants(job: Job, clauses: list[ast.FaultClause]) -> Iterator[Dimens
     """Yield the integer constants within their declared types. Computed ones follow the others."""
     items, numbers = list_items(job.files, job.instance), Numbers(job.files, job.instance)
     written = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
-    written |= {name.text: value for name, value in job.instance.constants}
+    written |= {name.text: value for name, value in job.instance.constants if name.text in written}
     nodes: list[Node] = [*items, *clauses, *job.instance.explore]
     sizes, budgets, thresholds = find_sizes(nodes), list_names(clauses), find_thresholds(nodes)
     timed, durations = find_durations([*nodes, *filter(None, [job.instance.network])]), {}
@@ -79,12 +80,19 @@ def _list_constants(job: Job, clauses: list[ast.FaultClause]) -> Iterator[Dimens
         yield from starmap(Dimension, durations.items())
 
 
-def lower_values(job: Job, lowered: Collection[tuple[Dimension, int | None]]) -> Overrides:
-    """Return the overrides of an instance with these values."""
+def lower_values(
+    job: Job, lowered: Collection[tuple[Dimension, int | None]], *, resizes: bool = False
+) -> Overrides:
+    """Return the overrides of an instance with these values.
+
+    If it `resizes`, the large roles whose sizes no constant sets get three nodes.
+    """
     constants = {d.name: str(value) for d, value in lowered if not (d.fault or d.durations)}
     for one, value in lowered:
         for name, length in one.durations:
             constants[name] = str(max(1, round(length * (value or 0) / (one.values[-1] or 1))))
+    if resizes:
+        constants |= {role.name.text: str(FEW_NODES) for role in list_fixed_roles(job)}
     return write_overrides(
         job, constants, {one.clause: value for one, value in lowered if one.fault}
     )

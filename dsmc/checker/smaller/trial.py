@@ -26,7 +26,6 @@ from dsmc.engine.outcome import Statistics
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job, Overrides
-from dsmc.frontend.resizing import FEW_NODES, list_fixed_roles, resize_fixed_roles
 from dsmc.frontend.variants import derive
 from dsmc.ir.system import NoError
 from dsmc.ir.width import count_widest_fold, most_choices
@@ -46,10 +45,7 @@ class Precedent(NamedTuple):
 
 
 class Trial:
-    """The check of one instance. Raises `Mistakes`.
-
-    If it `resizes`, the large roles whose sizes no constant sets get three nodes.
-    """
+    """The check of one instance. Raises `Mistakes`."""
 
     def __init__(
         self,
@@ -58,11 +54,8 @@ class Trial:
         options: Options,
         watch: Watcher | None,
         precedent: Precedent = Precedent(),  # noqa: B008
-        resizes: bool = False,
     ) -> None:
-        roles = [f"`role {r.name.text}[{FEW_NODES}]`" for r in list_fixed_roles(job) if resizes]
-        self._flags = " and ".join(filter(None, (*roles, format_flags(overrides))))
-        self._watch, job = watch, resize_fixed_roles(job) if roles else job
+        self._flags, self._watch = format_flags(overrides), watch
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)

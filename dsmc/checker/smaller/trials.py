@@ -25,7 +25,7 @@ from dsmc.checker.smaller.sizes import Size, compare_sizes
 from dsmc.checker.smaller.trial import Precedent, Trial
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import Cause, Stopped, catch_stop, cause_of, time_limit
+from dsmc.engine.stop import Cause, Stopped, catch_stop, cause_of, raise_stop, time_limit
 from dsmc.frontend.project import Job, Overrides, apply_overrides
 from dsmc.frontend.resizing import list_fixed_roles, plan_resizing
 from dsmc.frontend.typecheck.program import check_spec
@@ -38,6 +38,7 @@ _COVERED = 0.2
 _LEAST_BOUND, _LEAST_FACTOR = 2.0, 1.1
 #: `seek` skips an instance with more choices in one step, because replaying its runs is no counted work.
 _WIDEST_SOUGHT = 1 << 10
+_MEMORY_STOPS = (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
 class Trials:
@@ -64,6 +65,8 @@ class Trials:
         self._is_valid = functools.cache(self._typecheck)
         #: The work of all instances and of the last, and the allowance at which the next is due.
         self.spent = self._last = self._due = 0.0
+        #: After a lack of memory, no instance runs beside the paused search below this allowance.
+        self._retry_at = 0.0
         #: The properties for which `seek` needs runs.
         self._sought: Collection[str] = ()
         #: Whether the check has ended, so that the time of the instances is not the user's limit.
@@ -94,7 +97,8 @@ class Trials:
             is_wanted = is_needed or self._due <= allowance
             return is_wanted and seconds_left() != 0 and not self._has_found_enough()
 
-        if not is_due():
+        lacks_memory = allowance < self._retry_at and not self.has_own_time
+        if lacks_memory or not is_due():
             return ""
         try:
             with catch_stop() as caught:
@@ -111,7 +115,7 @@ class Trials:
         except StopIteration:
             self._due = math.inf
         if cause_of(caught.reason) not in (None, Cause.INTERRUPTED, Cause.TIME_LIMIT):
-            self._due = max(self._due, 2 * allowance)  # the paused search may need the memory
+            self._retry_at = 2 * allowance
         return caught.reason
 
     def seek(
@@ -190,7 +194,8 @@ class Trials:
 
     def _write(self, point: Point) -> Overrides:
         positions = zip(self._dimensions, point, self._top, strict=False)
-        return lower_values(self._job, [(d, d.values[n]) for d, n, top in positions if n < top])
+        lowered = [(d, d.values[n]) for d, n, top in positions if n < top]
+        return lower_values(self._job, lowered, resizes=point[-1] == 0)
 
     def _typecheck(self, point: Point) -> bool:
         with suppress(Mistakes):
@@ -199,12 +204,12 @@ class Trials:
         return False
 
     def _check(self, point: Point, work: float, seconds: float | None) -> None:
-        """Check an instance, and record its size. Raises `Stopped` if the time runs out."""
+        """Check an instance, and record its size. Raises the stop if time or memory runs out."""
         options = replace(self._options, limits=self._options.limits.with_left(seconds))
         below = [one for p, one in self._precedents.items() if review.is_within(p, point)]
-        precedent, resizes = below[-1] if below else Precedent(), not point[-1]
+        precedent = below[-1] if below else Precedent()
         try:
-            trial = Trial(self._job, self._write(point), options, self._watch, precedent, resizes)
+            trial = Trial(self._job, self._write(point), options, self._watch, precedent)
             if self._sought and trial.width > _WIDEST_SOUGHT:
                 self._sizes[point], self._tried[point] = Size(()), math.inf
                 return
@@ -217,6 +222,7 @@ class Trials:
         self._last = trial.work
         self.spent += self._last
         is_late = any(cause_of(result.note) is Cause.TIME_LIMIT for result in found.results)
+        memory_stops = [r.note for r in found.results if cause_of(r.note) in _MEMORY_STOPS]
         found = review.hide_time_limit(found) if self.has_own_time else found
         if retracted := review.retract_artefacts(found, self._job, self.confirmed.has_error):
             found, size = retracted, size._replace(attempts=(), is_degenerate=True)
@@ -229,6 +235,8 @@ class Trials:
         if is_late:
             raise Stopped(time_limit(options.limits.all_seconds))
         self._sizes[point], self._tried[point] = size, work if size.needs_work else math.inf
+        if memory_stops:
+            raise_stop(memory_stops[0])
 
     @meter_apart()
     def _pass_on(self, found: SmallerInstance, *, is_largest: bool = False) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
@@ -38,6 +38,7 @@ from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.roles import role_env
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -115,10 +116,22 @@ def scope_of(
 def _instantiate(scope: Scope, instance: Instance) -> None:
     for name, value in instance.constants:
         declared = scope.declared.get(name.text)
-        if declared is None or not isinstance(declared.node, ast.Const):
+        if declared is None or not _is_settable(scope, declared.node):
             known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.Const)]
             scope.unknown(name.text, name.span, "constant", known)
         scope.overrides[name.text] = value
+
+
+def _is_settable(scope: Scope, node: Node) -> bool:
+    """Return whether `-D` may set a declaration: a constant, or a role's size that names none.
+
+    Resizing `role R[N]` alone would leave the quorums that are computed from N as they were.
+    """
+    if not isinstance(node, ast.Role) or node.count is None:
+        return isinstance(node, ast.Const)
+    names = {part.text for part in inside(node.count) if isinstance(part, ast.Ident)}
+    used = [scope.declared[name].node for name in names if name in scope.declared]
+    return not any(isinstance(declaration, ast.Const) for declaration in used)
 
 
 def check_items(scope: Scope, items: Items, instance: Instance) -> Program:

@@ -15,6 +15,7 @@ from dsmc.frontend.typecheck.expansion.networks import UNORDERED, get_imported_n
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import types as t
+from dsmc.ir.expr import Lit
 from dsmc.ir.protocol import MessageDecl, NetworkKind
 
 Items = list[tuple[ast.Declaration, Parsed]]
@@ -34,7 +35,9 @@ def roles(scope: Scope, items: Items) -> None:
     """Makes the roles known, with their labels and how many threads a node has."""
     first = 0
     for node, _ in declared_as(items, ast.Role):
-        size = constants.count(scope, node.count, "role", 1) if node.count else 1
+        count = scope.overrides.get(node.name.text, node.count)
+        assert not isinstance(count, Lit)  # `refines` sets only constants to values
+        size = constants.count(scope, count, "role", 1) if count else 1
         role = t.Role(node.name.text, size, first)
         first += size
         scope.roles = (*scope.roles, role)

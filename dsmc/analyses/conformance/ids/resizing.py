@@ -134,4 +134,6 @@ def resize(job: Job, of: IdType, size: int) -> Job:
     if of.name == _UNNAMED:
         first = files[0].file
         files[0] = replace(files[0], file=replace(first, items=(*first.items, symbols)))
-    return replace(job, files=tuple(files))
+    # A size that `-D` gave the role would override the new one.
+    given = tuple((key, value) for key, value in job.instance.constants if key.text != of.name)
+    return replace(job, files=tuple(files), instance=replace(job.instance, constants=given))
