@@ -5,20 +5,28 @@ They are made by Z3's own functions: those of its Python look at each part again
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, assert_never
 
 import z3
 
-from dsmc.base.limits import Interrupts, poll
+from dsmc.base.limits import Interrupts, find_memory_limit, poll, require_memory
+from dsmc.base.resources import resident_bytes
 from dsmc.smt import terms as t
 from dsmc.smt.scalar import Scalar, is_truth, known
 from dsmc.smt.workspace import cache_in_workspace
+
+#: The memory that Z3 allocates at once for an empty context.
+_CONTEXT_BYTES = 17 << 20
 
 
 @cache_in_workspace()
 def get_context() -> z3.Context:
     """Return the Z3 context of the workspace. Z3's default context belongs to the host program."""
+    if resident_bytes() + _CONTEXT_BYTES > find_memory_limit():
+        gc.collect()  # reference cycles may still hold the contexts of finished checks
+        require_memory(_CONTEXT_BYTES)
     context = z3.Context()
     # Python may collect garbage in any thread. With this, Z3 frees objects only in the one that uses it.
     z3.Z3_enable_concurrent_dec_ref(context.ref())

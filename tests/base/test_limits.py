@@ -6,6 +6,7 @@ import threading
 import time
 import weakref
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import psutil
 import pytest
@@ -245,3 +246,61 @@ def test_long_work_does_not_begin_after_the_limit_was_caught():
         poll()
         with pytest.raises(LimitReached):
             limits.require_time()
+
+
+@pytest.fixture
+def used(monkeypatch):
+    """A clock and a resident size that only the test changes."""
+    usage = SimpleNamespace(seconds=0.0, mebibytes=50)
+    monkeypatch.setattr(limits, "time", SimpleNamespace(monotonic=lambda: usage.seconds))
+    monkeypatch.setattr(limits, "resident_bytes", lambda: usage.mebibytes << 20)
+    monkeypatch.setattr(limits._local, "canceller", limits._Canceller())
+    return usage
+
+
+def consume(used, seconds=0.0, mebibytes=0):
+    """Use this much between two polls, until one raises."""
+    for _ in range(10_000):
+        used.seconds += seconds
+        used.mebibytes += mebibytes
+        limits._local.canceller.check()
+    pytest.fail("not stopped")
+
+
+@pytest.mark.parametrize(("limit", "optional_end", "end"), [(8, 13, 28), (1000, 1150, 1200)])
+def test_all_phases_after_a_time_limit_share_one_allowance(used, limit, optional_end, end):
+    with enforce(limit):
+        used.seconds = limit
+        for _ in range(10):
+            with pytest.raises(LimitReached), limits.use_allowance(), enforce(2), overtime():
+                consume(used, seconds=0.25)
+        assert used.seconds == optional_end + 0.25
+        with pytest.raises(LimitReached), overtime():
+            consume(used, seconds=0.25)
+        assert used.seconds == end + 0.25
+
+
+def test_ctrl_c_starts_the_allowance(used, press):
+    with enforce():
+        press()
+        for _ in range(10):
+            with pytest.raises(KeyboardInterrupt), limits.use_allowance(), enforce(2):
+                consume(used, seconds=0.25)
+    assert used.seconds == 5.25
+
+
+def test_all_optional_phases_share_one_memory_ceiling(used):
+    with enforce(memory=100 << 20):
+        for _ in range(10):
+            with pytest.raises(LimitReached), limits.use_allowance(), enforce(memory=100 << 20):
+                consume(used, mebibytes=1)
+    assert used.mebibytes == 100 + 24 + 1
+
+
+def test_repeated_stops_do_not_renew_the_room_to_report(used):
+    stops = 10
+    with enforce(memory=100 << 20):
+        for _ in range(stops):
+            with pytest.raises(LimitReached), enforce(memory=100 << 20):
+                consume(used, mebibytes=1)
+    assert used.mebibytes <= 100 + 48 + stops

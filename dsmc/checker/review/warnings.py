@@ -8,7 +8,7 @@ from contextlib import suppress
 from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import SHORT_OVERTIME, enforce, overtime
+from dsmc.base.limits import SHORT_OVERTIME, enforce, overtime, use_allowance
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
@@ -121,7 +121,7 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
 def _recover_configuration(report: Report, limits: Limits) -> Configuration:
     """Evaluate the configuration after a limit or Ctrl-C if that is quick, and otherwise quote it."""
     if report.is_compiled or report.interrupted:
-        with catch_stop(), enforce(_EVALUATION_SECONDS, limits.memory):
+        with catch_stop(), use_allowance(), enforce(_EVALUATION_SECONDS, limits.memory):
             return evaluate_configuration(report.job)
     with hurry():
         return read_configuration(report.job)
@@ -136,7 +136,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
     with catch_stop() as caught:
         if not report.interrupted:
-            with enforce_limits(options.limits):
+            with use_allowance(), enforce_limits(options.limits):
                 configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     waits = examine_waits(check, is_relied_on=is_relied_on)

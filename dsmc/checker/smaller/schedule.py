@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce_instead
+from dsmc.base.limits import enforce, use_allowance
 from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger, record_runs
 from dsmc.checker.options import Options, Report, SmallerInstance, count_most_states
@@ -123,7 +123,7 @@ class Schedule:
         late = max(_LATE_SECONDS, 0 if runner.interrupted else _LATE_SHARE * (limits.seconds or 0))
         is_late = runner.interrupted or (left is not None and left < late)
         seconds = late if is_late else left and max(late, left / 2)
-        with catch_stop(runner.notice), enforce_instead(seconds, limits.memory):
+        with catch_stop(runner.notice), use_allowance(), enforce(seconds, limits.memory):
             for result in list_decided():
                 self._known.add(result)
             trials = self._load()
