@@ -52,9 +52,8 @@ detected: forall w in Worker: not w.up leads to w not in Monitor.alive
 LIVE = 3
 QUERY = replace(
     AT_ONCE,
-    wanted=frozenset({ERROR}),
-    temporal=frozenset({LIVE}),
-    names=("a", "b", "error", "live"),
+    question=replace(AT_ONCE.question, wanted=frozenset({ERROR}), temporal=frozenset({LIVE})),
+    facts=replace(AT_ONCE.facts, names=("a", "b", "error", "live")),
 )
 PUMP = Pump(RUN, 0)
 

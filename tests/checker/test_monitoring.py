@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.options import Options
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
@@ -31,12 +31,10 @@ def find_lengths(machine, reductions, states=None, only=None):
     every = frozenset(n for n, p in enumerate(machine.system.properties) if only in (None, p.name))
     limits = Limits(states)
     query = Query(
-        every,
-        machine.error,
+        Question(every, machine.error, shortest=every),
         SearchConfig(engine="python"),
         at_once(reductions),
         limits,
-        shortest=every,
     )
     found = Runner(limits).decide(machine, query)
     assert all(decides(machine, number, run) for number, run in found.ledger.runs.items())

@@ -8,7 +8,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
 from dsmc.checker.plan.attempts import PYTHON_STATES
-from dsmc.checker.plan.requests import Prepared, Query, Reason, Snapshot, follow
+from dsmc.checker.plan.query import Facts, Query, Question
+from dsmc.checker.plan.requests import Prepared, Reason, Snapshot, follow
 from dsmc.checker.plan.searches import plan_searches
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt, DoubtKind
@@ -22,7 +23,12 @@ from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 ERROR = 2
 #: With slices, the plan first asks whether to search for the properties separately.
 WHOLE = Reductions(slices=False)
-QUERY = Query(frozenset({0, 1}), ERROR, SearchConfig(engine="c"), WHOLE, names=("a", "b", "error"))
+QUERY = Query(
+    Question(frozenset({0, 1}), ERROR),
+    SearchConfig(engine="c"),
+    WHOLE,
+    facts=Facts(names=("a", "b", "error")),
+)
 AT_ONCE = replace(QUERY, reductions=at_once(WHOLE))
 RUN = Run((1, 2))
 NOTHING = System("", (), (), (), (), (), ())
@@ -89,7 +95,7 @@ def test_a_limit_of_the_user_ends_the_plan(cause):
 @pytest.mark.parametrize(
     "changes",
     [
-        {"exhaustive": True},
+        {"question": replace(QUERY.question, exhaustive=True)},
         {"reductions": NO_REDUCTIONS},
     ],
 )
@@ -215,7 +221,7 @@ def test_a_range_error_is_confirmed_without_reordering():
 
 @pytest.mark.parametrize(("proven", "stopped"), [((), True), ((1,), False)])
 def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stopped):
-    plan = plan_searches(replace(QUERY, hunt=True))
+    plan = plan_searches(replace(QUERY, policy=replace(QUERY.policy, hunts=True)))
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     hunted = searched(Cause.ABANDONED, {0: RUN})
     assert not pause(attempt, Snapshot(1, 1.0, 20.0), lambda _: hunted)
@@ -238,7 +244,11 @@ def test_only_the_last_search_proves_anything():
 
 
 def test_depth_first_search_gives_way_on_an_unbounded_channel():
-    query = replace(QUERY, exhaustive=True, config=SearchConfig(depth_first=True, engine="c"))
+    query = replace(
+        QUERY,
+        config=SearchConfig(depth_first=True, engine="c"),
+        question=replace(QUERY.question, exhaustive=True),
+    )
     dive = searched(Cause.UNBOUNDED_CHANNEL)
     request = follow_log(query, dive)
     assert (request.config.depth_first, request.budget.states) == (False, ENOUGH)
@@ -247,7 +257,7 @@ def test_depth_first_search_gives_way_on_an_unbounded_channel():
 
 @pytest.mark.parametrize("expected", [frozenset(), frozenset({0})])
 def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
-    query = replace(QUERY, shortest=expected)
+    query = replace(QUERY, question=replace(QUERY.question, shortest=expected))
     long = searched(Cause.STATE_LIMIT, {0: Run((1, 3, 2))}, shortest=False)
     log = (TOO_LARGE, STATIC, long, STATIC)
     assert follow_log(query, *log[:-1]).reductions.keep_lengths
@@ -264,7 +274,11 @@ def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
     ("work", "expected", "is_shortened"), [(0.3, (), True), (2.0, (), False), (2.0, (0,), True)]
 )
 def test_no_costly_preparation_is_repeated_for_a_witness(work, expected, is_shortened):
-    query = replace(QUERY, witnesses=frozenset({0}), shortest=frozenset(expected))
+    query = replace(
+        QUERY,
+        question=replace(QUERY.question, shortest=frozenset(expected)),
+        facts=replace(QUERY.facts, witnesses=frozenset({0})),
+    )
     long = searched(None, {0: RUN}, proven={1}, shortest=False)
     last = follow_log(query, TOO_LARGE, replace(STATIC, work=work), long)
     assert isinstance(last, Outcome) != is_shortened

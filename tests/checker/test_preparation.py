@@ -10,15 +10,8 @@ from dsmc.base.work import limit_work, measure_work
 from dsmc.checker.api import compile_job
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.analyses import Reanalyser
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Preparation,
-    Prepared,
-    Query,
-    Reason,
-    Snapshot,
-    follow,
-)
+from dsmc.checker.plan.query import Query, Question
+from dsmc.checker.plan.requests import Attempt, Preparation, Prepared, Reason, Snapshot, follow
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
@@ -71,7 +64,7 @@ def supervise(result, seconds):
     """Return the instalments during an invented search, and whether it was abandoned."""
     request = Preparation(Reason.STATIC_REDUCTIONS, frozenset({0}), Reductions())
     finder = Reanalyser(request, Prepared((Reduced(None),), is_partial=True))
-    scheduler = Scheduler(Query(request.properties, 1), [finder])
+    scheduler = Scheduler(Query(Question(request.properties, 1)), [finder])
     scheduler.given[finder] = schedule.ANALYSIS_WORK
     attempt, works = Attempt(request.reason, request.properties, SearchConfig()), []
     for second in range(1, seconds + 1):

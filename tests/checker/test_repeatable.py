@@ -6,7 +6,8 @@ import pytest
 
 from dsmc import Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.plan.requests import Attempt, Budget, Query, Reason
+from dsmc.checker.plan.query import Query, Question
+from dsmc.checker.plan.requests import Attempt, Budget, Reason
 from dsmc.checker.run import pauses
 from dsmc.checker.run.context import Context
 from dsmc.checker.run.runner import Runner
@@ -98,9 +99,13 @@ def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatc
                 seen.append(now.states)
                 return False
 
-        query = Query(frozenset({0}), machine.error, config)
+        query = Query(Question(frozenset({0}), machine.error), config)
         attempt = Attempt(
-            Reason.SATURATION, query.wanted, config, Budget(200_000), supervisors=(Observer(),)
+            Reason.SATURATION,
+            query.question.wanted,
+            config,
+            Budget(200_000),
+            supervisors=(Observer(),),
         )
         found = Searcher(Context(Runner(Limits()), machine, query)).explore(attempt).statistics
         assert (found.cause, found.engine.threads) == (Cause.STATE_BUDGET, threads)

@@ -9,7 +9,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger, Proved, record_runs
-from dsmc.checker.plan.requests import Attempt, Query, Reason, Snapshot, follow
+from dsmc.checker.plan.query import Query, Question
+from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, follow
 from dsmc.checker.plan.schedule import FIRST_WORK, Kind, list_shares
 from dsmc.checker.plan.side_work import DirectTask, Gain, Scheduler, find_stop
 from dsmc.checker.run.costs import make_meter
@@ -34,8 +35,8 @@ role Client[2] {
 
 
 SHARES = list_shares(Reductions(), is_urgent=False)
-QUERY = Query(frozenset({0, 1}), error=2)
-ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, QUERY.wanted, SearchConfig())
+QUERY = Query(Question(frozenset({0, 1}), error=2))
+ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, QUERY.question.wanted, SearchConfig())
 
 
 def find_spare(now, had):
@@ -92,14 +93,19 @@ def test_the_options_of_a_task_take_turns_of_growing_size():
         ({}, {0, 2}, make_runs(0), None),
         ({"probes": frozenset({1})}, {0, 1}, make_runs(0), ""),
         ({"exhaustive": True}, {0}, make_runs(0), None),
-        ({"stop_at_any": QUERY.wanted}, {0, 1}, make_runs(0), FIRST_FOUND),
-        ({"stop_at_any": QUERY.wanted}, {0, 1}, Ledger({0: Proved()}), None),
+        ({"stop_at_any": QUERY.question.wanted}, {0, 1}, make_runs(0), FIRST_FOUND),
+        ({"stop_at_any": QUERY.question.wanted}, {0, 1}, Ledger({0: Proved()}), None),
         ({"temporal": frozenset({3})}, {2}, make_runs(3), ""),
         ({"temporal": frozenset({3, 4})}, {2}, make_runs(3), None),
     ],
 )
 def test_a_search_is_needed_while_a_verdict_depends_on_it(fields, waiting, gained, stop):
-    assert find_stop(replace(QUERY, **fields), frozenset(waiting), gained) == stop
+    assert (
+        find_stop(
+            replace(QUERY, question=replace(QUERY.question, **fields)), frozenset(waiting), gained
+        )
+        == stop
+    )
 
 
 def take_one_turn(query, gain, kind=Kind.HUNTS):
@@ -110,7 +116,8 @@ def take_one_turn(query, gain, kind=Kind.HUNTS):
 @pytest.mark.parametrize(("witnesses", "work"), [((0,), 3), ((0, 1), 0.5)])
 def test_the_search_gets_less_work_to_shorten_a_witness(witnesses, work):
     scheduler, _ = take_one_turn(
-        replace(QUERY, witnesses=frozenset(witnesses)), Gain(make_runs(0, 1))
+        replace(QUERY, facts=replace(QUERY.facts, witnesses=frozenset(witnesses))),
+        Gain(make_runs(0, 1)),
     )
     later = [replace(GROWING, work=GROWING.work + more) for more in (work - 0.1, work)]
     assert [follow(scheduler.advise(ATTEMPT, now), None) for now in later] == [False, True]
@@ -123,15 +130,17 @@ def test_the_runs_of_a_smaller_instance_end_the_search_at_once():
 @pytest.mark.parametrize("temporal", [frozenset(), frozenset({3})])
 def test_transferred_evidence_ends_no_search_that_liveness_must_follow(temporal):
     gain = Gain(transferred=make_runs(0, 1))
-    scheduler, abandons = take_one_turn(replace(QUERY, temporal=temporal), gain)
+    scheduler, abandons = take_one_turn(
+        replace(QUERY, question=replace(QUERY.question, temporal=temporal)), gain
+    )
     assert abandons == (not temporal)
-    assert not scheduler.conclude(QUERY.wanted, skip_search()).ledger.entries
+    assert not scheduler.conclude(QUERY.question.wanted, skip_search()).ledger.entries
 
 
 @pytest.mark.parametrize(("stop", "reported"), [(Stop(Cause.ABANDONED), ""), (INTERRUPTED,) * 2])
 def test_the_runs_of_tasks_become_those_of_the_search(stop, reported):
     scheduler, _ = take_one_turn(QUERY, Gain(make_runs(0, 1)))
-    found = scheduler.conclude(QUERY.wanted, skip_search(stop))
+    found = scheduler.conclude(QUERY.question.wanted, skip_search(stop))
     assert (found.ledger, found.statistics.stopped) == (make_runs(0, 1), reported)
 
 

@@ -10,13 +10,9 @@ from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import record_runs
 from dsmc.checker.plan import safety
 from dsmc.checker.plan.hunts import BugHunter
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Query,
-    Reason,
-    Snapshot,
-    follow,
-)
+from dsmc.checker.plan.policy import Policy
+from dsmc.checker.plan.query import Facts, Query, Question
+from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, follow
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.checker.run.hunts import count_most_faults, restrict_faults
@@ -29,7 +25,7 @@ from tests.support.common import system_of
 from tests.support.hunts import edit_share, hasten_hunts
 
 WANTED = frozenset({0, 1})
-QUERY = Query(WANTED, 2, hunt=True, most_faults=2)
+QUERY = Query(Question(WANTED, 2), facts=Facts(most_faults=2), policy=Policy(hunts=True))
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 
@@ -59,7 +55,9 @@ def test_fast_growth_earns_hunts_only_as_it_persists(seconds, least, most):
 
 @pytest.mark.parametrize(("seconds", "least", "most"), [(2, 0, 0), (8, 5, 8), (60, 14, 16)])
 def test_hunts_start_early_if_one_violation_ends_the_check(seconds, least, most):
-    hunts, _ = supervise(replace(QUERY, stop_at_any=WANTED), NOTHING, seconds)
+    hunts, _ = supervise(
+        replace(QUERY, question=replace(QUERY.question, stop_at_any=WANTED)), NOTHING, seconds
+    )
     assert least <= sum(hunt.work for hunt in hunts) <= most
 
 
@@ -69,7 +67,9 @@ def test_other_side_work_leaves_less_for_hunts():
 
 
 def test_hunts_take_turns_and_leave_expected_lengths_alone():
-    hunts, _ = supervise(replace(QUERY, shortest=frozenset({1})), NOTHING, 200)
+    hunts, _ = supervise(
+        replace(QUERY, question=replace(QUERY.question, shortest=frozenset({1}))), NOTHING, 200
+    )
     assert {hunt.properties for hunt in hunts} == {frozenset({0})}
     assert {hunt.reason.name for hunt in hunts} == {
         "RANDOM",
@@ -93,7 +93,12 @@ def test_a_search_goes_on_until_every_property_has_a_trace():
     found = NOTHING.add(record_runs({0: Run((1,))}))
     assert supervise(QUERY, found, 50)[1] is None
     assert supervise(QUERY, found, 50, frozenset({1}))[1] == 16
-    assert supervise(replace(QUERY, stop_at_any=WANTED), found, 50)[1] == 3
+    assert (
+        supervise(replace(QUERY, question=replace(QUERY.question, stop_at_any=WANTED)), found, 50)[
+            1
+        ]
+        == 3
+    )
 
 
 WIDE = """spec wide

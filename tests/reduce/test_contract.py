@@ -13,7 +13,8 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.requests import Attempt, Query, Reason
+from dsmc.checker.plan.query import Query, Question
+from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.run.reduced.search import search_reduced
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.interface import Goal, list_names, list_switches
@@ -246,7 +247,7 @@ def check_claims(name, switches):
         wanted = frozenset(n for n, prop in enumerate(properties) if prop.name in part.names)
         attempt = Attempt(Reason.STATIC_REDUCTIONS, wanted, SearchConfig(engine="python"))
         # This raises if a run for one of the `exact` properties does not lift.
-        query = Query(wanted, machine.error, attempt.config, allowed)
+        query = Query(Question(wanted, machine.error), attempt.config, allowed)
         found = search_reduced(machine, query, attempt, part, Limits(20_000), lambda _: None)
         doubted = {n for doubt in found.doubts for n in doubt.properties or wanted}
         for number, prop in enumerate(properties):

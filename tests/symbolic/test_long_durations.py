@@ -7,7 +7,7 @@ import pytest
 from bench.planted.faults import Edit
 from bench.planted.planting import plant
 from dsmc import Limits, Options, check, load
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.run.engines import choose_engine
 from dsmc.frontend.variants import derive
 from dsmc.reports.commands.check import reductions_text
@@ -169,9 +169,9 @@ def test_scenarios_pass_long_waits(load_text):
 @pytest.mark.parametrize("asked", [{"is_counted": True}, {"shortest": frozenset({0})}])
 def test_counts_and_lengths_are_those_of_ticks(load_text, asked):
     system = derive(load_text(LEASE)).system
-    assert choose_engine(system, Query(frozenset(), 0)).query.has_delays
-    query = choose_engine(system, Query(frozenset(), 0, **asked)).query
-    assert (query.has_delays, query.width) == (False, 0)
+    assert choose_engine(system, Query(Question(frozenset(), 0))).query.facts.has_delays
+    query = choose_engine(system, Query(Question(frozenset(), 0, **asked))).query
+    assert (query.facts.has_delays, query.facts.width) == (False, 0)
 
 
 @pytest.mark.slow

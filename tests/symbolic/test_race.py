@@ -8,15 +8,8 @@ from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import race
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Query,
-    Reason,
-    Snapshot,
-    SymbolicTurn,
-    TurnResult,
-    follow,
-)
+from dsmc.checker.plan.query import Facts, Query, Question
+from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, SymbolicTurn, TurnResult, follow
 from dsmc.checker.run.engines import choose_engine
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.engine.outcome import SearchConfig
@@ -56,7 +49,7 @@ def test_both_engines_get_the_same_work(explicit_work, symbolic_work):
             spent["explicit"] += 0.05
         return skip_search()
 
-    follow(race.race(Query(frozenset(), 0, width=1000), search()), execute)
+    follow(race.race(Query(Question(frozenset(), 0), facts=Facts(width=1000)), search()), execute)
     better = min(explicit_work, symbolic_work)
     assert sum(spent.values()) <= 2.125 * better + 1
     assert bool(spent["symbolic"]) == (explicit_work > race.HEAD_START)
@@ -127,7 +120,9 @@ def conclude(explicit_depth, symbolic_depth):
             return TurnResult(stop_at(101, symbolic_depth), has_ended=True)
         return stop_at(100, explicit_depth)
 
-    return follow(race.race(Query(frozenset({1}), 0, width=1000), search()), execute).statistics
+    return follow(
+        race.race(Query(Question(frozenset({1}), 0), facts=Facts(width=1000)), search()), execute
+    ).statistics
 
 
 def test_the_report_has_the_counts_of_the_search_that_got_furthest():
@@ -154,8 +149,8 @@ def test_c_is_charged_for_a_long_step_in_a_narrowed_range(spec, balance, is_long
           balance[dst] += cents
         }}"""
     (job,) = load(spec(text))
-    query, _ = choose_engine(derive(job).system, Query(frozenset(), 0))
-    assert query.first_steps == 16 * 16 * balance
+    query, _ = choose_engine(derive(job).system, Query(Question(frozenset(), 0)))
+    assert query.facts.first_steps == 16 * 16 * balance
 
     def search():
         return (yield Attempt(Reason.INITIAL, frozenset(), SearchConfig(engine="c")))

@@ -38,7 +38,8 @@ from dsmc.checker.checkpoints.saved_work import SavedWork
 from dsmc.checker.expectations import refuse_unknown
 from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Options, Report
-from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Hunt, Reason
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress, SliceProgress, Watcher, list_milestones
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
@@ -247,7 +248,7 @@ class CheckFolder:
         label = replace(label, task=hash_task(label, query, attempt, labels)) if search else label
         if attempt.reason is not Reason.INITIAL:
             self._applied.add(label.reductions)
-        asked = () if attempt.after else attempt.properties | {query.error}
+        asked = () if attempt.after else attempt.properties | {query.question.error}
         if recalled := self._recall(entry, machine, query, request, attempt.part, asked):
             found, passed = recalled
             self._outdated.pop(label.reductions, None)
@@ -401,7 +402,7 @@ class CheckFolder:
             reductions=describe([attempt.part]) if attempt.part else "",
             required=self._list_required(inherited.list_part_switches(attempt.part)),
             claims=inherited.describe_claims(query, attempt, labels),
-            is_first=attempt.reason is Reason.INITIAL and not query.is_variant,
+            is_first=attempt.reason is Reason.INITIAL and not query.facts.is_variant,
             has_budget=budget is not None and (limit is None or budget < limit),
             recognise=released and functools.partial(released.recognise, machine.system),
         )

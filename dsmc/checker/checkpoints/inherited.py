@@ -24,7 +24,8 @@ from dsmc.checker.ledger import (
     record_stop,
     record_temporal,
 )
-from dsmc.checker.plan.requests import Attempt, Query
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt
 from dsmc.engine.outcome import NOT_TOLD, Limits, Provenance
 from dsmc.engine.progress import Progress, SliceProgress, Watcher
 from dsmc.engine.stop import RESUMABLE, Cause
@@ -53,7 +54,7 @@ def label_properties(system: System) -> tuple[str, ...]:
 
 def list_asked(query: Query, attempt: Attempt) -> frozenset[int]:
     """Return the properties that an attempt is to decide."""
-    return attempt.properties | query.temporal if attempt.liveness else attempt.properties
+    return attempt.properties | query.question.temporal if attempt.liveness else attempt.properties
 
 
 def describe_claims(query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
@@ -61,7 +62,7 @@ def describe_claims(query: Query, attempt: Attempt, labels: Sequence[str]) -> st
     part, numbers = attempt.part, tuple(range(len(labels)))
     proves, alarms, hints = frozenset(numbers), frozenset[int](), None
     if part:
-        claims = part.number_claims(query.names)
+        claims = part.number_claims(query.facts.names)
         numbers, proves, alarms = claims.numbers, claims.proves, claims.stop_at
         hints = [part.hints.hides_changes, sorted(part.hints.relaxed), sorted(part.hints.facts)]
     return json.dumps(
@@ -98,8 +99,10 @@ class SavedSearch(Frozen):
         machine, numbers, is_reduced = self.machine, self.numbers, self.claims["hints"] is not None
         every = frozenset(range(len(numbers)))
         alarms = frozenset(n for n in every if self.labels[numbers[n]] in self.claims["alarms"])
-        is_exhaustive = attempt.liveness or (query.exhaustive and not is_reduced)
-        goal = query.make_goal(attempt.properties, exhaustive=is_exhaustive).restrict(numbers)
+        is_exhaustive = attempt.liveness or (query.question.exhaustive and not is_reduced)
+        goal = query.question.make_goal(attempt.properties, exhaustive=is_exhaustive).restrict(
+            numbers
+        )
         goal = replace(goal, stop_at_any=goal.stop_at_any | alarms, untraced=every)
         if attempt.liveness and is_reduced:
             goal = Goal(goal.properties | {machine.error}, untraced=every, exhaustive=True)
@@ -109,7 +112,9 @@ class SavedSearch(Frozen):
             ledger, note = record_search(found), ""
             if attempt.liveness:
                 hints = self.hints if is_reduced else None
-                found, checked = check_temporal(space, found, limits, fair=query.fair, hints=hints)
+                found, checked = check_temporal(
+                    space, found, limits, fair=query.question.fair, hints=hints
+                )
                 ledger, note = ledger + record_temporal(checked.found, shortest=False), checked.note
         switches = tuple(self.claims["switches"])
         unproved = {n for n in every if self.labels[numbers[n]] not in self.claims["proves"]}
@@ -167,12 +172,12 @@ def complete(
     Return None if the present system must be searched for everything.
     """
     ledger, s = found.ledger, found.statistics
-    probes, hit = query.probes | query.temporal_probes, frozenset(ledger.runs)
+    probes, hit = query.question.probes | query.question.temporal_probes, frozenset(ledger.runs)
     is_paused = s.cause in (*RESUMABLE, Cause.ABANDONED)
-    if query.error in hit or found.pump or not (ledger.proved or is_paused):
+    if query.question.error in hit or found.pump or not (ledger.proved or is_paused):
         return None
     missing = (hit if is_paused else list_asked(query, attempt) - ledger.proved) - probes
-    if missing & query.temporal or (missing and attempt.liveness and attempt.part):
+    if missing & query.question.temporal or (missing and attempt.liveness and attempt.part):
         return None
     kept = Ledger(dict.fromkeys(hit & probes, RunFound(NOT_TOLD)))
     kept += ledger.select(ledger.proved | ledger.open.keys())

@@ -9,7 +9,8 @@ import json
 from collections.abc import Sequence
 
 from dsmc.checker.checkpoints.inherited import list_asked
-from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Hunt, Reason
 from dsmc.engine.outcome import Provenance
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import SWITCHES, Reductions
@@ -34,12 +35,22 @@ def hash_request(
     """Return the key of a request for one system, and for its reduced form if it has one."""
     claims = None
     if part:
-        of, hints = part.number_claims(query.names), part.hints
+        of, hints = part.number_claims(query.facts.names), part.hints
         reduced = hash_system(part.system, hints.symmetric, hints.stubborn)
         claims = [reduced, of.switches, of.numbers, sorted(of.proves), sorted(of.shortest)]
-    sets = [sorted(one) for one in (request.properties, query.stop_at_any, query.probes)]
+    sets = [
+        sorted(one)
+        for one in (request.properties, query.question.stop_at_any, query.question.probes)
+    ]
     work = request.work if isinstance(request, Hunt) else _describe(request)
-    asked = [request.reason.name, request.seed, work, query.exhaustive, query.fair, query.minimise]
+    asked = [
+        request.reason.name,
+        request.seed,
+        work,
+        query.question.exhaustive,
+        query.question.fair,
+        query.policy.minimises,
+    ]
     return hash_text(json.dumps([inputs, system, claims, sets, asked]))
 
 
@@ -50,9 +61,17 @@ def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequenc
     """
     if attempt.reason is Reason.SHORTEST_TRACE or len(set(labels)) < len(labels):
         return ""
-    sets = [sorted(labels[n] for n in one) for one in (list_asked(query, attempt), query.probes)]
-    asked = [attempt.reason.name, _describe(attempt), query.exhaustive, query.fair]
-    return hash_text(json.dumps([label.check, label.allowed, query.is_variant, sets, asked]))
+    sets = [
+        sorted(labels[n] for n in one)
+        for one in (list_asked(query, attempt), query.question.probes)
+    ]
+    asked = [
+        attempt.reason.name,
+        _describe(attempt),
+        query.question.exhaustive,
+        query.question.fair,
+    ]
+    return hash_text(json.dumps([label.check, label.allowed, query.facts.is_variant, sets, asked]))
 
 
 def _describe(attempt: Attempt) -> list[object]:

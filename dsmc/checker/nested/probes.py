@@ -9,7 +9,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.nested import Check
 from dsmc.checker.nested.purposes import Policy, Traits
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.policy import Policy as SearchPolicy
+from dsmc.checker.plan.query import Query, Question
 
 
 class Probes(NamedTuple):
@@ -25,15 +26,15 @@ class Probes(NamedTuple):
         options, machine = check.options, self.machine
         if machine.system.tries_all == options.narrow:
             machine = machine.for_system(replace(machine.system, tries_all=not options.narrow))
+        untraced = () if self.lifts_runs else range(len(machine.system.properties))
         query = Query(
-            self.numbers,
-            machine.error,
+            Question(self.numbers, machine.error, untraced=frozenset(untraced)),
             options.config,
             options.reductions,
             options.limits,
-            hunt=options.hunt,
-            audit=options.audit_length,
-            shorten=not self.lifts_runs,
-            untraced=frozenset(() if self.lifts_runs else range(len(machine.system.properties))),
+            policy=SearchPolicy(
+                hunts=options.hunt, audits=options.audit_length > 0, shortens=not self.lifts_runs
+            ),
+            audit_length=options.audit_length,
         )
         return check.runner.decide(machine, query, policy.label)

@@ -7,7 +7,8 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan import totals
-from dsmc.checker.plan.requests import Attempt, Budget, Plan, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Budget, Plan, Reason
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause
@@ -25,7 +26,7 @@ def search_with_tasks(
     """Search with pauses for side work, and add what that finds."""
     found = yield from search(scheduler.attach(attempt), parts)
     return scheduler.conclude(
-        attempt.properties.union(query.temporal if attempt.liveness else ()), found
+        attempt.properties.union(query.question.temporal if attempt.liveness else ()), found
     )
 
 

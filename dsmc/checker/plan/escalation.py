@@ -10,16 +10,8 @@ from dsmc.checker.ledger import Ledger, record_static_proofs
 from dsmc.checker.plan import schedule, totals
 from dsmc.checker.plan.analyses import OrderFinder, Reanalyser, SaturationFinder
 from dsmc.checker.plan.attempts import CUT_SHORT, search
-from dsmc.checker.plan.requests import (
-    Attempt,
-    Budget,
-    Plan,
-    Preparation,
-    Prepared,
-    Query,
-    Reason,
-    Steps,
-)
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Budget, Plan, Preparation, Prepared, Reason, Steps
 from dsmc.checker.plan.retry import Round
 from dsmc.checker.plan.side_work import Scheduler, Task
 from dsmc.engine.doubts import Doubt, DoubtKind
@@ -37,7 +29,7 @@ class Escalation:
 
     def __init__(self, query: Query, scheduler: Scheduler, tasks: Sequence[Task] = ()) -> None:
         self._query, self._scheduler, self._tasks = query, scheduler, tasks
-        self._open = query.wanted
+        self._open = query.question.wanted
         self._config = query.config
         #: The searches so far, without their proofs: only the last search is audited.
         self._stages: list[Outcome] = []
@@ -63,14 +55,14 @@ class Escalation:
         static: Prepared = yield request
         self._parts, self.preparation = static.parts, static.work
         settled = list_settled(query, static.parts)
-        claims = [part.number_claims(query.names) for part in static.parts]
+        claims = [part.number_claims(query.facts.names) for part in static.parts]
         assumed = frozenset(n for one in claims for n in one.assumes)
         self._open = self._open - settled | assumed
         self._scheduler.require(assumed)
         notes = []
         if query.false_alarms and not uses_switch("monitors", static.parts):
             notes.append(_FULL_HISTORIES)
-        if not static.parts or (settled and self._open <= query.probes):
+        if not static.parts or (settled and self._open <= query.question.probes):
             last = skip_search(static.stopped, static.doubts)
         else:
             last = (yield from self._saturate_if_large(request, static)).doubt(*self._defects)
@@ -89,7 +81,7 @@ class Escalation:
             finder = SaturationFinder(request, static)
             found = yield from self._reanalyse_if_large(request, static, finder)
             cause = None if found.doubts else found.statistics.cause
-            if cause is Cause.UNBOUNDED_CHANNEL and self._open - self._query.probes:
+            if cause is Cause.UNBOUNDED_CHANNEL and self._open - self._query.question.probes:
                 endless = Attempt(request.reason, self._open, self._config, part=self._parts[0])
                 yield from self._scheduler.run_after(finder, endless, found)
             saturated = finder.better
@@ -108,7 +100,7 @@ class Escalation:
 
         The witnesses that it finds are left to the next round. If it is cut short, so is the plan.
         """
-        budget, aside = Budget(SATURATED_STATES), self._query.probes
+        budget, aside = Budget(SATURATED_STATES), self._query.question.probes
         attempt = Attempt(Reason.SATURATION, self._open, self._config, budget, traces=False)
         attempt = replace(attempt, supervisors=self._query.supervisors)
         found = yield from search(self._scheduler.attach(attempt, *self._tasks), parts)
@@ -155,4 +147,6 @@ class Escalation:
 
 def list_settled(query: Query, parts: Sequence[Reduced]) -> frozenset[int]:
     """Return the properties that the reductions decide without a search."""
-    return query.wanted & {n for part in parts for n in part.number_claims(query.names).settled}
+    return query.question.wanted & {
+        n for part in parts for n in part.number_claims(query.facts.names).settled
+    }

@@ -7,7 +7,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from dsmc.checker.findings import Outcome
-from dsmc.checker.plan.requests import Cut, Hunt, Query, Reason, Steps
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Cut, Hunt, Reason, Steps
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import Gain, Pause, Task, Turn
 from dsmc.engine.doubts import DoubtKind
@@ -28,7 +29,7 @@ class BugHunter:
 
     def begin_round(self) -> None:
         """Start again with the first method and the smallest turn, for another reduced system."""
-        faults = (Reason.NO_FAULTS, Reason.FEWER_FAULTS)[: self._query.most_faults]
+        faults = (Reason.NO_FAULTS, Reason.FEWER_FAULTS)[: self._query.facts.most_faults]
         self._methods = itertools.cycle((Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM, *faults))
         self._exhausted: set[Reason] = set()
         self._round += 1
@@ -36,7 +37,7 @@ class BugHunter:
     def list_options(self, pause: Pause) -> Iterator[int]:
         """See `Task`. All methods of a round are one option, so that each turn has a new seed."""
         config = self._query.config
-        may_hunt = self._query.hunt and config.engine != "python" and not config.depth_first
+        may_hunt = self._query.policy.hunts and config.engine != "python" and not config.depth_first
         if may_hunt and self._list_targets(pause):
             yield self._round
 
@@ -55,7 +56,12 @@ class BugHunter:
         return Gain(runs)
 
     def _list_targets(self, pause: Pause) -> frozenset[int]:
-        return pause.attempt.properties - pause.decided - self._query.probes - self._query.shortest
+        return (
+            pause.attempt.properties
+            - pause.decided
+            - self._query.question.probes
+            - self._query.question.shortest
+        )
 
 
 class FirstHunter(BugHunter):
@@ -77,7 +83,7 @@ class WideHunter:
     """Accompanies a symbolic search: it hunts for stalls, or among the boundary values of wide choices."""
 
     def __init__(self, kind: Kind, query: Query, sought: frozenset[int]) -> None:
-        self.kind, self._query, self._sought = kind, query, sought - query.shortest
+        self.kind, self._query, self._sought = kind, query, sought - query.question.shortest
         cuts = [(method, cut) for cut in Cut for method in (Reason.BREADTH_FIRST, Reason.RANDOM)]
         self.options = [(Reason.STALLS, None)] if kind is Kind.STALLS else cuts
         #: For each cut, the properties that no further hunt would decide.
@@ -96,5 +102,5 @@ class WideHunter:
         return Gain(result.ledger.select(result.ledger.runs))
 
     def _list_targets(self, pause: Pause, cut: Cut | None) -> frozenset[int]:
-        searched = pause.attempt.properties | self._query.temporal
+        searched = pause.attempt.properties | self._query.question.temporal
         return (self._sought & searched) - pause.decided - self._given_up[cut]

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
-from dsmc.checker.plan.requests import Announcement, Proving, Query, Reason, Steps
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Announcement, Proving, Reason, Steps
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import Gain, Pause, Turn
 
@@ -19,15 +20,14 @@ class InvariantFinder:
 
     def __init__(self, query: Query, known: Ledger) -> None:
         self._query = query
-        self._open = query.wanted - known.decided
-        # A checkpoint holds no invariant, and a search with a deadline is too short for one.
-        is_exempt = query.config.checkpoint or query.supervisors or not query.audit
-        self._may_try = query.may_prove and not is_exempt
+        self._open = query.question.wanted - known.decided
+        # A checkpoint cannot hold an invariant.
+        self._may_try = query.policy.learns_invariant and not query.config.checkpoint
         self.found = skip_search()
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
         """See `Task`. Only a search judges full histories."""
-        part, is_open = pause.attempt.part, self._open - pause.decided - self._query.probes
+        part, is_open = pause.attempt.part, self._open - pause.decided - self._query.question.probes
         if self._may_try and is_open and not (part and part.system.observers):
             yield Reason.INVARIANT
 
@@ -35,7 +35,9 @@ class InvariantFinder:
         """See `Task`."""
         self._may_try = False
         self.found = yield Proving(self._open - pause.decided, turn.work)
-        if self._query.error in self.found.ledger.proved:  # so no later search can void the proofs
+        if (
+            self._query.question.error in self.found.ledger.proved
+        ):  # so no later search can void the proofs
             yield Announcement(self.found)
         # The probes that it reached need no trace, so the search must not wait to shorten them.
         ledger = self.found.ledger
@@ -45,5 +47,5 @@ class InvariantFinder:
         """Add the proofs to an outcome. They come last, because no doubt about a reduction touches them."""
         self._open -= found.ledger.decided
         own = self.found.ledger
-        open_probes = self._query.probes - found.ledger.decided
+        open_probes = self._query.question.probes - found.ledger.decided
         return replace(found, ledger=own.select(own.proved | open_probes) + found.ledger)

@@ -10,6 +10,7 @@ from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.attempts import CUT_SHORT, is_over_budget, search_with_tasks
 from dsmc.checker.plan.auditing import audit_round
+from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import (
     BRIEF_SEARCH,
     Announcement,
@@ -18,7 +19,6 @@ from dsmc.checker.plan.requests import (
     Plan,
     Preparation,
     Prepared,
-    Query,
     Reason,
     Steps,
 )
@@ -42,36 +42,40 @@ def check_separately(query: Query, scheduler: Scheduler) -> Plan:
             return found
     if found.statistics.engine.name == "c":
         query = replace(query, config=replace(query.config, engine="c"))
-    wanted = query.wanted - found.ledger.decided
-    temporal = query.temporal - (found.ledger.runs.keys() - query.shortest)
-    needs_liveness = bool(temporal - query.temporal_probes)
-    if wanted - query.probes - ({query.error} if needs_liveness else set()):
+    wanted = query.question.wanted - found.ledger.decided
+    temporal = query.question.temporal - (found.ledger.runs.keys() - query.question.shortest)
+    needs_liveness = bool(temporal - query.question.temporal_probes)
+    if wanted - query.question.probes - ({query.question.error} if needs_liveness else set()):
         reductions = replace(query.reductions, after=0)
         safety = yield from check_safety(
-            replace(query, wanted=wanted, reductions=reductions), scheduler
+            replace(query.ask(wanted=wanted), reductions=reductions), scheduler
         )
         found = totals.join_attempts([replace(found, ledger=found.ledger.retract())], safety)
-        found = found.add(record_stop(query.temporal, safety.statistics.stopped))
+        found = found.add(record_stop(query.question.temporal, safety.statistics.stopped))
         if found.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
             return found
     else:
         found = found.with_stop("")
     temporal -= scheduler.ledger.decided
-    if not temporal - query.temporal_probes:
+    if not temporal - query.question.temporal_probes:
         return found
     yield from announce_safety(query, found)
     wanted -= found.ledger.decided
-    is_safety_decided = wanted <= query.probes | {query.error}
-    may_reduce = is_safety_decided and query.error not in found.ledger.runs
+    is_safety_decided = wanted <= query.question.probes | {query.question.error}
+    may_reduce = is_safety_decided and query.question.error not in found.ledger.runs
     earlier = [found]
-    if may_reduce and query.config.engine != "python" and temporal.isdisjoint(query.shortest):
+    if (
+        may_reduce
+        and query.config.engine != "python"
+        and temporal.isdisjoint(query.question.shortest)
+    ):
         reduced = yield from reduce_liveness(
-            replace(
-                query, wanted=(wanted | {query.error}) - found.ledger.proved, temporal=temporal
+            query.ask(
+                wanted=(wanted | {query.question.error}) - found.ledger.proved, temporal=temporal
             ),
             scheduler,
         )
-        is_decided = temporal - query.temporal_probes <= reduced.ledger.decided
+        is_decided = temporal - query.question.temporal_probes <= reduced.ledger.decided
         if is_decided or reduced.statistics.cause in CUT_SHORT:
             return totals.join_liveness(found, reduced)
         found = found.add(reduced.ledger.select(temporal))
@@ -106,7 +110,7 @@ def _check_unreduced(
 
 def announce_safety(query: Query, found: Outcome) -> Steps[None]:
     """Announce the proofs so far. The liveness search cannot overturn them once range errors are excluded."""
-    if query.error in found.ledger.proved:
+    if query.question.error in found.ledger.proved:
         yield Announcement(found)
 
 
@@ -122,26 +126,28 @@ def reduce_liveness(query: Query, scheduler: Scheduler) -> Plan:
     s = found.statistics
     used = s.reductions.attribute_to("liveness")
     found = replace(found, statistics=replace(s, reductions=used))
-    return found.add(record_stop(query.temporal, s.stopped))
+    return found.add(record_stop(query.question.temporal, s.stopped))
 
 
 def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[Round]:
     """If every run ends, a safety check is enough. Otherwise search a reduced graph for fair cycles."""
-    wanted, refusals = query.wanted | query.temporal, Ledger()
-    if query.fair and query.reductions.quiescence:
+    wanted, refusals = query.question.wanted | query.question.temporal, Ledger()
+    if query.question.fair and query.reductions.quiescence:
         restated: Prepared = yield Preparation(Reason.QUIESCENCE, wanted, query.reductions)
         if restated.stopped or restated.doubts:
             return Round(skip_search(restated.stopped, restated.doubts))
         refusals = restated.refusals
         if parts := restated.parts:
-            found = yield Attempt(Reason.QUIESCENCE, query.wanted, query.config, part=parts[0])
+            found = yield Attempt(
+                Reason.QUIESCENCE, query.question.wanted, query.config, part=parts[0]
+            )
             return Round((yield from audit_round(query, found.add(refusals), parts)), parts)
     if query.config.engine == "symbolic":  # it has no state graph
         return Round(skip_search().add(refusals))
     prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, query.reductions)
     if not prepared.parts:
         return Round(skip_search(prepared.stopped, prepared.doubts))
-    attempt = Attempt(Reason.LIVENESS, query.wanted, query.config, liveness=True)
+    attempt = Attempt(Reason.LIVENESS, query.question.wanted, query.config, liveness=True)
     attempt = replace(attempt, supervisors=query.supervisors)
     found = yield from search_with_tasks(query, attempt, scheduler, prepared.parts)
     return Round((yield from audit_round(query, found, prepared.parts)), prepared.parts)
@@ -151,13 +157,18 @@ def check_liveness(query: Query, attempt: Attempt, scheduler: Scheduler) -> Plan
     """Decide temporal properties too. If the search did not keep the state graph, Python builds it."""
     found = yield from search_with_tasks(query, replace(attempt, liveness=True), scheduler)
     s = found.statistics
-    unchecked = query.temporal - query.temporal_probes - found.ledger.entries.keys()
-    if query.temporal & (found.ledger.entries.keys() - scheduler.ledger.decided) or not unchecked:
+    unchecked = query.question.required_temporal - found.ledger.entries.keys()
+    if (
+        query.question.temporal & (found.ledger.entries.keys() - scheduler.ledger.decided)
+        or not unchecked
+    ):
         return found
     if is_over(s.stopped, s.depth):
-        return found.add(record_stop(query.temporal, s.stopped))
+        return found.add(record_stop(query.question.temporal, s.stopped))
     yield from announce_safety(query, found)
     python = replace(query.config, engine="python", depth_first=False)
-    graph: Outcome = yield Attempt(Reason.LIVENESS, query.temporal, python, after=s)
-    ledger = found.ledger + record_stop(query.temporal, graph.statistics.stopped) + graph.ledger
+    graph: Outcome = yield Attempt(Reason.LIVENESS, query.question.temporal, python, after=s)
+    ledger = (
+        found.ledger + record_stop(query.question.temporal, graph.statistics.stopped) + graph.ledger
+    )
     return replace(found, ledger=ledger, graph_note=graph.graph_note)

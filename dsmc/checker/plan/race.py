@@ -11,12 +11,12 @@ import math
 
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import (
     Advice,
     Attempt,
     Budget,
     Preparation,
-    Query,
     Reason,
     Snapshot,
     Steps,
@@ -66,7 +66,7 @@ class _Rival:
         self._query = query
         #: The work of the explicit engines: of their transitions, and all other.
         self._searched = self._charged = 0.0
-        self._due = TICKS_HEAD_START if query.may_tick else HEAD_START
+        self._due = TICKS_HEAD_START if query.facts.may_tick else HEAD_START
         self._has_begun = self._has_ended = False
         #: What the symbolic engine has found so far.
         self.found = skip_search()
@@ -75,26 +75,26 @@ class _Rival:
     def has_won(self) -> bool:
         """Whether the symbolic plan has ended with all that the query needs."""
         query, ledger = self._query, self.found.ledger
-        needed = (query.wanted - query.probes) | (query.temporal - query.temporal_probes)
-        is_enough = not query.stop_at_any.isdisjoint(ledger.runs)
+        needed = (query.question.required_safety) | (query.question.required_temporal)
+        is_enough = query.question.is_ended_by(ledger.runs)
         is_finished = not self.found.statistics.stopped and needed <= ledger.decided
         has_all_runs = bool(needed) and needed <= ledger.runs.keys()
         # Single ticks would only find the same growth later, and the check goes on with a cap.
-        piles_up = query.has_delays and self.found.statistics.cause is Cause.UNBOUNDED_CHANNEL
+        piles_up = query.facts.has_delays and self.found.statistics.cause is Cause.UNBOUNDED_CHANNEL
         return self._has_ended and (is_enough or is_finished or has_all_runs or piles_up)
 
     def accompany(self, attempt: Attempt) -> Steps[Outcome]:
         """Make an explicit attempt, with turns in its pauses. C is charged for one step in advance."""
         attempt = replace(attempt, supervisors=(self, *attempt.supervisors))
-        most, width = attempt.budget.states or math.inf, self._query.fixed_width
+        most, width = attempt.budget.states or math.inf, self._query.facts.fixed_width
         if attempt.config.engine != "python":
             step = _COMBINATION * width + _STATE * min(width, most, _MANY_STATES)
-            if min(self._query.first_steps, most) > _MANY_STATES:
-                step += _STATE * self._query.first_steps  # few of them may give new states
+            if min(self._query.facts.first_steps, most) > _MANY_STATES:
+                step += _STATE * self._query.facts.first_steps  # few of them may give new states
             if (yield from self.charge(_COMPILING + step)):
                 return self.found
         states = _MANY_STATES
-        while not self._has_ended and states < min(self._query.width, most):
+        while not self._has_ended and states < min(self._query.facts.width, most):
             found: Outcome = yield replace(attempt, budget=Budget(states, is_exact=True))
             if found.statistics.cause is not Cause.STATE_BUDGET:
                 return found
@@ -117,7 +117,9 @@ class _Rival:
     def _catch_up(self, searched: float) -> Advice:
         if (work := searched + self._charged) >= self._due:
             self._due = work + max(_LEAST_TURN, _TURN_SHARE * work)
-            is_favoured = self._query.has_delays and (self._has_begun or not self._query.may_tick)
+            is_favoured = self._query.facts.has_delays and (
+                self._has_begun or not self._query.facts.may_tick
+            )
             yield from self._take_turn(work * _DELAY_FACTOR if is_favoured else work)
         return self.has_won
 

@@ -11,98 +11,15 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger
 from dsmc.engine.doubts import Doubt
-from dsmc.engine.outcome import Limits, Precision, SearchConfig, Statistics
+from dsmc.engine.outcome import Precision, SearchConfig, Statistics
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import Reductions
-from dsmc.search.goal import Goal
 
 Request = TypeVar("Request")
 T = TypeVar("T")
 
 #: The note on a liveness search that was given a budget. `plan.variants` may repeat it without one.
 BRIEF_SEARCH = "the search for lassos was kept short, because a channel is unbounded"
-
-
-class Query(Frozen):
-    """What to decide about one system. Properties are given by number; `error` is `no_range_error`."""
-
-    wanted: frozenset[int]
-    error: int
-    config: SearchConfig = SearchConfig()
-    reductions: Reductions = Reductions()
-    limits: Limits = Limits()
-    #: Visit every state of the unreduced system, even when all properties are decided.
-    exhaustive: bool = False
-    temporal: frozenset[int] = frozenset()
-    fair: bool = True
-    #: The temporal properties that only test others for vacuity.
-    temporal_probes: frozenset[int] = frozenset()
-    #: Properties whose traces must be the shortest, whatever that costs.
-    shortest: frozenset[int] = frozenset()
-    hunt: bool = False
-    minimise: bool = True
-    #: 0 if there are no faults, otherwise the largest fault budget or 1.
-    most_faults: int = 0
-    supervisors: tuple[Supervisor, ...] = ()
-    #: The one hunt to run in place of all searches.
-    only_hunt: Hunt | None = None
-    #: The name of each property, by number, and those that a run makes hold. The runner fills them in.
-    names: tuple[str, ...] = ()
-    witnesses: frozenset[int] = frozenset()
-    #: The name of a property, once for each of its monitors that has proved too coarse.
-    false_alarms: tuple[str, ...] = ()
-    #: Why the searches are repeated, if the log should say so.
-    reason: Reason | None = None
-    #: A factor for the effort of auditing what reduced systems prove. With 0 there is no audit.
-    audit: int = 0
-    #: Whether to look for shorter traces where a reduction may have lengthened them.
-    shorten: bool = True
-    #: Whether the system is an abstraction or refinement of the model.
-    is_variant: bool = False
-    #: Whether the liveness search goes on although a channel is known to be unbounded.
-    is_patient: bool = False
-    #: If the properties are searched in groups, those that the reduced system keeps.
-    group: frozenset[int] = frozenset()
-    #: Whether the counts of the explicit engines are asked for.
-    is_counted: bool = False
-    #: If the symbolic engine may take over from the explicit ones, the most choices that one
-    #: step may have, and otherwise 0. The runner fills it in.
-    width: int = 0
-    #: With a `width`, the choices that the widest step has in any state, before conditions reject some.
-    fixed_width: int = 0
-    #: With a `width`, about how many steps an initial state has in ranges that conditions narrow.
-    first_steps: int = 0
-    #: Whether the symbolic engine takes many ticks in one step. The runner fills it in.
-    has_delays: bool = False
-    #: Whether time waits for a thread, whose steps can then be merged. The runner fills it in.
-    is_punctual: bool = False
-    #: With a `width`, whether only durations are wide, and so short that single ticks may be enough.
-    may_tick: bool = False
-    #: Whether a hopeless search may be paused for a proof by a learnt invariant.
-    may_prove: bool = False
-    #: These three are passed on to the `Goal` of each search.
-    stop_at_any: frozenset[int] = frozenset()
-    probes: frozenset[int] = frozenset()
-    untraced: frozenset[int] = frozenset()
-
-    @property
-    def stays_explicit(self) -> bool:
-        """Whether it asks for something that only the explicit engines give."""
-        return self.is_counted or bool(self.config.checkpoint)
-
-    @property
-    def may_reduce(self) -> bool:
-        """Whether its searches may leave out states."""
-        return self.reductions.any and not self.exhaustive
-
-    def make_first_attempt(self, states: int | None = None) -> Attempt:
-        """Return the search of the unreduced system, perhaps for only so many states."""
-        budget, supervisors = Budget(states), self.supervisors
-        return Attempt(Reason.INITIAL, self.wanted, self.config, budget, supervisors=supervisors)
-
-    def make_goal(self, properties: frozenset[int], *, exhaustive: bool = False) -> Goal:
-        """Return the goal of a search for some of the properties."""
-        return Goal(properties, self.stop_at_any, self.probes, self.untraced, exhaustive)
 
 
 class Reason(enum.Enum):

@@ -12,7 +12,8 @@ from collections.abc import Callable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan import totals
-from dsmc.checker.plan.requests import Incident, Query, Reason, Steps
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Incident, Reason, Steps
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Disable, Fallback, KeepLengths, Reduced, RefineMonitor
@@ -58,8 +59,10 @@ def retry(
                 off = tuple(s for s in doubt.suspects if s in fallback.change.switches)
                 growth = replace(doubt, suspects=off)
         doubted = _list_doubted(query, doubts)
-        weaker = _narrow(replace(weaker, wanted=weaker.wanted | doubted & {query.error}), found)
-        is_enough = not query.stop_at_any.isdisjoint(found.ledger.runs)
+        weaker = _narrow(
+            weaker.ask(wanted=weaker.question.wanted | doubted & {query.question.error}), found
+        )
+        is_enough = query.question.is_ended_by(found.ledger.runs)
         if not doubted or is_enough or found.statistics.cause in _FINAL:
             return totals.prefer_proof(found, proof), weaker
         if not _list_open(weaker):
@@ -71,22 +74,23 @@ def retry(
 
 
 def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
-    everything = query.wanted | query.temporal
+    everything = query.question.wanted | query.question.temporal
     each = (everything if doubt.properties is None else doubt.properties for doubt in doubts)
     return frozenset[int]().union(*each)
 
 
 def _list_open(query: Query) -> frozenset[int]:
-    return (query.wanted - query.probes) | (query.temporal - query.temporal_probes)
+    return (query.question.required_safety) | (query.question.required_temporal)
 
 
 def _narrow(query: Query, found: Outcome) -> Query:
     """Remove the decided properties. A search that needed the C engine will need it again."""
     engine = "c" if found.statistics.engine.name == "c" else query.config.engine
     return replace(
-        query,
-        wanted=query.wanted - found.ledger.decided,
-        temporal=query.temporal - found.ledger.decided,
+        query.ask(
+            wanted=query.question.wanted - found.ledger.decided,
+            temporal=query.question.temporal - found.ledger.decided,
+        ),
         config=replace(query.config, engine=engine),
     )
 
@@ -111,5 +115,7 @@ def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
         case KeepLengths():
             return replace(query, reductions=replace(query.reductions, keep_lengths=True))
         case RefineMonitor(alarms):
-            rung = alarms.intersection(query.names[number] for number in doubt.properties or ())
+            rung = alarms.intersection(
+                query.facts.names[number] for number in doubt.properties or ()
+            )
             return replace(query, false_alarms=(*query.false_alarms, *sorted(rung)))

@@ -17,8 +17,9 @@ from dsmc.checker.plan import schedule
 from dsmc.checker.plan.attempts import search_with_tasks
 from dsmc.checker.plan.escalation import list_settled
 from dsmc.checker.plan.liveness import check_liveness, check_separately
+from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.race import race
-from dsmc.checker.plan.requests import Hunt, Plan, Preparation, Prepared, Query, Reason
+from dsmc.checker.plan.requests import Hunt, Plan, Preparation, Prepared, Reason
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.side_work import Scheduler, Task
 from dsmc.checker.plan.symbolic import check_symbolically
@@ -32,25 +33,28 @@ def plan_searches(query: Query, tasks: Sequence[Task] = ()) -> Plan:
     if query.only_hunt:
         return (yield from _hunt_once(query, query.only_hunt))
     explicit = _check_explicitly(query, Scheduler(query, tasks))
-    may_race = query.width and not query.stays_explicit
+    may_race = query.facts.width and not query.stays_explicit
     return (yield from race(query, explicit) if may_race else explicit)
 
 
 def _check_explicitly(query: Query, scheduler: Scheduler) -> Plan:
     if query.may_reduce:
-        return (check_separately if query.temporal else check_safety)(query, scheduler)
-    check = check_liveness if query.temporal else search_with_tasks
+        return (check_separately if query.question.temporal else check_safety)(query, scheduler)
+    check = check_liveness if query.question.temporal else search_with_tasks
     return check(query, query.make_first_attempt(), scheduler)
 
 
 def _hunt_once(query: Query, hunt: Hunt) -> Plan:
     """Hunt with the static reductions. Only its runs count, so its doubts need no retry."""
     request = Preparation(
-        Reason.STATIC_REDUCTIONS, query.wanted, query.reductions, work=schedule.ANALYSIS_WORK
+        Reason.STATIC_REDUCTIONS,
+        query.question.wanted,
+        query.reductions,
+        work=schedule.ANALYSIS_WORK,
     )
     prepared: Prepared = yield request
     if not prepared.parts:
         return skip_search(prepared.stopped or Stop(Cause.ABANDONED))
-    targets = query.wanted - query.probes - list_settled(query, prepared.parts)
+    targets = query.question.required_safety - list_settled(query, prepared.parts)
     found: Outcome = yield replace(hunt, properties=targets, part=prepared.parts[0])
     return replace(found, doubts=())

@@ -14,7 +14,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan import schedule, totals
-from dsmc.checker.plan.requests import Advice, Attempt, Query, Snapshot, Steps
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Steps
 from dsmc.checker.plan.schedule import Funding, Kind, Share
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt
@@ -89,13 +90,13 @@ def find_stop(query: Query, waiting: frozenset[int], gained: Ledger) -> str | No
 
     Otherwise return the stop to report, which is empty if all are decided.
     """
-    waiting -= query.probes | query.temporal_probes | gained.decided
-    temporal = query.temporal - query.temporal_probes
+    waiting -= query.question.probes | query.question.temporal_probes | gained.decided
+    temporal = query.question.required_temporal
     if temporal and temporal <= gained.with_run:  # range errors were sought only for their proofs
-        waiting -= {query.error} - query.wanted
-    if gained.decided and not (waiting or query.exhaustive):
+        waiting -= {query.question.error} - query.question.wanted
+    if gained.decided and not (waiting or query.question.exhaustive):
         return ""
-    return None if query.stop_at_any.isdisjoint(gained.with_run) else FIRST_FOUND
+    return None if query.question.stop_at_any.isdisjoint(gained.with_run) else FIRST_FOUND
 
 
 class Scheduler:
@@ -116,19 +117,19 @@ class Scheduler:
         self.slow: frozenset[int] = frozenset()
         self._doubts: list[Doubt] = []
         self._searches, self._proof = 0, skip_search()
-        self._shortening = Deadline(schedule.SHORTEN_WORK, query.witnesses)
+        self._shortening = Deadline(schedule.SHORTEN_WORK, query.facts.witnesses)
 
     def attach(self, attempt: Attempt, *own: Task) -> Attempt:
         """Return the next search, with pauses for the scheduler's tasks and for its `own`."""
         self._active = (*self._tasks, *own)
         self._searches, self._proof = self._searches + 1, skip_search()
-        self._shortening = Deadline(schedule.SHORTEN_WORK, self._query.witnesses)
+        self._shortening = Deadline(schedule.SHORTEN_WORK, self._query.facts.witnesses)
         supervisors = (*attempt.supervisors, self) if self._active else attempt.supervisors
         return replace(attempt, supervisors=supervisors)
 
     def require(self, properties: frozenset[int]) -> None:
         """Keep searches going for further properties, on which the proofs of others rest."""
-        self._query = replace(self._query, wanted=self._query.wanted | properties)
+        self._query = self._query.ask(wanted=self._query.question.wanted | properties)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`. A search that is no longer needed gets a little work to find shorter runs."""
@@ -136,12 +137,12 @@ class Scheduler:
         if now.work > schedule.SHORTEN_WORK:
             self.slow |= attempt.properties - now.decided
         hit = now.decided if attempt.traces else frozenset()  # otherwise its hits give no runs
-        waiting = attempt.properties.union(query.temporal if attempt.liveness else ())
-        waiting -= hit | query.probes
+        waiting = attempt.properties.union(query.question.temporal if attempt.liveness else ())
+        waiting -= hit | query.question.probes
         self._discard_refuted_proof(now.decided)
         if not waiting:
             return False
-        is_urgent = not query.stop_at_any.isdisjoint(waiting)
+        is_urgent = query.question.is_ended_by(waiting)
         for kind, share in schedule.list_shares(query.reductions, is_urgent=is_urgent).items():
             task = next((task for task in self._active if task.kind is kind), None)
             if task and self._is_needed(waiting):
@@ -151,8 +152,8 @@ class Scheduler:
         if self._is_needed(waiting):
             return False
         long = (self._hunted | self._list_unsure_probes()) & (attempt.properties - hit)
-        is_enough = query.stop_at_any & (self.ledger.with_run | self._transferred.with_run)
-        if is_enough or not (long and attempt.traces and query.shorten):
+        is_enough = query.question.stop_at_any & (self.ledger.with_run | self._transferred.with_run)
+        if is_enough or not (long and attempt.traces and query.policy.shortens):
             return True
         return (yield from self._shortening.advise(replace(attempt, properties=long), now))
 
@@ -168,14 +169,16 @@ class Scheduler:
     def _list_unsure_probes(self) -> frozenset[int]:
         """Return the tests of vacuity that a coarse proof has left to the exact search."""
         return (
-            self._query.probes - self._gained.decided if self._proof.ledger.proved else frozenset()
+            self._query.question.probes - self._gained.decided
+            if self._proof.ledger.proved
+            else frozenset()
         )
 
     def _is_needed(self, waiting: frozenset[int]) -> bool:
         """The plan cannot go on from transferred evidence, so that must also decide liveness."""
         query, both = self._query, Ledger({**self._transferred.entries, **self._gained.entries})
         is_open = find_stop(query, waiting, self._gained) is None
-        return is_open and find_stop(query, waiting | query.temporal, both) is None
+        return is_open and find_stop(query, waiting | query.question.temporal, both) is None
 
     def _offer_turn(self, task: Task, share: Share, pause: Pause, now: Snapshot) -> Advice:
         """Run a task if it is due. Return whether the search must begin again."""
@@ -195,7 +198,7 @@ class Scheduler:
     ) -> Steps[None]:
         """Give a task some turns, each of at `most` some work, after a search has given up."""
         share = schedule.list_shares(self._query.reductions, is_urgent=False)[task.kind]
-        while turns and self._query.stop_at_any.isdisjoint(self.ledger.runs):
+        while turns and self._query.question.stop_at_any.isdisjoint(self.ledger.runs):
             pause = Pause(attempt, frozenset(), found.ledger.decided | self.ledger.decided)
             if not (turn := self._plan_turn(task, share, pause)) or turn.work > most:
                 return

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.checker.findings import Outcome
-from dsmc.checker.plan.requests import Approximation, Query, Steps
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Approximation, Steps
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import Gain, Pause, Turn
 from dsmc.engine.outcome import Precision
@@ -53,13 +54,15 @@ class ZoneHunter:
 
     def list_options(self, pause: Pause) -> Iterator[int]:
         """See `Task`."""
-        sought = pause.attempt.properties - pause.decided - self._query.shortest
-        if sought - self._query.probes and self._widths.setdefault(pause.search, [*_WIDTHS]):
+        sought = pause.attempt.properties - pause.decided - self._query.question.shortest
+        if sought - self._query.question.probes and self._widths.setdefault(
+            pause.search, [*_WIDTHS]
+        ):
             yield pause.search
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
         """See `Task`. After a doubt about a reduction, the retry loop begins another search."""
-        widths, ignored = self._widths[pause.search], pause.decided | self._query.shortest
+        widths, ignored = self._widths[pause.search], pause.decided | self._query.question.shortest
         found: Outcome = yield Approximation(
             pause.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]
         )

@@ -31,7 +31,7 @@ class Approximator:
         exact, precision, runner = request.attempt, request.precision, self._context.runner
         query = self._context.query
         if precision is Precision.COARSE:  # a hit is no violation
-            query = replace(query, stop_at_any=frozenset())
+            query = replace(query, question=replace(query.question, stop_at_any=frozenset()))
         system = (exact.part or self._context.machine).system
         if (
             system.observers
@@ -42,7 +42,9 @@ class Approximator:
             self.close()
         if precision not in self._searches:
             config = replace(exact.config, precision=precision, most_similar=request.most_similar)
-            alarms = exact.part.number_claims(query.names).stop_at if exact.part else frozenset()
+            alarms = (
+                exact.part.number_claims(query.facts.names).stop_at if exact.part else frozenset()
+            )
             wanted = exact.properties - request.ignored | alarms
             first = Attempt(request.reason, wanted, config, part=exact.part)
             self._searches[precision] = first, ResumedSearch(runner)
@@ -69,7 +71,7 @@ class Approximator:
         for coarse in self.proofs:
             if not (refuted := coarse.proved & found.ledger.with_run):
                 continue
-            name = self._context.query.names[min(refuted)]
+            name = self._context.query.facts.names[min(refuted)]
             detail = f"the coarse search has missed a run that decides `{name}`"
             self._context.runner.warnings[warn_of_proof(detail)] = None
             if any(found.ledger.entries.get(n) is proof for n, proof in coarse.proofs.items()):

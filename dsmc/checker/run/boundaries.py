@@ -15,7 +15,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
-from dsmc.checker.plan.requests import Attempt, Budget, Cut, Hunt, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Budget, Cut, Hunt, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.cutting import (
     Boundaries,
@@ -52,13 +53,16 @@ def hunt_boundaries(
     if kept is None:
         return skip_search().add(hopeless)
     at_rest = {n for n, prop in enumerate(system.properties) if isinstance(prop, AT_REST)}
-    query = replace(query, stop_at_any=query.stop_at_any - at_rest, exhaustive=False)
+    # A state may be at rest only because of the cut, so such a hit must not end the hunt.
+    stop_at_any = query.question.stop_at_any - at_rest
+    question = replace(query.question, stop_at_any=stop_at_any, exhaustive=False)
+    query = replace(query, question=question)
     try:
         attempt = _plan_attempt(hunt, measure_step(system, kept))
         found = explore(PythonMachine(cut_choices(system, kept)), query, attempt)
     except TooManyChoices:  # of a kind that is not cut, such as subsets
         return skip_search().add(hopeless)
-    hits = found.ledger.select(hunt.properties | {query.error}).runs
+    hits = found.ledger.select(hunt.properties | {query.question.error}).runs
     ledger = hopeless if found.statistics.complete else hopeless.select(hits)
     with overtime():  # the runs would be lost
         machines = _build_marked(system, kept) if hits else []

@@ -13,7 +13,8 @@ from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Report
-from dsmc.checker.plan.requests import Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Reason
 from dsmc.checker.plan.side_work import Task
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.costs import estimate_setup

@@ -11,7 +11,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, RunFound, record_stop
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.query import Query
 from dsmc.engine.outcome import Run
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, Stop
@@ -26,9 +26,10 @@ class Delays:
     """`machine` is the one to search for a query. Unless that has a delay step, nothing is translated."""
 
     def __init__(self, original: PythonMachine, query: Query) -> None:
-        is_wanted = query.has_delays and query.config.engine == "symbolic"
+        is_wanted = query.facts.has_delays and query.config.engine == "symbolic"
         delayed = add_long_delays(original.system) if is_wanted else None
-        self._original, self._is_audited = original, bool(query.audit)
+        self._original = original
+        self._is_audited = query.policy.audits
         self.machine = build_machine(delayed) if delayed else original
         self._restored: dict[Run, Run | None] = {}
 

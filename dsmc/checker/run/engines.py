@@ -14,7 +14,7 @@ from dsmc.backends.choices import TooManyChoices, can_enumerate, count_fixed_cho
 from dsmc.backends.python.enumeration import estimate_first_steps, may_enumerate
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.query import Query
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir.system import System
@@ -42,7 +42,7 @@ def decide_with_engines(
         try:
             outcome = search(chosen)
             if needs_ticks(system, chosen, outcome):
-                ticked = search(replace(chosen, has_delays=False))
+                ticked = search(switch_to_ticks(chosen))
                 outcome = ticked.add(outcome.ledger.select(outcome.ledger.decided))
         except TooManyChoices as error:  # a range has turned out to be wide in some state
             refusals.append(error)
@@ -64,27 +64,31 @@ def needs_ticks(system: System, query: Query, found: Outcome) -> bool:
     That makes unknowns of the timers, which some operations do not support.
     """
     has_failed = found.statistics.cause is Cause.UNSUPPORTED and query.config.engine == "symbolic"
-    return has_failed and query.has_delays and bool(list_wide_choices(system))
+    return has_failed and query.facts.has_delays and bool(list_wide_choices(system))
 
 
 def list_engines(system: System, query: Query) -> Iterator[Choice]:
     """Yield the ways to search a system, the best first."""
     engine, has_choices = query.config.engine, bool(list_wide_choices(system))
     # Counts and lengths are those of single ticks.
-    may_delay = not (query.stays_explicit or query.shortest)
+    may_delay = not (query.stays_explicit or query.question.shortest)
     has_delays = engine in ("auto", "symbolic") and may_delay and bool(add_long_delays(system))
     is_punctual = any(action.origin.holds_time for action in system.actions)
-    query = replace(query, width=0, has_delays=has_delays, is_punctual=is_punctual)
+    facts = replace(query.facts, width=0, has_delays=has_delays, is_punctual=is_punctual)
+    query = replace(query, facts=facts)
     if engine == "symbolic":
         yield switch_to_symbolic(query)
     elif engine != "auto" or not (has_choices or has_delays):
         yield Choice(query)
     elif can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
-        width, fixed_width = most_choices(system), count_fixed_choices(system)
-        first_steps = 0 if query.stays_explicit else estimate_first_steps(system)
-        may_tick = not has_choices and measure_longest_wait(system) <= TICKS_IN_REACH
-        race = replace(query, width=width, fixed_width=fixed_width, first_steps=first_steps)
-        yield Choice(replace(race, may_tick=may_tick))
+        facts = replace(
+            facts,
+            width=most_choices(system),
+            fixed_width=count_fixed_choices(system),
+            first_steps=0 if query.stays_explicit else estimate_first_steps(system),
+            may_tick=not has_choices and measure_longest_wait(system) <= TICKS_IN_REACH,
+        )
+        yield Choice(replace(query, facts=facts))
         yield switch_to_symbolic(query)
     else:
         yield switch_to_symbolic(query)
@@ -110,4 +114,10 @@ def switch_to_symbolic(query: Query) -> Choice:
     symbolic = SearchConfig(
         threads=config.threads, compiler=config.compiler, engine="symbolic", paused=config.paused
     )
-    return Choice(replace(query, config=symbolic, width=0), notes)
+    facts = replace(query.facts, width=0)
+    return Choice(replace(query, config=symbolic, facts=facts), notes)
+
+
+def switch_to_ticks(query: Query) -> Query:
+    """Return the query for a search in which time passes one tick at a time."""
+    return replace(query, facts=replace(query.facts, has_delays=False))

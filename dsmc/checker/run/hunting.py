@@ -10,7 +10,9 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
-from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
+from dsmc.checker.plan.policy import Purpose
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Hunt, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import Context
 from dsmc.checker.run.hunts import choose_hunted, minimise_runs, restrict_faults
@@ -37,21 +39,15 @@ class Hunter:
     def _run_hunt(self, hunt: Hunt) -> Outcome:
         """Run a hunt. Its traces are minimised at once: the paused search may use all remaining time."""
         found = self._find_runs(hunt)
-        if self._query.minimise:
+        if self._query.policy.minimises:
             return minimise_runs(self._machine, found, self._runner.notice)
         return found
 
     def _find_runs(self, hunt: Hunt) -> Outcome:
-        query = replace(
-            self._query,
-            wanted=hunt.properties,
-            config=replace(self._query.config, checkpoint=""),
-            temporal=frozenset(),
-            hunt=False,
-            audit=False,
-            supervisors=(Deadline(hunt.work),),
-            width=0,
-        )
+        purpose = Purpose.STALL if hunt.reason is Reason.STALLS else Purpose.HUNT
+        query = self._query.derive(purpose, Deadline(hunt.work))
+        query = query.ask(wanted=hunt.properties, temporal=frozenset())
+        query = replace(query, facts=replace(query.facts, width=0))  # a hunt is not part of a race
         if hunt.cut or hunt.reason is Reason.STALLS:
             return self._hunt_widely(query, hunt)
         if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
@@ -59,7 +55,7 @@ class Hunter:
         else:
             attempt = Attempt(
                 hunt.reason,
-                query.wanted,
+                query.question.wanted,
                 replace(query.config, engine="c", depth_first=True),
                 part=hunt.part and choose_hunted(hunt.part, hunt.reason),
                 supervisors=query.supervisors,
@@ -87,7 +83,7 @@ class Hunter:
                 found = hunt_boundaries(self._machine, query, hunt, explore)
             else:
                 decide = functools.partial(self._decide, variant=label)
-                found = find_stalls(self._machine, replace(query, hunt=self._query.hunt), decide)
+                found = find_stalls(self._machine, query, decide)
         if caught.reason:
             return skip_search(caught.reason).add(record_stop(hunt.properties, caught.reason))
         return found
@@ -95,14 +91,16 @@ class Hunter:
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
         reason = hunt.reason
         part = hunt.part and choose_hunted(hunt.part, reason)
-        alarms = part.number_claims(query.names).stop_at if part else frozenset()
+        alarms = part.number_claims(query.facts.names).stop_at if part else frozenset()
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
         static = query.reductions.without(("partial_order", "saturation"))
         static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
         found = self._decide(self._machine.for_system(system), query, reason.value)
         runs = found.ledger.runs
-        if query.error not in runs:
-            self.safe_faults |= dict.fromkeys(query.wanted & found.ledger.proved, reason.value)
-        rings = bool(alarms.intersection(query.wanted, runs))
+        if query.question.error not in runs:
+            self.safe_faults |= dict.fromkeys(
+                query.question.wanted & found.ledger.proved, reason.value
+            )
+        rings = bool(alarms.intersection(query.question.wanted, runs))
         return replace(found, doubts=(Doubt(DoubtKind.ALARM),) * rings)

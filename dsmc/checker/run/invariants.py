@@ -9,7 +9,8 @@ from dsmc.base.limits import overtime
 from dsmc.checker.audit.lemmas import audit_invariant
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import record_invariant, record_runs
-from dsmc.checker.plan.requests import Proving, Query
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Proving
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
 from dsmc.engine.outcome import NOT_TOLD
 from dsmc.search.invariants.api import Learnt, Task, learn_invariant
@@ -40,7 +41,7 @@ def find_invariant(machine: PythonMachine, task: Task) -> Learnt:
 
 def run_proof(machine: PythonMachine, query: Query, request: Proving) -> Proof:
     """Try to prove the properties of a request. Raises like `find_invariant`."""
-    probes = request.properties & query.probes
+    probes = request.properties & query.question.probes
     learnt = find_invariant(
         machine,
         Task(
@@ -57,5 +58,5 @@ def run_proof(machine: PythonMachine, query: Query, request: Proving) -> Proof:
         return Proof(skip_search(), f"not proved: {'; '.join(reasons or learnt.reasons.values())}")
     reached_probes = record_runs(dict.fromkeys(probes & learnt.decided, NOT_TOLD))
     found = skip_search().add(record_invariant(learnt.certificate) + reached_probes)
-    names = ", ".join(query.names[number] for number in sorted(learnt.proved - probes))
+    names = ", ".join(query.facts.names[number] for number in sorted(learnt.proved - probes))
     return Proof(found, "; ".join((f"proved {names or 'that a property is vacuous'}", *reasons)))

@@ -67,7 +67,7 @@ class Pauses:
     def _pause(self, now: Progress) -> bool:
         attempt, level = self._attempt, self._level
         has_levels = not attempt.config.depth_first
-        if has_levels and not now.frontier and not self._context.query.width:
+        if has_levels and not now.frontier and not self._context.query.facts.width:
             return False  # it is about to end; with wide choices, even the last level can take long
         if has_levels and now.frontier and now.depth > level.depth:
             self._growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
@@ -96,7 +96,7 @@ class Pauses:
     def _list_supervisors(self, now: Progress) -> list[Supervisor]:
         """A search that has hit all its safety properties is not cut short, unless it is a wide one."""
         attempt, query = self._attempt, self._context.query
-        is_wide = query.width or attempt.config.engine == "symbolic"
-        visits_all = is_wide and (query.exhaustive or attempt.liveness or attempt.after)
-        is_limited = visits_all or attempt.properties - query.probes - now.decided
+        is_wide = query.facts.width or attempt.config.engine == "symbolic"
+        visits_all = is_wide and (query.question.exhaustive or attempt.liveness or attempt.after)
+        is_limited = visits_all or attempt.properties - query.question.probes - now.decided
         return [one for one in attempt.supervisors if is_limited or isinstance(one, Scheduler)]

@@ -9,7 +9,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.base.work import limit_work
-from dsmc.checker.plan.requests import Preparation, Prepared, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Preparation, Prepared, Reason
 from dsmc.checker.plan.schedule import SOLVER_WORK
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import blame
@@ -43,10 +44,10 @@ class Preparer:
         is_temporal = request.reason is Reason.LIVENESS
         goal = Goal(
             undecided=self._get_names(request.properties),
-            traced=self._get_names(request.properties - self._query.untraced),
+            traced=self._get_names(request.properties - self._query.question.untraced),
             allowed=request.reductions,
             temporal=is_temporal,
-            probes=self._get_names(self._query.probes),
+            probes=self._get_names(self._query.question.probes),
             false_alarms=request.false_alarms,
         )
         if request.reason is Reason.QUIESCENCE:
@@ -101,7 +102,7 @@ class Preparer:
             return len({tuple(state[name] for name in kept) for state in sample()})
 
         groups = group_properties(machine.system, count_states)
-        return tuple(frozenset(map(self._query.names.index, names)) for names in groups)
+        return tuple(frozenset(map(self._query.facts.names.index, names)) for names in groups)
 
     def _get_names(self, numbers: frozenset[int]) -> frozenset[str]:
-        return frozenset(self._query.names[number] for number in numbers)
+        return frozenset(self._query.facts.names[number] for number in numbers)

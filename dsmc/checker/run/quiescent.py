@@ -10,7 +10,9 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Open, record_quiescence, record_runs, record_stop
-from dsmc.checker.plan.requests import Attempt, Query
+from dsmc.checker.plan.policy import Purpose
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt
 from dsmc.checker.run.lassos import find_lasso_among
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.outcome import NOT_TOLD, Run
@@ -38,9 +40,11 @@ def record_refusals(system: y.System, query: Query) -> Ledger:
     if query.config.engine != "symbolic":
         return Ledger()
     if system.within != x.TRUE:
-        return record_stop(query.temporal, _CONSTRAINED)
+        return record_stop(query.question.temporal, _CONSTRAINED)
     temporal = ((n, p) for n, p in enumerate(system.properties) if isinstance(p, y.Temporal))
-    refused = (n for n, prop in temporal if n in query.temporal and not can_restate(system, prop))
+    refused = (
+        n for n, prop in temporal if n in query.question.temporal and not can_restate(system, prop)
+    )
     return record_stop(refused, _NOT_AT_END)
 
 
@@ -57,28 +61,30 @@ def check_quiescence(
     assert attempt.part is not None
     machine = original.for_system(attempt.part.system)
     properties = machine.system.properties
-    numbers = [query.names.index(prop.name) for prop in properties]
+    numbers = [query.facts.names.index(prop.name) for prop in properties]
     restated = {n for n, prop in enumerate(properties) if isinstance(prop, y.Quiescent)}
-    probes = query.probes | query.temporal_probes
+    probes = query.question.probes | query.question.temporal_probes
     aside = frozenset(n for n, number in enumerate(numbers) if number in probes)
     wanted = restated.union(n for n, number in enumerate(numbers) if number in attempt.properties)
     # The attempt asks for C, which would keep the symbolic engine out of the race.
-    engine = query.config.engine if query.width else attempt.config.engine
-    safety = replace(
-        query,
+    engine = query.config.engine if query.facts.width else attempt.config.engine
+    question = replace(
+        query.question,
         wanted=frozenset(wanted - {machine.error}),
         error=machine.error,
-        config=replace(attempt.config, engine=engine),
-        supervisors=(*query.supervisors, *attempt.supervisors),
-        reductions=replace(query.reductions, after=0),
         stop_at_any=frozenset({machine.error}),
         probes=aside,
         untraced=aside,
         temporal=frozenset(),
         temporal_probes=frozenset(),
         shortest=frozenset(),
-        shorten=False,
-        is_variant=True,
+    )
+    safety = replace(
+        query.derive(Purpose.QUIESCENCE, *query.supervisors, *attempt.supervisors),
+        question=question,
+        config=replace(attempt.config, engine=engine),
+        reductions=replace(query.reductions, after=0),
+        facts=replace(query.facts, is_variant=True),
     )
     found = decide(machine, safety)
     s, runs = found.statistics, found.ledger.runs
@@ -88,11 +94,11 @@ def check_quiescence(
         for n in restated.intersection(runs) - aside:
             if lasso := _find_lasso(original, numbers[n], machine, runs[n]):
                 ledger += record_runs({numbers[n]: lasso}, found.ledger.get_run_note(n))
-    asked, has_error = query.temporal - query.temporal_probes, machine.error in runs
+    asked, has_error = query.question.required_temporal, machine.error in runs
     unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
     if attempt.config.engine == "symbolic":  # no other search follows, so these reasons are final
         ledger += Ledger({numbers[n]: _explain(found, n, machine.error) for n in restated})
-    names = ", ".join(query.names[n] for n in sorted(asked - unknown))
+    names = ", ".join(query.facts.names[n] for n in sorted(asked - unknown))
     statistics = replace(
         s,
         complete=s.complete and not has_error,

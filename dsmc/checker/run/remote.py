@@ -23,7 +23,8 @@ from dsmc.base.shares import Share
 from dsmc.base.tasks import Interpreter, pack_reply, unpack_reply
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.plan.requests import Attempt, Query
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, stop_of
 from dsmc.engine.time_left import TimeLeft

@@ -12,7 +12,8 @@ from dsmc.base.limits import no_overtime, overtime
 from dsmc.checker.findings import Outcome, skip_search, summarise
 from dsmc.checker.ledger import record_runs, record_search, record_temporal
 from dsmc.checker.plan.placement import find_obstacle, note_obstacle
-from dsmc.checker.plan.requests import Attempt, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.run.context import Context, Cost, RunState, measure_cost
 from dsmc.checker.run.hunts import run_randomly
 from dsmc.checker.run.pauses import Pauses, ends_at_milestone, is_supervised
@@ -87,7 +88,7 @@ class Searcher:
         return replace(found, statistics=s)
 
     def _note_depth(self, attempt: Attempt, found: Outcome) -> None:
-        claims = attempt.part and attempt.part.number_claims(self._query.names)
+        claims = attempt.part and attempt.part.number_claims(self._query.facts.names)
         if not attempt.traces:
             return  # its levels are not the lengths of runs
         doubts = [doubt.properties for doubt in found.doubts if doubt.kind is not DoubtKind.ALARM]
@@ -155,7 +156,9 @@ class Searcher:
     def _search_unreduced(self, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
         """Search the system itself, and check liveness on its states if the attempt asks for that."""
         query, checked = self._query, TemporalResults({})
-        goal = query.make_goal(attempt.properties, exhaustive=query.exhaustive or attempt.liveness)
+        goal = query.question.make_goal(
+            attempt.properties, exhaustive=query.question.exhaustive or attempt.liveness
+        )
         if attempt.reason is Reason.RANDOM:
             found = run_randomly(self._machine, goal, attempt.seed, limits, watch)
         else:
@@ -164,7 +167,7 @@ class Searcher:
                 if attempt.liveness:
                     from dsmc.search.temporal.api import check_temporal
 
-                    found, checked = check_temporal(space, found, limits, fair=query.fair)
+                    found, checked = check_temporal(space, found, limits, fair=query.question.fair)
         with overtime():
             lassos = record_temporal(checked.found, shortest=isinstance(found.end, Exhausted))
             return summarise(found, record_search(found) + lassos, checked.note)
@@ -176,7 +179,7 @@ class Searcher:
 
         checked = check_temporal_in_python(
             self._machine.exact,
-            fair=self._query.fair,
+            fair=self._query.question.fair,
             limits=limits,
             watch=watch,
             stopped=before.stopped,

@@ -13,7 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, record_runs, record_stop
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.query import Facts, Query, Question
 from dsmc.engine.outcome import Run
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import AFTER
@@ -31,20 +31,16 @@ def find_stalls(
     Unless the search was abandoned, the other properties get an open entry. It begins without reductions,
     because Z3 more often leaves the queries of a reduced system open.
     """
-    numbers = sorted(query.wanted)
-    names = [query.names[number] for number in numbers]
-    machine = original.for_system(restate_as_stalls(original.system, names, fair=query.fair))
-    safety = Query(
-        frozenset(range(len(numbers))),
-        machine.error,
-        query.config,
-        replace(query.reductions, after=AFTER),
-        query.limits,
-        hunt=query.hunt,
-        minimise=False,
-        supervisors=query.supervisors,
-        shorten=False,
-        is_variant=True,
+    numbers = sorted(query.question.wanted)
+    names = [query.facts.names[number] for number in numbers]
+    machine = original.for_system(
+        restate_as_stalls(original.system, names, fair=query.question.fair)
+    )
+    safety = replace(
+        query,
+        question=Question(wanted=frozenset(range(len(numbers))), error=machine.error),
+        reductions=replace(query.reductions, after=AFTER),
+        facts=Facts(is_variant=True),
     )
     found = decide(machine, safety)
     is_abandoned, ledger = found.statistics.cause is Cause.ABANDONED, Ledger()
@@ -52,7 +48,7 @@ def find_stalls(
         if run := found.ledger.runs.get(own):
             with suppress(ReplayError), overtime():
                 lasso = _make_lasso(original, machine, run)
-                validate(original, number, lasso, fair=query.fair)
+                validate(original, number, lasso, fair=query.question.fair)
                 ledger += record_runs({number: lasso}, found.ledger.get_run_note(own))
         if run or not is_abandoned:
             ledger += record_stop([number], "")

@@ -14,7 +14,7 @@ from dsmc.base.limits import enforce, use_allowance
 from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger, record_runs
 from dsmc.checker.options import Options, Report, SmallerInstance, count_most_states
-from dsmc.checker.plan.requests import Query
+from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Task, Turn
 from dsmc.checker.results import Result
@@ -62,13 +62,13 @@ class Schedule:
         self._may_pause = options.reductions.any and not (options.to_the_end or options.resume)
 
     def list_tasks(self, machine: PythonMachine, query: Query) -> list[Task]:
-        """See `SmallerInstances`. Hunts and explanations get none: they have a deadline or no audit."""
-        if query.supervisors or not (self._may_pause and query.audit and self._known.system):
+        """See `SmallerInstances`. The policy of a hunt or an explanation allows none."""
+        if not (self._may_pause and query.policy.tries_smaller_instances and self._known.system):
             return []
 
         def replay(pause: Pause) -> dict[int, Run]:
-            lassos = () if query.config.engine == "symbolic" else query.temporal
-            sought = pause.attempt.properties.union(lassos) - query.probes - pause.decided
+            lassos = () if query.config.engine == "symbolic" else query.question.temporal
+            sought = pause.attempt.properties.union(lassos) - query.question.probes - pause.decided
             return self._trials.confirmed.list_runs(machine, sought) if self._trials else {}
 
         return [

@@ -29,19 +29,20 @@ from dsmc.checker.ledger import (
 )
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
-from dsmc.checker.options import Options, Report, Shortcut
+from dsmc.checker.options import Report, Shortcut
 from dsmc.checker.plan import variants
-from dsmc.checker.plan.requests import Query, follow
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import follow
 from dsmc.checker.plan.side_work import Task
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_check, plan_variants
 from dsmc.checker.results import Result, Surprise, Vacuous, explain_vacuity_doubt, refuse_no_start
 from dsmc.checker.run.announcing import Announcer
-from dsmc.checker.run.hunts import count_most_faults
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.run.unordered_audit import audit_unordered
 from dsmc.checker.strategies.apart import Apart
 from dsmc.checker.strategies.memory import Memory
+from dsmc.checker.strategies.queries import list_unwanted, make_query
 from dsmc.checker.strategies.side_checks import SideChecks
 from dsmc.checker.subject import Subject, subject
 from dsmc.checker.verdicts import (
@@ -53,7 +54,6 @@ from dsmc.checker.verdicts import (
     find_result,
     list_omitted,
 )
-from dsmc.engine.liveness.properties import list_temporal
 from dsmc.engine.outcome import Run, Statistics, Verdict
 from dsmc.engine.stop import (
     FIRST_FOUND,
@@ -405,14 +405,8 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
             pass
     with overtime() if has_results else no_overtime():
         previous = memory.still_violated() if memory and (runner.watch or options.first) else {}
-    query = _make_query(target, options)
-    unwanted = _list_unwanted(target.system, variant)
-    query = replace(
-        query,
-        wanted=query.wanted - unwanted,
-        stop_at_any=query.stop_at_any - unwanted,
-        may_prove=step.may_pause,
-    )
+    query = make_query(target, options, variant, may_prove=step.may_pause)
+    unwanted = list_unwanted(target.system, variant)
     side = SideChecks(variant, target.system, query, step.decide_side)
     watcher = announcer if known and known.has_listener else None
     tasks = side.tasks if step.has_side_checks and query.may_reduce else ()
@@ -442,15 +436,6 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
     return _Done(variant, checked, target, memory, may_keep)
 
 
-def _list_unwanted(system: y.System, variant: Variant) -> frozenset[int]:
-    """Return the assertions that a variant is not to decide."""
-    return frozenset(
-        number
-        for number, prop in enumerate(system.properties)
-        if variant.wanted and isinstance(prop, y.Assertion) and prop.name not in variant.wanted
-    )
-
-
 def _search(
     check: Check,
     target: Subject,
@@ -462,19 +447,21 @@ def _search(
 ) -> Outcome:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
     if shortcut := variant.shortcut:
-        return skip_search(shortcut.stopped).add(record_stop(query.temporal, shortcut.stopped))
-    audit, note = check.options.audit_length, variant.note
-    deadlines = (variant.deadline,) if variant.deadline else ()
-    query = replace(query, audit=audit, supervisors=deadlines, only_hunt=variant.hunt)
-    query = replace(query, is_patient=variant.is_patient)
-    if (folder := check.runner.folder) and not (check.optional or variant.is_side_check):
+        return skip_search(shortcut.stopped).add(
+            record_stop(query.question.temporal, shortcut.stopped)
+        )
+    note = variant.note
+    folder = check.runner.folder
+    if folder and query.policy.saves and not check.optional:
         config = replace(query.config, checkpoint=str(folder.path), resume=check.options.resume)
-        query = replace(query, config=config, is_variant=bool(variant.label))
-        reductions = folder.choose_reductions(query.reductions, is_variant=query.is_variant)
-        query = replace(query, reductions=reductions)
+        facts = replace(query.facts, is_variant=bool(variant.label))
+        reductions = folder.choose_reductions(query.reductions, is_variant=facts.is_variant)
+        query = replace(query, config=config, facts=facts, reductions=reductions)
     if previous and check.options.first:
         replayed = record_runs(previous, "the previous counterexample, replayed")
-        return skip_search(FIRST_FOUND).add(replayed + record_stop(query.temporal, FIRST_FOUND))
+        return skip_search(FIRST_FOUND).add(
+            replayed + record_stop(query.question.temporal, FIRST_FOUND)
+        )
     if previous:
         names = ", ".join(target.system.properties[number].name for number in previous)
         steps = max(run.length for run in previous.values())
@@ -483,37 +470,6 @@ def _search(
     if found.statistics.complete:
         refuse_no_start(found.statistics.initial, found.ledger.runs)
     return found
-
-
-def _make_query(target: Subject, options: Options) -> Query:
-    def all_except(*kinds: type) -> frozenset[int]:
-        numbered = enumerate(target.system.properties)
-        return frozenset(n for n, p in numbered if not isinstance(p, (*y.APART, *kinds)))
-
-    wanted = all_except() if target.seeks_errors(options.properties) else all_except(y.NoError)
-    probes = target.probed.probes
-    config = replace(options.config, cluster=options.cluster, workers=options.workers)
-    temporals = dict(list_temporal(target.machine.system))
-    asks_nothing = not (options.properties or temporals or all_except(y.NoError))
-    return Query(
-        wanted | probes,
-        target.machine.error,
-        config,
-        options.reductions,
-        options.limits,
-        exhaustive=options.to_the_end or target.is_counted or asks_nothing,
-        is_counted=options.to_the_end or target.is_counted,
-        temporal=frozenset(temporals),
-        fair=options.fair,
-        temporal_probes=frozenset(n for n, p in temporals.items() if not p.form),
-        shortest=target.expected_lengths,
-        hunt=options.hunt,
-        minimise=options.minimise,
-        most_faults=count_most_faults(target.system),
-        stop_at_any=all_except(y.Reachable, y.Fires) if options.first else options.limits.enough,
-        probes=probes,
-        untraced=probes,
-    )
 
 
 def _validate(check: Check, target: Subject, found: Findings, note: str = "") -> Checked:

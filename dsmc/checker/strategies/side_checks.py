@@ -17,7 +17,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Relation, Skipped, Source, Transferred, record_stop
 from dsmc.checker.plan.hunts import LAST_HUNTS
-from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Query, Reason, Snapshot
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Reason, Snapshot
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Turn, find_stop
 from dsmc.checker.plan.supervisors import Deadline
@@ -63,14 +64,14 @@ class SideChecks:
     def finish(self, found: Outcome) -> Outcome:
         """Say why the search was abandoned. After a limit on its size, check every group without a budget."""
         query, cause = self._query, found.statistics.cause
-        undecided = query.wanted - query.probes - found.ledger.decided
+        undecided = query.question.required_safety - found.ledger.decided
         while cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
             groups = self._list_groups(undecided)
-            is_enough = query.stop_at_any & self._ledger.with_run
+            is_enough = query.question.stop_at_any & self._ledger.with_run
             if is_enough or not groups or self._check_alone(groups[0], math.inf).is_interrupted:
                 break
         if cause is Cause.ABANDONED:
-            waiting = (undecided | query.temporal) - found.ledger.decided
+            waiting = (undecided | query.question.temporal) - found.ledger.decided
             self.stop = find_stop(query, waiting, self._make_gain().transferred)
         if self.stop is None:
             return found
@@ -90,11 +91,16 @@ class SideChecks:
 
     def _make_gain(self) -> Gain:
         """Proofs without a search may rest on the paused search's own proof that there is no range error."""
-        usable = (self._ledger.decided - {self._query.error}) | self._ledger.with_run
+        usable = (self._ledger.decided - {self._query.question.error}) | self._ledger.with_run
         return Gain(transferred=self._ledger.select(usable))
 
     def _list_open(self, pause: Pause) -> frozenset[int]:
-        return pause.attempt.properties - pause.decided - self._query.probes - self._ledger.decided
+        return (
+            pause.attempt.properties
+            - pause.decided
+            - self._query.question.probes
+            - self._ledger.decided
+        )
 
     def _name(self, numbers: Iterable[int]) -> frozenset[str]:
         return list_names(self._system.properties[number] for number in numbers)
@@ -129,7 +135,7 @@ class SideChecks:
     def _offer_groups(self, pause: Pause) -> list[frozenset[str]]:
         if pause.attempt.traces or self._part is None:
             self._part = pause.attempt.part or Reduced(self._system)
-        temporal = self._query.temporal - self._query.temporal_probes
+        temporal = self._query.question.required_temporal
         return self._list_groups(self._list_open(pause) | temporal)
 
     def _list_groups(self, undecided: frozenset[int]) -> list[frozenset[str]]:

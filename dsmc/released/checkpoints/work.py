@@ -8,7 +8,8 @@ from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
 from dsmc.checker.checkpoints.journal import Summary, summarise_entry
-from dsmc.checker.plan.requests import Attempt, Hunt, Query
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Hunt
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import Generation
@@ -110,7 +111,13 @@ class ReleasedWork:
         self, system: y.System, query: Query, request: Attempt | Hunt, part: Reduced | None
     ) -> Iterator[Path]:
         """Yield the results that a release has stored for a request."""
-        question = (query.exhaustive, query.fair, query.minimise, query.stop_at_any, query.probes)
+        question = (
+            query.question.exhaustive,
+            query.question.fair,
+            query.policy.minimises,
+            query.question.stop_at_any,
+            query.question.probes,
+        )
         claims = part and (describe_as_released(part), part.names, part.proves, part.shortest)
         by_key = {path.stem: path for path in self.results}
         is_ordered = any("partial_order" in one.switches for one in self.results.values())

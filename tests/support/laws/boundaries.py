@@ -9,7 +9,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
 from dsmc.checker.findings import summarise
 from dsmc.checker.ledger import record_search
-from dsmc.checker.plan.requests import Cut, Hunt, Query, Reason
+from dsmc.checker.plan.query import Query, Question
+from dsmc.checker.plan.requests import Cut, Hunt, Reason
 from dsmc.checker.run import cutting
 from dsmc.checker.run.boundaries import hunt_boundaries
 from dsmc.engine.outcome import SearchConfig
@@ -53,7 +54,9 @@ def check_boundary_values(subject, rng):
     hunt = Hunt(Reason.BREADTH_FIRST, wanted, 1.0, cut=rng.choice(list(Cut)))
     lowered = {name: partial(getattr(width, name), narrow=1) for name in _TESTS_OF_WIDTH}
     with patch.multiple(cutting, **lowered):
-        ledger = hunt_boundaries(machine, Query(wanted, machine.error), hunt, explore).ledger
+        ledger = hunt_boundaries(
+            machine, Query(Question(wanted, machine.error)), hunt, explore
+        ).ledger
     if ledger.proved:
         yield differ("a hunt proves a property", hunt.cut.value)
     for number in sorted(wanted):

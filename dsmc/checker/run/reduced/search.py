@@ -22,7 +22,8 @@ from dsmc.checker.ledger import (
     record_reduced_search,
     record_temporal,
 )
-from dsmc.checker.plan.requests import Attempt, Query, Reason
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.recording import limit_recording
 from dsmc.checker.run.hunts import run_randomly
 from dsmc.checker.run.lassos import LIMITS, find_lasso_among
@@ -83,7 +84,7 @@ class _Search:
         self._lifter = Lifter(original, part, self._machine)
         if part.hints.stubborn:  # it has the same states, but other actions
             self._machine = StubbornMachine(part.hints.stubborn)
-        self._goal = query.make_goal(attempt.properties).restrict(self._numbers)
+        self._goal = query.question.make_goal(attempt.properties).restrict(self._numbers)
         self._every = frozenset(range(len(self._numbers)))
 
     def decide_safety(self, limits: Limits, watch: Watcher) -> Outcome:
@@ -116,7 +117,7 @@ class _Search:
         their lassos are not confirmed. The search then proves no safety property either.
         """
         machine, part, applied = self._machine, self._part, list_switches(self._part.applied)
-        seconds_left, fair = TimeLeft(limits.seconds), self._query.fair
+        seconds_left, fair = TimeLeft(limits.seconds), self._query.question.fair
         goal = Goal(self._goal.properties | {machine.error}, untraced=self._every, exhaustive=True)
         with open_space(machine, goal, self._attempt.config, limits, part.hints.symmetric) as space:
             found = explore(space, goal, limits, partial(self._report, watch, goal))
@@ -155,7 +156,7 @@ class _Search:
                 states = select_along(original, self._machine, part, self._lifter, name, result.run)
                 left = replace(limits, seconds=seconds_left(), states=None)
                 results[own] = find_lasso_among(
-                    original.exact, name, states, left, fair=self._query.fair
+                    original.exact, name, states, left, fair=self._query.question.fair
                 )
         return replace(checked, found=results)
 
@@ -226,7 +227,7 @@ class _Search:
     def _find_doubts(self, found: SearchResult, lifted: Outcome) -> Iterator[Doubt]:
         """Return the doubts about how a search ended."""
         runs, is_exhausted = lifted.ledger.runs, isinstance(found.end, Exhausted)
-        is_open = not self._attempt.properties - self._query.probes <= runs.keys()
+        is_open = not self._attempt.properties - self._query.question.probes <= runs.keys()
         holds = {
             DoubtKind.GROWTH: found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not lifted.pump,
             DoubtKind.HIDDEN_STATES: is_exhausted and is_open and self._original.error in runs,

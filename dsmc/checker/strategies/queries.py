@@ -1,0 +1,76 @@
+"""Turns the options of a check and one variant of its program into a query for the search plan."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.checker.options import Options
+from dsmc.checker.plan.policy import Policy, Purpose
+from dsmc.checker.plan.query import Facts, Query, Question
+from dsmc.checker.plan.variants import Variant
+from dsmc.checker.run.hunts import count_most_faults
+from dsmc.checker.subject import Subject
+from dsmc.engine.liveness.properties import list_temporal
+from dsmc.ir import system as y
+
+
+def make_query(target: Subject, options: Options, variant: Variant, *, may_prove: bool) -> Query:
+    """Return the query that decides a variant, whose lowered system is that of `target`."""
+    allowed = Policy(
+        hunts=options.hunt,
+        proves=may_prove,
+        audits=options.audit_length > 0,
+        minimises=options.minimise,
+    )
+    purpose = Purpose.SIDE_CHECK if variant.is_side_check else Purpose.MAIN
+    return Query(
+        question=_make_question(target, options, list_unwanted(target.system, variant)),
+        config=replace(options.config, cluster=options.cluster, workers=options.workers),
+        reductions=options.reductions,
+        limits=options.limits,
+        facts=Facts(most_faults=count_most_faults(target.system)),
+        policy=allowed.derive(purpose),
+        audit_length=options.audit_length,
+        supervisors=(variant.deadline,) if variant.deadline else (),
+        only_hunt=variant.hunt,
+        is_patient=variant.is_patient,
+    )
+
+
+def list_unwanted(system: y.System, variant: Variant) -> frozenset[int]:
+    """Return the assertions that a variant is not to decide."""
+    return frozenset(
+        number
+        for number, prop in enumerate(system.properties)
+        if variant.wanted and isinstance(prop, y.Assertion) and prop.name not in variant.wanted
+    )
+
+
+def _make_question(target: Subject, options: Options, unwanted: frozenset[int]) -> Question:
+    def list_safety_except(*kinds: type) -> frozenset[int]:
+        numbered = enumerate(target.system.properties)
+        return frozenset(n for n, prop in numbered if not isinstance(prop, (*y.APART, *kinds)))
+
+    declared = list_safety_except(y.NoError)
+    wanted = list_safety_except() if target.seeks_errors(options.properties) else declared
+    probes = target.probed.probes
+    temporal = dict(list_temporal(target.machine.system))
+
+    stop_at_any = options.limits.enough
+    if options.first:
+        stop_at_any = list_safety_except(y.Reachable, y.Fires)
+
+    is_counted = options.to_the_end or target.is_counted
+    asks_nothing = not (options.properties or temporal or declared)
+    return Question(
+        wanted=(wanted | probes) - unwanted,
+        error=target.machine.error,
+        temporal=frozenset(temporal),
+        probes=probes,
+        temporal_probes=frozenset(number for number, prop in temporal.items() if not prop.form),
+        stop_at_any=stop_at_any - unwanted,
+        untraced=probes,
+        shortest=target.expected_lengths,
+        fair=options.fair,
+        exhaustive=is_counted or asks_nothing,
+        is_counted=is_counted,
+    )
