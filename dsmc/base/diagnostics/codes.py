@@ -1395,6 +1395,16 @@ CODES: dict[str, Page] = {
         _FOLLOWER + "{ tx.abort } }\n}",
         _FOLLOWER + "{ tx.refuse } }\n}",
     ),
+    "D855": Page(
+        "a clock stops while time goes on",
+        "A clock stays at its upper bound, but timers, delays and longer clocks keep running. Code that"
+        " reads it then measures too little time, and a property may hold for that reason alone."
+        " There is no warning if the spec tests for the bound, as in `while now < END`.",
+        "role A { clock now: 0..5\n  var late: bool\n  punctual process { let began = now; sleep 10;"
+        " late := now - began > 7 } }\ninvariant in_time { not A.late }",
+        "role A { clock now: 0..10\n  var late: bool\n  punctual process { let began = now; sleep 10;"
+        " late := now - began > 7 } }\ninvariant in_time { not A.late }",
+    ),
     "D858": Page(
         "a shared step needs its node",
         "A `shared` action or timeout stands for a server, which goes on while its clients are down."

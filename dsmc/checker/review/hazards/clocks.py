@@ -1,0 +1,94 @@
+"""Warn of a clock that stops at its upper bound while time goes on.
+
+Example: with `clock now: 0..5`, a thread that sleeps for ten ticks measures only five. So it never takes
+the branch `if now - began > 7`, and a property may hold for that reason alone.
+
+A spec that tests for the bound itself, as in `while now < END`, gets no warning. Nor does one that compares
+the clock only with smaller constants, because those comparisons would not change if the clock went on.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.checker.review.hazards.enabled import compile_facts
+from dsmc.checker.review.hazards.sample import Sample, is_true
+from dsmc.checker.review.hazards.timelock import list_ticks
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.access import head_of, of_property
+from dsmc.ir.build import conj, read
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Clock
+
+#: Each comparison, with the one that has its operands swapped.
+_MIRRORED = {Op.EQ: Op.EQ, Op.NE: Op.NE, Op.LT: Op.GT, Op.GT: Op.LT, Op.LE: Op.GE, Op.GE: Op.LE}
+
+
+def find_stopped_clocks(system: y.System, clocks: Sequence[Clock]) -> Iterator[Diagnostic]:
+    """Yield a warning for each clock that a sampled tick leaves behind, if the spec may depend on that."""
+    tick = next((tick for tick in list_ticks(system) if not tick.params), None)
+    if tick is None:
+        return
+    advanced = s.assigned(tick.body)
+    sample = Sample(system)
+
+    for clock in clocks:
+        stopped_by_then = {other.variable for other in clocks if other.type.high <= clock.type.high}
+        may_fall_behind = clock.variable in advanced and not advanced <= stopped_by_then
+        if not (may_fall_behind and _ignores_bound(system, clock)):
+            continue
+
+        # The common tick advances the clocks of all nodes, so the first stands for the others.
+        now = read(system.variable(clock.variable), x.Lit(0, clock.role))
+        is_left_behind = conj(x.equal(now, x.number(clock.type.high)), system.within, tick.guard)
+        facts = compile_facts(sample.machine, [is_left_behind])
+        if any(is_true(facts(state), 0) for state in sample):
+            yield _describe(clock, system.variable(clock.variable).short_name)
+
+
+def _ignores_bound(system: y.System, clock: Clock) -> bool:
+    """Return whether the spec uses values of a clock that its bound may cut, and never tests for it."""
+    roots = [e for prop in system.properties for e in of_property(prop)]
+    for action in system.actions:
+        if action.origin.construct is not y.Construct.TICK:
+            roots += (*head_of(action), *s.all_exprs(action.body))
+    parts = [part for root in roots for part in x.walk(root)]
+
+    reads = [part for part in parts if _is_read_of(part, clock)]
+    thresholds = [_find_threshold(part, clock) for part in parts]
+    harmless = [time for time in thresholds if time is not None and time < clock.type.high]
+    return len(reads) > len(harmless) and clock.type.high not in thresholds
+
+
+def _is_read_of(e: x.Expr, clock: Clock) -> bool:
+    match e:
+        case x.Apply(Op.GET, (x.Global(name), _)):
+            return name == clock.variable
+    return False
+
+
+def _find_threshold(e: x.Expr, clock: Clock) -> int | None:
+    """If an expression compares a clock with a constant, return the time that it tests for."""
+    if not (isinstance(e, x.Apply) and e.op in _MIRRORED):
+        return None
+    operator, (left, right) = e.op, e.args
+    if isinstance(left, x.Lit):
+        operator, left, right = _MIRRORED[operator], right, left
+    if not (_is_read_of(left, clock) and isinstance(right, x.Lit)):
+        return None
+    constant: int = right.value
+    return constant + 1 if operator in (Op.LE, Op.GT) else constant
+
+
+def _describe(clock: Clock, name: str) -> Diagnostic:
+    bound = clock.type.high
+    return Diagnostic(
+        "D855",
+        f"the clock `{name}` stops at {bound} while time goes on",
+        clock.span,
+        "a property may hold only because this clock never shows a later time",
+        f"raise the bound, measure with a `timer`, or end the work with a test of `{name} < {bound}`",
+    )
