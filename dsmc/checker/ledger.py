@@ -21,6 +21,7 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
 5. `record_temporal` again: after an exhausted search, a row of `search.temporal.shortcuts` excludes
    such a cycle without the full graph.
 6. `record_quiescence`: every run ends, and a temporal property is true wherever one can.
+   For `always p`, `run.always` instead takes any of these proofs of the invariant `p`.
 7. `record_law` and `record_scenario`: every case was tried, or the solver proved that none fails.
 8. `record_removed_assertion`: in a variant of the job, the assertion is true or its code does not exist.
 9. `record_invariant`: Z3 has `Confirmed` that some lemmas are initially true, that every step preserves

@@ -114,6 +114,19 @@ def can_restate(system: y.System, prop: y.Temporal) -> bool:
     return _is_decided_at_end(prop, _list_clauses(system, prop.formula))
 
 
+def find_invariant(formula: f.Formula) -> x.Expr | None:
+    """Return `p` if a formula says only `always p`, as `not eventually q` and `always q and always r` do."""
+    conditions = []
+    for conjunct in f.list_conjuncts(_normalise(formula)):
+        inner = conjunct
+        while isinstance(inner, f.Always):
+            inner = inner.of
+        if not (isinstance(conjunct, f.Always) and isinstance(inner, f.Now)):
+            return None
+        conditions.append(inner.expr)
+    return conj(*conditions)
+
+
 def _is_decided_at_end(prop: y.Temporal, clauses: Sequence[_Clause]) -> bool:
     """Does the last state of a run say enough? A ghost variable may remember one obligation."""
     return not f.has_next(prop.formula) and all(

@@ -36,6 +36,7 @@ class Reason(enum.Enum):
     UNBOUNDED_CHANNEL = "unbounded channel"
     LIVENESS = "liveness"
     QUIESCENCE = "liveness as quiescence"
+    ALWAYS = "formulas as invariants"
     RANDOM = "random runs"
     DEPTH_FIRST = "depth-first search"
     NO_FAULTS = "without faults"

@@ -74,7 +74,7 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
 
 
 def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
-    """Decide the temporal properties if every run ends, and otherwise record why they are open."""
+    """Decide the formulas that are invariants, and the others if every run ends. Record why any is open."""
     needs_liveness = bool(query.question.required_temporal)
     # Widening may exclude range errors, and give up on another property.
     may_go_on = (
@@ -85,6 +85,16 @@ def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
     if query.question.error in found.ledger.runs:
         return found.add(record_stop(query.question.temporal, CUT_OFF))
     yield from announce_safety(query, found)
+
+    invariants: Outcome = yield Attempt(
+        Reason.ALWAYS, query.question.required_temporal, query.config
+    )
+    if invariants.ledger.entries:
+        found = totals.join_liveness(found, invariants)
+    query = query.ask(temporal=query.question.temporal.difference(invariants.ledger.entries))
+    if not query.question.required_temporal:
+        return found.add(record_stop(query.question.temporal, found.statistics.stopped))
+
     last = yield from reduce_liveness(query.ask(wanted=frozenset()), scheduler)
     if last.statistics.depth:
         found = totals.join_liveness(found, last)

@@ -1,0 +1,45 @@
+"""Continue a finite run until it comes to rest or repeats itself, giving every fair step its turn."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.backends.python.leaps import Leaps
+from dsmc.backends.python.machine import Owed, PythonMachine
+from dsmc.engine.outcome import Run
+from dsmc.ir.system import Fairness
+from dsmc.reduce.delays.step import find_delay
+
+#: The most steps that are added to a run.
+_MOST_STEPS = 1_000
+
+
+def propose_lassos(machine: PythonMachine, run: Run) -> Iterator[Run]:
+    """Yield ever longer lassos that begin with a run. The caller tests whether their cycles are fair."""
+    fair_actions = [a for a in machine.system.actions if a.fairness is not Fairness.NONE]
+    delay = find_delay(machine.system)
+    leaps = Leaps(machine.system, PythonMachine) if delay else None
+    path = list(run.states)
+    first_visits = {path[-1]: len(path) - 1}
+    last_turns: dict[Owed | None, int] = {}
+
+    for turn in range(_MOST_STEPS):
+        state = path[-1]
+        steps = machine.steps_from(state, fair_actions)
+        moves = [step for step in steps if step.target not in (None, state)]
+        if not moves:
+            yield Run(tuple(path), start=len(path) - 1)
+            return
+
+        # The fairness constraint that has waited longest goes next.
+        step = min(moves, key=lambda move: last_turns.get(move.owed, -1))
+        last_turns[step.owed] = turn
+        target = step.target
+        if leaps and step.action is delay:
+            target = leaps.take(state, leaps.measure(state))
+
+        path.append(target)
+        if target in first_visits:
+            yield Run(tuple(path), start=first_visits[target])
+        else:
+            first_visits[target] = len(path) - 1

@@ -1,0 +1,63 @@
+"""The symbolic engine decides the formulas that are invariants, even if runs are endless."""
+
+import pytest
+
+from dsmc.checker.api import Options, check, load
+from tests.support.common import words
+
+pytestmark = pytest.mark.slow
+
+RENEWAL = """const SECOND = %d
+role Holder {
+  timer lease: 0..3 * SECOND = 3 * SECOND
+  timer period: 0..2 * SECOND = 2 * SECOND
+  var odd: bool
+  deadline renew when period == 0 { lease := 3 * SECOND; period := 2 * SECOND; odd := not odd }
+}
+ltl covered { always (Holder.lease > 0) }
+ltl never_lapses { not eventually (Holder.lease == 0) }
+ltl both { (always (Holder.lease > 0)) and (always (Holder.lease > Holder.period)) }
+ltl ample { always (Holder.lease > SECOND) }
+"""
+VERDICTS = {"covered": "holds", "never_lapses": "holds", "both": "holds", "ample": "violated"}
+
+
+@pytest.mark.parametrize(
+    ("second", "options"),
+    [
+        (1, Options(engine="python")),
+        (100, Options(engine="symbolic")),
+        (10**8, Options()),
+        (10**8, Options(engine="symbolic", fair=False)),
+    ],
+)
+def test_the_verdicts_are_those_of_an_explicit_search(spec, second, options):
+    found = words(check(*load(spec(RENEWAL % second)), options))
+    assert {name: found[name] for name in VERDICTS} == VERDICTS
+
+
+def test_other_formulas_are_not_taken_for_invariants(spec):
+    text = (
+        RENEWAL % 100
+        + "ltl at_first { not Holder.odd }\nltl again { always eventually Holder.odd }"
+    )
+    found = words(check(*load(spec(text)), Options(engine="symbolic")))
+    assert (found["covered"], found["at_first"], found["again"]) == ("holds", "unknown", "unknown")
+
+
+def test_wide_choices(spec):
+    text = """var cents: 0..10**9 = 0
+    action set_price(c in 0..10**9) when c != 777 { cents := c }
+    ltl avoided { always (cents != 777) }
+    ltl met { always (cents != 778_000) }"""
+    assert words(check(*load(spec(text)))) == {"avoided": "holds", "met": "violated"}
+
+
+def test_a_run_that_cannot_be_completed_names_the_remedy(spec):
+    text = """var cents: 0..10**9 = 0; var n: 0..1500 = 0
+    action pay(c in 1..10**9) when cents == 0 { cents := c }
+    fair action count when cents > 0 { n := (n + 1) mod 1500 }
+    ltl unpaid { always (cents == 0) }"""
+    result = check(*load(spec(text))).result("unpaid")
+    assert result.word == "unknown"
+    assert "write it as an `invariant`" in result.note
