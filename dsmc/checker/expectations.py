@@ -233,10 +233,17 @@ def _compared(expected: ExpectProperty, result: Result) -> Iterator[Surprise]:
     wanted = f"{expected.name} {expected.word}"
     if result.verdict.value != _outcome(expected, result.prop):
         yield Surprise(wanted, result.word, result.name, result.verdict is Verdict.UNKNOWN)
-    elif expected.steps is not None and result.steps != expected.steps:
-        told = f"{result.word} in {_steps(result.steps)}"
-        may_fit = not result.shortest and (result.steps or 0) > expected.steps
+    elif expected.steps is not None and (steps := _count_single_steps(result)) != expected.steps:
+        told = f"{result.word} in {_steps(steps)}"
+        may_fit = not result.shortest and (steps or 0) > expected.steps
         yield Surprise(describe_count(expected), told, result.name, may_fit)
+
+
+def _count_single_steps(result: Result) -> int | None:
+    """An expected length counts each tick, but a random run may take many ticks in one step."""
+    if result.steps is None or result.trace is None or isinstance(result.prop, y.Scenario):
+        return result.steps
+    return result.steps + sum(step.leap - 1 for step in result.trace.steps if step.leap)
 
 
 def describe_count(expected: Expectation) -> str:

@@ -131,3 +131,9 @@ def test_the_samples_of_a_proof_pass_a_long_wait(machine):
     find_violation = machine.state_deciders[0]
     assert find_violation(list(stepper.walk(stepper.initial[0], 50))) >= 0
     assert find_violation(sample_states(machine)) >= 0
+
+
+@pytest.mark.parametrize(("steps", "is_refuted"), [(20_003, False), (20_004, True)])
+def test_an_expected_length_counts_the_ticks_of_a_leap(spec, steps, is_refuted):
+    text = TAKEOVER + f"model m {{ expect one_leader violated in {steps} steps }}"
+    assert bool(simulate(*load(spec(text)), Plan(runs=5)).surprises) == is_refuted

@@ -121,3 +121,15 @@ def test_a_node_holds_back_each_of_its_clocks(checked, code):
     reachable later {{ R.1.now == 1 }}
     """
     assert set(words(checked(text)).values()) == {"holds", "reachable"}
+
+
+@pytest.mark.parametrize(("delays", "verdict"), [(1, "holds"), (2, "violated")])
+def test_a_timely_message_forces_a_delayed_one_through_a_fifo_link(checked, delays, verdict):
+    text = f"""message Beat
+    network fifo delay at most 1
+    role Sender {{ timer period: 0..2
+      deadline beat when period == 0 {{ send Beat to Monitor; period := 2 }} }}
+    role Monitor {{ timer patience: 0..6 = 6; on Beat {{ patience := 6 }} }}
+    faults {{ delay at most {delays} }}
+    invariant accurate {{ Monitor.patience > 0 }}"""
+    assert checked(text).result("accurate").word == verdict

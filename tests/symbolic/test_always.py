@@ -61,3 +61,11 @@ def test_a_run_that_cannot_be_completed_names_the_remedy(spec):
     result = check(*load(spec(text))).result("unpaid")
     assert result.word == "unknown"
     assert "write it as an `invariant`" in result.note
+
+
+def test_the_cycle_takes_a_strongly_fair_step_in_the_middle_of_a_wait(spec):
+    text = """role A { timer left: 0..100 = 100; var odd: bool
+      deadline renew when left == 0 { left := 100 }
+      strong fair action flip when left == 77 { odd := not odd } }
+    ltl running { always (A.left > 0) }"""
+    assert words(check(*load(spec(text)), Options(engine="symbolic")))["running"] == "violated"

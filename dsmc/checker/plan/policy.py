@@ -23,7 +23,9 @@ class Purpose(enum.Enum):
     HUNT = "look for runs while a search is paused"
     SHORTENING = "find shorter runs for properties that are decided"
     RIVAL = "race the symbolic engine against the explicit ones"
-    QUIESCENCE = "decide liveness on the states in which a run can end"
+    QUIESCENCE = (
+        "decide liveness on the states in which a run can end, or `always p` as an invariant"
+    )
     STALL = "look for a run that comes to rest and violates liveness"
 
 

@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from dsmc.backends.python.leaps import Leaps
 from dsmc.backends.python.machine import Owed, PythonMachine
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import Fairness
+from dsmc.ir import stmt as s
+from dsmc.ir.access import head_of, variables_in
+from dsmc.ir.system import Action, Fairness, System
 from dsmc.reduce.delays.step import find_delay
 
 #: The most steps that are added to a run.
@@ -19,6 +21,7 @@ def propose_lassos(machine: PythonMachine, run: Run) -> Iterator[Run]:
     fair_actions = [a for a in machine.system.actions if a.fairness is not Fairness.NONE]
     delay = find_delay(machine.system)
     leaps = Leaps(machine.system, PythonMachine) if delay else None
+    most_ticks = 1 if delay and _may_skip_strong_step(machine.system, delay) else None
     path = list(run.states)
     first_visits = {path[-1]: len(path) - 1}
     last_turns: dict[Owed | None, int] = {}
@@ -36,10 +39,20 @@ def propose_lassos(machine: PythonMachine, run: Run) -> Iterator[Run]:
         last_turns[step.owed] = turn
         target = step.target
         if leaps and step.action is delay:
-            target = leaps.take(state, leaps.measure(state))
+            target = leaps.take(state, leaps.measure(state, most_ticks))
 
         path.append(target)
         if target in first_visits:
             yield Run(tuple(path), start=first_visits[target])
         else:
             first_visits[target] = len(path) - 1
+
+
+def _may_skip_strong_step(system: System, delay: Action) -> bool:
+    """Return whether a strongly fair step might be enabled only in the middle of a wait."""
+    times = s.assigned(delay.body).difference(system.channels)
+    return any(
+        not times.isdisjoint(variables_in([*head_of(action), *s.all_exprs(action.body)]))
+        for action in system.actions
+        if action.fairness is Fairness.STRONG and action is not delay
+    )
