@@ -47,7 +47,7 @@ def mark_unpastable(proof: Proof, properties: tuple[str, ...] = ()) -> Proof:
 def _find_obstacles(
     proof: Proof, lemmas: Sequence[Lemma], properties: tuple[str, ...]
 ) -> dict[Lemma, str]:
-    obstacles = {}
+    obstacles: dict[Lemma, str] = {}
     for kind in sorted({kind for lemma in lemmas for kind in lemma.messages}):
         if obstacle := _try_reading(proof, kind, properties):
             obstacles |= {lemma: obstacle for lemma in lemmas if kind in lemma.messages}

@@ -424,7 +424,8 @@ class Program(Frozen):
     watches_deadlines: bool = True
     #: The nodes that `partition servers` separates, once they have been inferred.
     server_split: ServerSplit | None = None
-    #: True to run only those `shared` steps without a node that release 0.7.0 did, for its counts.
+    #: True to keep a `shared` step with its node if it refers to that in any way, even by an `emit`.
+    #: Release 0.7.0 counted states in this way, and tests of code need it.
     misses_shared_steps: bool = False
 
     @property

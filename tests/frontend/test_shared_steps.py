@@ -2,6 +2,7 @@
 
 import pytest
 
+from dsmc import check_code
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import unchosen
@@ -156,3 +157,18 @@ def test_saved_work_is_discarded(spec):
     (job,) = load(spec(LOGGING))
     names = [correction.name for correction in list_corrections(job, compile_job(job))]
     assert "shared-step-without-node" in names
+
+
+def test_code_is_asked_to_log_only_at_a_running_node(spec):
+    class Client:
+        def __init__(self, node):
+            self.node = node
+
+        def expire(self):
+            self.node.emit("expired")
+
+    path = spec("""event expired
+component Sessions { shared var n: 0..2; shared timeout expire when n < 2 { n += 1; emit expired } }
+role Client { use zk: Sessions; on start { skip } }""")
+    report = check_code(path, roles={"Client": Client}, steps={"zk.expire": "expire"}, runs=10)
+    assert report.calls > 0

@@ -315,4 +315,6 @@ def _keep_faults(job: Job, lines: Sequence[FaultLine]) -> Program:
         can_interrupt = _BETWEEN_STEPS in FAULTS[line.kind].words
         words = map(ast.Word, _BETWEEN_STEPS.split() if can_interrupt else ())
         faults.append(replace(line.clause, parts=(*line.clause.parts, *words)))
-    return derive(job, faults=faults, rewrite=make_reliable).program
+    program = derive(job, faults=faults, rewrite=make_reliable).program
+    # The code of a `shared` step that emits an event can be called only through a running node.
+    return replace(program, misses_shared_steps=True)
