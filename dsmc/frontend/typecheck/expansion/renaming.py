@@ -456,7 +456,7 @@ class Renamer:
         parts, scope = list(self.rewrite(clause.parts)), Namespace(outer=self.scope)
         for end in ("from", "to"):
             scope.add(end, ast.Ident(end))
-        has_targets = clause.parts[0] not in map(ast.Word, SEPARATING)
+        has_targets = clause.parts[0] not in [ast.Word(name) for name in SEPARATING]
         for place, word in enumerate(clause.parts):
             if (
                 place
