@@ -18,6 +18,7 @@ from dsmc.backends.tracking import MachineBuilder, Tracker
 from dsmc.base.aliases import forward
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import guarantee
+from dsmc.histories.declarations.clauses import select_saga_clauses
 from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Name, Value
 from dsmc.histories.objects import SPECIFICATIONS, Specification
@@ -273,9 +274,10 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
         case "saga", _:
             (of,) = observer.history.methods[0].asks
             steps = [plain(of, step) for step in t.values(of)] if isinstance(of, t.Enum) else []
+            clauses = select_saga_clauses(observer.promise.words)
             if not observer.history.delegated:
-                return AllOrCompensated(steps)
-            return SagaEffects(steps, is_ordered=ANY_ORDER not in observer.promise.words)
+                return AllOrCompensated(steps, clauses)
+            return SagaEffects(steps, clauses, is_ordered=ANY_ORDER not in observer.promise.words)
         case "replicas", "convergent":
             (of,) = next(m.asks for m in observer.history.methods if m.name == "show")
             return Converged(

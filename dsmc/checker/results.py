@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import enum
+from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.engine.outcome import Run, Statistics, Verdict
+from dsmc.histories.declarations.clauses import Clause
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.reduce.declined import Declined
@@ -55,6 +57,8 @@ class Result(Frozen):
     hint: str = ""
     #: For a property that holds, why it is unknown whether it holds only vacuously.
     vacuity_doubt: str = ""
+    #: For a guarantee that has clauses, their results, the most serious first.
+    clauses: tuple[ClauseResult, ...] = ()
 
     @property
     def vacuous(self) -> Vacuous:
@@ -65,7 +69,10 @@ class Result(Frozen):
 
     @property
     def shown(self) -> Trace | None:
-        """The trace to print and draw: `faultless` if there is one, and otherwise `trace`."""
+        """The trace to print and draw: that of the most serious clause, else `faultless`, else `trace`."""
+        for _, result in self.clauses:
+            if result.shown:
+                return result.shown
         return self.faultless or self.trace
 
     @property
@@ -77,6 +84,13 @@ class Result(Frozen):
     def name(self) -> str:
         """The property's name."""
         return self.prop.name
+
+    def drop_traces(self) -> Result:
+        """Return the result without any trace, to save memory."""
+        clauses = tuple(
+            ClauseResult(clause, result.drop_traces()) for clause, result in self.clauses
+        )
+        return replace(self, trace=None, faultless=None, clauses=clauses)
 
     def __repr__(self) -> str:
         steps = "" if self.steps is None else f", steps={self.steps}"
@@ -91,6 +105,13 @@ class Result(Frozen):
 def explain_vacuity_doubt(name: str, doubt: str) -> str:
     """Return the note on a property whose test for vacuity has no result."""
     return f"it is unknown whether {name} holds vacuously: {doubt}"
+
+
+class ClauseResult(NamedTuple):
+    """The verdict on one clause of a guarantee, with its own counterexample."""
+
+    clause: Clause
+    result: Result
 
 
 def name_verdict(prop: y.Property, verdict: Verdict) -> str:

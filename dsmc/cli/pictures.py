@@ -226,11 +226,13 @@ def write_traces(
         return is_same_spec and _are_replaceable(base / name, extensions)
 
     folders = (folder / name for name in number_names(report.job.name or report.system.title))
-    base = next(one for one in folders if all(is_free(one, trace.name) for trace in traces))
+    base = next(
+        one for one in folders if all(is_free(one, trace.property_name) for trace in traces)
+    )
     base.mkdir(parents=True, exist_ok=True)
     names, cycles, made = [], [], set()
     for trace in traces:  # `safe` and `Safe` collide on a case-insensitive file system
-        name = next(one for one in number_names(trace.name) if is_free(base, one))
+        name = next(one for one in number_names(trace.property_name) if is_free(base, one))
         for extension in extensions:
             path = base / f"{name}.{extension}"
             render = render_pinned if extension in _IMAGES else (RENDERERS | OPTIONAL)[extension]
@@ -242,7 +244,7 @@ def write_traces(
         written.add(base / f"{name}.{extensions[0]}")
         names.append(name)
         if trace.anomaly is not None:
-            cycles.append(write_cycle(base / name, trace.name, trace.anomaly, extensions))
+            cycles.append(write_cycle(base / name, trace.property_name, trace.anomaly, extensions))
     files = f"{base / _brace(names)}.{_brace([e for e in extensions if e in made])}" if made else ""
     return " ".join(filter(None, [files, *cycles]))
 

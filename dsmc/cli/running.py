@@ -149,7 +149,7 @@ def _render(render: Callable[[R], T], report: R, shrink: Callable[[R], R]) -> T:
 
 def _drop_traces(found: A) -> A:
     results = vars(found).get("results")
-    bare = tuple(replace(r, trace=None, faultless=None) for r in results or ())
+    bare = tuple(r.drop_traces() for r in results or ())
     return replace(found, results=bare) if results else found
 
 

@@ -162,7 +162,7 @@ def save_scenarios(report: Report, folder: Path) -> None:
         if not reproduces(report.job, text):
             click.echo(f"warning: {trace.name} was not saved: no scenario reproduces it", err=True)
             continue
-        stem = "_".join(filter(None, (trace.spec, trace.model, trace.name)))
+        stem = "_".join(filter(None, (trace.spec, trace.model, trace.property_name)))
         folder.mkdir(parents=True, exist_ok=True)
         path = write_new_file(folder / f"{stem}.dsm", text, "_")
         click.echo(f"scenario: {path}", err=True)

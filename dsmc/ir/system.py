@@ -531,6 +531,11 @@ class System(Frozen):
         """The variable of that name."""
         return self._variables_by_name[name]
 
+    @property
+    def observed_guarantees(self) -> tuple[Promise, ...]:
+        """The guarantees that its observers check."""
+        return tuple(observer.promise for observer in self.observers if observer.refines is None)
+
     @cached_property
     def functions_by_name(self) -> dict[str, Function]:
         """The functions, in the form that evaluation and the analyses of access take."""

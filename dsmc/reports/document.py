@@ -43,6 +43,8 @@ class Cell(Frozen):
     text: str
     status: str = ""
     result: Result | None = None
+    #: What the page adds to the `result`.
+    remark: str = ""
 
 
 class Table(Frozen):

@@ -24,6 +24,8 @@ def render_section(
         if isinstance(cell, str):
             return page.Cell(click.unstyle(cell))
         text, linked = outcome(cell.result) if cell.result else cell.text, None
+        if cell.remark:
+            text = f"{text}; {cell.remark}"
         if trace := cell.result and cell.result.shown:
             scenario = {"scenario": document.export(trace)} if document.export else {}
             linked = view(trace) | scenario | {"good": cell.status == Verdict.HOLDS.value}

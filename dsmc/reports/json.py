@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Report, within
+from dsmc.checker.clauses.inference import judge_clauses
 from dsmc.checker.coverage.annotate import as_data as coverage_data
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
@@ -220,7 +221,10 @@ def _results(report: Report | Simulation | Proof) -> dict[str, Any]:
         "file": str(report.job.path),
         "as_expected": not report.surprises,
         "surprises": list(map(describe_surprise, report.surprises)),
-        "properties": list(map(result_as_data, report.results)),
+        "properties": [
+            result_as_data(result) | _describe_clauses(report.system, result)
+            for result in report.results
+        ],
     }
 
 
@@ -230,6 +234,15 @@ def describe_surprise(unmet: Surprise) -> dict[str, Any]:
     if unmet.counterexamples:
         data["counterexamples"] = list(map(result_as_data, unmet.counterexamples))
     return data
+
+
+def _describe_clauses(system: System, whole: Result) -> dict[str, Any]:
+    """Return the key that lists the clauses of a guarantee, or nothing if it has none."""
+    clauses = [
+        result_as_data(result) | {"name": clause.name, "meaning": clause.meaning}
+        for clause, result in judge_clauses(system, whole)
+    ]
+    return {"clauses": clauses} if clauses else {}
 
 
 def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:
@@ -244,6 +257,7 @@ def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:
         **describe_vacuity_doubt(r.vacuity_doubt),
         "trace": trace_data(r.trace) if r.trace is not None and with_trace else None,
         **({"faultless": trace_data(r.faultless)} if r.faultless and with_trace else {}),
+        **({"help": r.hint} if r.hint else {}),
     }
 
 

@@ -14,6 +14,7 @@ from tests.support.common import ROOT
 #: The code that may make a runner, and why that is not a nested check.
 OUTERMOST = {
     "api.py": "begins a check",
+    "clauses/search.py": "makes the parent of the searches for clauses",
     "earlier_counts.py": "makes the parent of a check of earlier counts, for any command",
     "nested/__init__.py": "is `run_nested`",
     "review/warnings.py": "makes the parent of the searches for warnings",

@@ -28,6 +28,7 @@ class Purpose(enum.Enum):
     EXPECTED_CLASS = "`expect cap` checks some properties with or without a partition"
     SMALLER = "a smaller instance explains an unknown result"
     FAULTS = "the fault analysis asks whether a violation needs a fault"
+    CLAUSES = "which other clauses of a violated guarantee are violated?"
     VACUITY = "do the events that a guarantee needs occur?"
     ANTECEDENTS = "are the antecedents of the properties reachable?"
     COVERED = "is all code reached, as `expect covered` says?"
@@ -58,6 +59,8 @@ class Policy(NamedTuple):
     is_optional: bool = False
     #: The budget of each of its searches, in counted work.
     work: float | None = None
+    #: Whether its counterexamples are reported with the faults that they need.
+    analyses_faults: bool = False
 
 
 class Traits(NamedTuple):
@@ -165,6 +168,9 @@ POLICIES: Mapping[Purpose, Policy] = {
     Purpose.EXPECTED_CLASS: Policy("", Log.OWN),
     Purpose.SMALLER: Policy("", Log.OWN, announces=True),
     Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True, work=3.0),
+    Purpose.CLAUSES: Policy(
+        "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
+    ),
     Purpose.VACUITY: Policy("vacuity", Log.COPIED),
     Purpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
     Purpose.COVERED: Policy("coverage", Log.SHARED),
@@ -182,7 +188,13 @@ _PROBES = (Purpose.ANTECEDENTS, Purpose.COVERED, Purpose.HANDLERS)
 _REVIEWS = (Purpose.VACUITY, *_PROBES, *_WARNINGS)
 _EXPLANATIONS = (Purpose.FAULTS, *_REVIEWS)
 _OTHER_FAULTS = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE, Purpose.EXPECTED_CLASS)
-_UNSAVED = (*_OTHER_FAULTS, Purpose.SMALLER, Purpose.EARLIER_COUNTS, *_EXPLANATIONS)
+_UNSAVED = (
+    *_OTHER_FAULTS,
+    Purpose.SMALLER,
+    Purpose.EARLIER_COUNTS,
+    Purpose.CLAUSES,
+    *_EXPLANATIONS,
+)
 
 #: A row for each field of `Options`: the value for a purpose, or a function of the `Request` that
 #: returns it. A purpose that a row does not name inherits the parent's value.
@@ -223,11 +235,11 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     },
     "cluster": {
         Purpose.PLANNED: lambda r: "" if r.traits.pauses_search else r.options.cluster,
-        **_set("", Purpose.SMALLER, *_EXPLANATIONS),
+        **_set("", Purpose.SMALLER, Purpose.CLAUSES, *_EXPLANATIONS),
     },
     "workers": _set(0, *_REVIEWS),
     "threads": _set(1, *_WARNINGS),
-    "to_the_end": _set(False, *_OTHER_FAULTS, *_EXPLANATIONS),
+    "to_the_end": _set(False, *_OTHER_FAULTS, Purpose.CLAUSES, *_EXPLANATIONS),
     "checkpoint": _set("", *_UNSAVED),
     "resume": _set(False, *_UNSAVED),
     "store": _set("exact", *_REVIEWS),

@@ -149,7 +149,7 @@ class ProgramVariant(NamedTuple):
         states = check.options.limits.states if policy.is_optional else None
         deadline = None if policy.work is None else Deadline(policy.work)
         variant = Variant(self.program, policy.label, self.system, states, deadline=deadline)
-        variant = replace(variant, shortcut=self.shortcut)
+        variant = replace(variant, shortcut=self.shortcut, analyses_faults=policy.analyses_faults)
         return check.runner.add_log(decide(check, variant, self.reviewer))
 
 
@@ -366,6 +366,7 @@ def decide_with_fewer_faults(
         return give_up(time_limit(check.options.limits.all_seconds))
     if _count_states(check.runner) >= last:
         return give_up(_NO_BUDGET)
+    fewer = replace(fewer, guarantees=system.observed_guarantees)  # a clause is not in the spec
     try:
         report = run_nested(check, ProgramVariant.compile(fewer), Purpose.FAULTS)
     except Mistakes as mistakes:

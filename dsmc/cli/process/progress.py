@@ -103,7 +103,7 @@ class Display:
         self._erase()
         if trace is not None:
             click.echo(text)
-            key = trace.headline if trace.is_in_smaller_instance else trace.name
+            key = trace.headline if trace.is_in_smaller_instance else trace.property_name
             self.shown[key] = trace
             keep(traces={key: ""})
         if line:
@@ -169,6 +169,7 @@ class _Announcements:
                 self._keep(Result(prop, Verdict.UNKNOWN))
 
     def add(self, result: Result) -> None:
+        from dsmc.checker.clauses.inference import may_hide_worse
         from dsmc.checker.expectations import unexpected
         from dsmc.engine.outcome import Verdict
         from dsmc.reports.commands.check import is_counterexample
@@ -191,6 +192,8 @@ class _Announcements:
         self._keep(result, text)
         if any(not one.unknown for one in unexpected(self._job, (result,))):
             keep(is_surprising=True)
+        if trace and may_hide_worse(self._system, result):
+            trace = None  # the report leads with the most serious clause
         if is_listed(result):
             verdict = brief(replace(result, steps=None, shortest=True))
             self._display.add(f"{result.name} {verdict}" if is_new else "", trace, text)

@@ -32,6 +32,7 @@ from dsmc.frontend.typecheck.models import (
 from dsmc.ir.system import Assertion
 from dsmc.reports.basis import get_basis
 from dsmc.reports.cases import UNCOVERED, UNDECIDED, UNMET, Case, Finding, Status
+from dsmc.reports.clauses import summarise_clauses
 from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.document import title
 from dsmc.reports.json import as_data
@@ -179,6 +180,8 @@ def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
     )
     detail = result.prop.doc if isinstance(result.prop, Assertion) else ""
     detail = trace.diagnosis.sentence if trace.diagnosis else detail
+    if result.clauses:
+        detail = f"{detail} {summarise_clauses(result.clauses)}"
     return replace(finding, detail=detail, steps=steps)
 
 

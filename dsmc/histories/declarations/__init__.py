@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from dsmc.histories.declarations import events, operations, transactions
+from dsmc.histories.declarations.clauses import INTERNAL_DECLARATIONS
 from dsmc.histories.declarations.model import Declaration, Family, Need, Subject
 
 __all__ = [
@@ -36,7 +37,7 @@ def list_declarations(subject: Subject, *families: Family) -> tuple[Declaration,
 
 def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tuple[Declaration, ...]:
     """Return the declarations whose conjunction a spec states as `name(h, words…)`."""
-    declared = list_declarations(subject)
+    declared = [one for one in (*DECLARATIONS, *INTERNAL_DECLARATIONS) if one.subject is subject]
     named = [one for one in declared if name in (one.name, *one.synonyms)]
     if chosen := tuple(one for one in named if one.variant in words):
         return chosen

@@ -9,6 +9,7 @@ from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
 from dsmc.histories.declarations import Subject, list_parts
+from dsmc.histories.declarations.clauses import COMMIT_CLAUSES
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
@@ -72,7 +73,7 @@ class AtomicCommit:
         return VIOLATED if self.find_breach(state, event) else _record(state, event)
 
     def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach | None:
-        """Return how an event violates one of AC1 to AC4, if it does."""
+        """Return how an event violates the most serious of AC1 to AC4, if it violates any."""
         assert isinstance(state, Ballot)
         found = {"ac3": self._check_non_triviality(_record(state, event))}
         if event.method == "decide":
@@ -80,8 +81,8 @@ class AtomicCommit:
             found["ac1"] = _check_agreement(state, decision)
             found["ac2"] = self._check_validity(state, decision)
             found["ac4"] = _check_irrevocability(state, decision)
-        for part in sorted(self._parts):
-            if breach := found.get(part):
+        for clause in COMMIT_CLAUSES:
+            if clause.name in self._parts and (breach := found.get(clause.name)):
                 return breach
         return None
 

@@ -7,10 +7,17 @@ effects, where requests can be late, repeated or overtaken.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
+from dsmc.histories.declarations.clauses import (
+    SAGA_CLAUSES,
+    SAGA_EFFECTS,
+    SAGA_ORDER,
+    SAGA_OUTCOME,
+    Clause,
+)
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
@@ -50,10 +57,13 @@ class Saga(Frozen):
 class AllOrCompensated:
     """Checks that each node's saga succeeds, or compensates all its steps in reverse order.
 
-    Success needs all the `required` steps, and is final.
+    Success needs all the `required` steps, and is final. Events are checked against the given `clauses`.
     """
 
-    def __init__(self, required: Iterable[Value] = ()) -> None:
+    def __init__(
+        self, required: Iterable[Value] = (), clauses: Collection[Clause] = SAGA_CLAUSES
+    ) -> None:
+        self._clauses = clauses
         self._required = tuple(required)
         self.initial: ObserverState = frozenset[Saga]()
         self.undecided_reason = ""
@@ -69,8 +79,11 @@ class AllOrCompensated:
         if self._check(saga, event):
             return VIOLATED
         match event.method:
+            case "step" if saga.has_ended:
+                # Only `SAGA_EFFECTS` forbids this. It must not make a failed saga look like a success.
+                updated = saga
             case "step":
-                updated = replace(saga, active=(*saga.active, event.value))
+                updated = self._perform(saga, event.value)
             case "compensate":
                 updated = replace(self._compensate(saga, event.value), has_failed=True)
             case _:
@@ -100,12 +113,30 @@ class AllOrCompensated:
         """All threads of a node work on one saga."""
         return _look_up(state, Saga(event.client[0]))
 
-    def _compensate(self, saga: Saga, _: Value, /) -> Saga:
-        return replace(saga, active=saga.active[:-1])
+    def _perform(self, saga: Saga, step: Value) -> Saga:
+        return replace(saga, active=(*saga.active, step))
+
+    def _compensate(self, saga: Saga, step: Value, /) -> Saga:
+        """Undo the newest occurrence of a step, if it has one."""
+        newest_first = list(reversed(saga.active))
+        if step in newest_first:
+            newest_first.remove(step)
+        return replace(saga, active=tuple(reversed(newest_first)))
 
     def _check(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        checks = {
+            SAGA_EFFECTS: self._check_effects,
+            SAGA_OUTCOME: self._check_outcome,
+            SAGA_ORDER: self._check_order,
+        }
+        for clause, check in checks.items():
+            if clause in self._clauses and (breach := check(saga, event)):
+                return breach
+        return None
+
+    def _check_effects(self, saga: Saga, event: HistoryEvent) -> Breach | None:
         node, step = _name_orchestrator(saga), _name_steps(event.value)
-        culprit, active = saga.cite(event.method, event.value), saga.cite("step", *saga.active)
+        culprit = saga.cite(event.method, event.value)
         match event.method:
             case "step" if saga.has_failed:
                 clause = f"{node} performed {step} after it had begun to compensate"
@@ -116,14 +147,23 @@ class AllOrCompensated:
             case "compensate" if event.value not in saga.active:
                 clause = f"{node} compensated {step}, which was not in effect"
                 return Breach("spurious compensation", clause, culprit)
-            case "compensate" if saga.has_ended:
+            case _:
+                return None
+
+    def _check_order(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        step = event.value
+        if event.method != "compensate" or step not in saga.active or step == saga.active[-1]:
+            return None
+        cited = (*saga.cite("step", saga.active[-1]), *saga.cite("compensate", step))
+        return Breach(_OUT_OF_ORDER, self._describe_disorder(saga, step), cited)
+
+    def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        node, step = _name_orchestrator(saga), _name_steps(event.value)
+        culprit, active = saga.cite(event.method, event.value), saga.cite("step", *saga.active)
+        match event.method:
+            case "compensate" if saga.has_ended and event.value in saga.active:
                 clause = f"{node} compensated {step} after its saga had ended in success"
                 return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *culprit))
-            case "compensate" if event.value != saga.active[-1]:
-                clause = (
-                    f"{node} compensated {step} before the later {_name_steps(saga.active[-1])}"
-                )
-                return Breach(_OUT_OF_ORDER, clause, (active[-1], *culprit))
             case "end" if saga.active and saga.has_failed:
                 clause = (
                     f"{node} ended a failed saga without compensating {_name_steps(*saga.active)}"
@@ -141,6 +181,10 @@ class AllOrCompensated:
     def _list_missing(self, saga: Saga) -> list[Value]:
         return [step for step in self._required if step not in saga.active]
 
+    def _describe_disorder(self, saga: Saga, step: Value) -> str:
+        node, newest = _name_orchestrator(saga), _name_steps(saga.active[-1])
+        return f"{node} compensated {_name_steps(step)} before the later {newest}"
+
     def _describe_unfinished(self, saga: Saga) -> str:
         steps = _name_steps(*saga.active)
         return f"{_name_orchestrator(saga)} neither completes its saga nor compensates {steps}"
@@ -152,12 +196,21 @@ class SagaEffects(AllOrCompensated):
     If `is_ordered`, steps are undone newest first.
     """
 
-    def __init__(self, required: Iterable[Value], *, is_ordered: bool) -> None:
-        super().__init__(required)
+    def __init__(
+        self,
+        required: Iterable[Value],
+        clauses: Collection[Clause] = SAGA_CLAUSES,
+        *,
+        is_ordered: bool,
+    ) -> None:
+        super().__init__(required, clauses)
         self._is_ordered = is_ordered
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
         return _look_up(state, Saga(*event.client))
+
+    def _perform(self, saga: Saga, step: Value) -> Saga:
+        return saga if step in saga.active else super()._perform(saga, step)
 
     def _compensate(self, saga: Saga, step: Value, /) -> Saga:
         if step not in saga.active:
@@ -165,26 +218,20 @@ class SagaEffects(AllOrCompensated):
         others = tuple(other for other in saga.active if other != step)
         return replace(saga, active=others, undone=saga.undone | {step})
 
-    def _check(self, saga: Saga, event: HistoryEvent) -> Breach | None:
-        match event.method:
-            case "step":
-                return _check_effect(saga, event.value)
-            case "compensate":
-                return self._check_compensation(saga, event.value)
-            case _:
-                return self._check_end(saga)
+    def _check_effects(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        return _check_effect(saga, event.value) if event.method == "step" else None
 
-    def _check_compensation(self, saga: Saga, step: Value) -> Breach | None:
-        culprit = saga.cite("compensate", step)
-        if saga.has_ended and saga.active:
+    def _check_order(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        return super()._check_order(saga, event) if self._is_ordered else None
+
+    def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        if event.method == "end":
+            return self._check_end(saga)
+        if event.method == "compensate" and saga.has_ended and saga.active:
+            step = event.value
             clause = f"{_name_steps(step)} was compensated after {saga.name} had ended in success"
-            return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *culprit))
-        if self._is_ordered and step in saga.active[:-1]:
-            clause = (
-                f"in {saga.name}, {_name_steps(step)} was compensated while the later"
-                f" {_name_steps(saga.active[-1])} was still in effect"
-            )
-            return Breach(_OUT_OF_ORDER, clause, (*saga.cite("step", saga.active[-1]), *culprit))
+            cited = (*saga.cite("end", None), *saga.cite("compensate", step))
+            return Breach(_AFTER_SUCCESS, clause, cited)
         return None
 
     def _check_end(self, saga: Saga) -> Breach | None:
@@ -196,6 +243,12 @@ class SagaEffects(AllOrCompensated):
             _MISSING,
             f"{saga.name} ended {how}, but with {_name_steps(*saga.active)} still in effect",
             (*saga.cite("step", *saga.active), *saga.cite("end", None)),
+        )
+
+    def _describe_disorder(self, saga: Saga, step: Value) -> str:
+        return (
+            f"in {saga.name}, {_name_steps(step)} was compensated while the later"
+            f" {_name_steps(saga.active[-1])} was still in effect"
         )
 
     def _describe_unfinished(self, saga: Saga) -> str:

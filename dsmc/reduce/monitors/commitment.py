@@ -7,6 +7,7 @@ the monitor unchanged too.
 from __future__ import annotations
 
 from dsmc.histories.declarations import Subject, list_parts
+from dsmc.histories.declarations.clauses import SAGA_CLAUSES, select_saga_clauses
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -98,6 +99,12 @@ class CommitMonitor(Monitor):
         return self.exists(waiting, lambda node: x.negation(read(self._excused, node)))
 
 
+def _is_whole_saga(observer: Observer) -> bool:
+    """A clause is checked alone only if another is violated, which would ring the monitor's alarm."""
+    has_all_clauses = select_saga_clauses(observer.promise.words) == SAGA_CLAUSES
+    return observer.history.object == "saga" and has_all_clauses
+
+
 def _number_step(step: x.Expr) -> x.Expr:
     """Return the position of a named step. A numbered step is returned as it is."""
     if not isinstance(step.type, t.Enum):
@@ -123,7 +130,7 @@ class SagaMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """See `Monitor`."""
-        return observer.history.object == "saga" and not observer.history.delegated
+        return _is_whole_saga(observer) and not observer.history.delegated
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
@@ -180,7 +187,7 @@ class SagaEffectMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """See `Monitor`."""
-        return observer.history.object == "saga" and observer.history.delegated
+        return _is_whole_saga(observer) and observer.history.delegated
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:

@@ -14,6 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
+from dsmc.checker.clauses.inference import judge_clauses
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
 from dsmc.checker.results import LogEntry, Result, Surprise
@@ -28,6 +29,7 @@ from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reports.acid import describe_acid, describe_partial_recoveries
 from dsmc.reports.basis import get_basis
+from dsmc.reports.clauses import list_clause_rows
 from dsmc.reports.document import (
     Alert,
     Cell,
@@ -163,7 +165,7 @@ def _traces(
     for result in report.results:
         if (trace := result.shown) is None or not is_counterexample(report.job, result):
             continue
-        early = (printed or {}).get(trace.name)
+        early = (printed or {}).get(trace.property_name)
         if early is None:
             yield trace
         elif _is_printed(trace, early):
@@ -337,11 +339,12 @@ def _build_verdicts(
     """Return the verdicts, what they are based on, and the unmet expectations."""
     job = report.job
     named = {*selected, *(e.name for e in job.expectations if isinstance(e, ExpectProperty))}
-    rows = [
-        (name_property(r.prop, report.system), build_cell(r, expected=is_ruled_out(job, r)))
-        for r in report.results
-        if r.name in named or is_listed(r)
-    ]
+    rows = []
+    for result in report.results:
+        if result.name in named or is_listed(result):
+            cell = build_cell(result, expected=is_ruled_out(job, result))
+            rows.append((name_property(result.prop, report.system), cell))
+            rows += list_clause_rows(judge_clauses(report.system, result))
     notes: list[str | Alert] = []
     if not rows and all(isinstance(p, NoError) or is_internal(p) for p in report.system.properties):
         notes.append(Alert(_NO_PROPERTIES, "yellow"))

@@ -208,9 +208,12 @@ class _Reversals(Replays):
 class _Instrumented:
     """The decisions in a job with some properties, and the system that can reverse them."""
 
-    def __init__(self, job: Job, names: tuple[str, ...]) -> None:
+    def __init__(self, job: Job, names: tuple[str, ...], system: y.System) -> None:
         checked = check_spec(job.files, job.instance)
-        self.decisions = Decisions(derive(job, properties=names).program, checked)
+        # The spec does not declare a guarantee that stands for one clause of another.
+        guarantees = [one for one in system.observed_guarantees if one.property in names]
+        variant = derive(job, properties=names, guarantees=guarantees)
+        self.decisions = Decisions(variant.program, checked)
 
     @cached_property
     def system(self) -> y.System:
@@ -233,7 +236,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | St
     names = tuple(one.name for one in checked if one == prop or not isinstance(one, y.NoError))
     known = _get_instrumented(trace.execution.system)
     if names not in known:
-        known[names] = _Instrumented(job, names)
+        known[names] = _Instrumented(job, names, trace.execution.system)
     decisions = known[names].decisions.all
     switches = {k: one for k, one in enumerate(decisions) if isinstance(one, Switch)}
     chosen = {name.text for name, _ in job.instance.constants}

@@ -428,6 +428,13 @@ class TraceData(Frozen):
     awaited: tuple[int, ...] = ()
     #: Whether the tests of causes used up their budget.
     has_untested_causes: bool = False
+    #: The property of the spec, if `name` is only one of its clauses.
+    clause_of: str = ""
+
+    @property
+    def property_name(self) -> str:
+        """The name by which the spec, and so files and scenarios, know the property."""
+        return self.clause_of or self.name
 
     @property
     def stays(self) -> bool:

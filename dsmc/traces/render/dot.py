@@ -51,7 +51,7 @@ def render(trace: TraceData) -> str:
     data = _format(
         spec=trace.spec,
         model=trace.model,
-        property=trace.name,
+        property=trace.property_name,
         verdict=trace.verdict,
         headline=trace.headline,
         label="".join(f"{textwrap.fill(line, _HEADING_COLUMNS)}\n" for line in heading),

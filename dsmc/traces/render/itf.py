@@ -69,7 +69,7 @@ def render(
             "format": "ITF",
             "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
             "description": trace.headline,
-            **({"property": trace.name} if trace.name and not trace.subject else {}),
+            **({"property": trace.property_name} if trace.name and not trace.subject else {}),
             "varTypes": {names[name]: _show_type(of, for_python) for name, of in trace.variables},
         },
         "vars": [key for key, _, _ in variables],

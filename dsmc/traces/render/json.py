@@ -67,7 +67,7 @@ def as_data(trace: TraceData) -> dict[str, Any]:
         "format": FORMAT,
         "spec": trace.spec,
         "model": trace.model,
-        "property": trace.name,
+        "property": trace.property_name,
         "verdict": trace.verdict,
         "headline": trace.headline,
         "reasons": list(trace.reasons),

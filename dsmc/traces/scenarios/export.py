@@ -63,7 +63,7 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     """Return a file that imports the spec from `spec_path`. A counterexample must be `impossible`."""
     assert trace.execution is not None
     is_violation = trace.verdict == "violated"
-    name = make_identifier(f"{trace.name}_{'regression' if is_violation else 'path'}")
+    name = make_identifier(f"{trace.property_name}_{'regression' if is_violation else 'path'}")
     while any(prop.name == name for prop in trace.execution.system.properties):
         name += "_2"
     instance = job.instance
@@ -75,7 +75,7 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
         *_find_settings(job, trace),
     )
     lines = [
-        *([f"## A run that violated {trace.name}."] if is_violation else []),
+        *([f"## A run that violated {trace.property_name}."] if is_violation else []),
         f"scenario {name}{' impossible' * is_violation} {{",
         *_write_script(job, trace),
         "}\n",
@@ -125,7 +125,7 @@ def _write_expectations(job: Job, trace: TraceData, name: str) -> list[str]:
     if trace.verdict != "violated":
         return [f"expect {name} possible"]
     # An assertion's name changes with its line, and every model expects assertions to hold.
-    guard = f"expect {'no_range_error' if _is_assertion(trace) else trace.name} holds"
+    guard = f"expect {'no_range_error' if _is_assertion(trace) else trace.property_name} holds"
     if _negate_invariant(job, trace):
         return [guard, f"expect {name} impossible"]
     return [guard, *_REVIEW, f"# expect {name} impossible"]

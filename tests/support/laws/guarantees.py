@@ -1,17 +1,21 @@
-"""Laws about the guarantees of histories: their implications, and the claims of `classify` and `cap`."""
+"""Laws about guarantees: their implications and clauses, and the claims of `classify` and `cap`."""
 
 from __future__ import annotations
 
 from dsmc import Mistakes
-from dsmc.checker.api import program_of
+from dsmc.analyses.families import find_named_result
+from dsmc.checker.api import check_variant, program_of
+from dsmc.checker.clauses.inference import find_observer
+from dsmc.frontend.clauses import state_clause
 from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.typecheck.objects import list_applicable
+from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Family, list_implied
 from tests.support.laws.budgets import list_limits
 from tests.support.laws.extras import ENDLESS_HISTORY
 from tests.support.laws.faults import join_lines, list_lines
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
-from tests.support.laws.subject import list_verdicts
+from tests.support.laws.subject import PLAIN, list_verdicts
 from tests.support.meaning.outcome import describe_rejection
 
 #: How many cells of a table are confirmed, and how many guarantees that follow from one.
@@ -70,6 +74,17 @@ def check_implications(subject, rng):
             yield AGREES if verdict == "holds" else skip("the weaker guarantee is undecided")
 
 
+def check_clauses(subject, _):
+    """A report gives each clause the verdict of a plain check of that clause alone."""
+    for whole in subject.ordinary_report.results if _list_histories(subject) else ():
+        for clause, claimed in whole.clauses:
+            observer = find_observer(subject.ordinary_report.system, whole)
+            promise = state_clause(observer.promise, clause)
+            alone = check_variant(derive(subject.job, properties=(), guarantees=[promise]), PLAIN)
+            plain = find_named_result(alone, promise.property)
+            yield confirm(claimed.word, plain.word, promise.property)
+
+
 def _is_tabulated(subject):
     return subject.report.statistics.states <= _MOST_STATES and _list_histories(subject)
 
@@ -124,6 +139,7 @@ def _judge_row(subject, row, faults):
 
 LAWS = (
     Law("implication", check_implications, rate=0.5),
+    Law("clauses", check_clauses),
     Law("classify", classify, rate=0.15),
     Law("cap", cap, rate=0.15),
 )

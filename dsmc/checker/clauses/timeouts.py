@@ -1,0 +1,58 @@
+"""Suggests `atomicity` for a protocol that violates `atomic_commit` only by giving up after a timeout."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.checker.results import ClauseResult
+from dsmc.engine.outcome import Verdict
+from dsmc.histories.declarations.clauses import NON_TRIVIALITY
+from dsmc.ir.history import Promise
+from dsmc.ir.system import Kind
+from dsmc.traces.model import Step, Trace
+from dsmc.traces.record.causality import find_between
+from dsmc.traces.record.events import Entry, list_entries
+
+
+def suggest_atomicity(promise: Promise, clauses: Sequence[ClauseResult]) -> str:
+    """Return the help for a guarantee if AC3 alone is violated, and by a timeout. Otherwise, nothing."""
+    violated = {clause: result for clause, result in clauses if result.verdict is Verdict.VIOLATED}
+    if violated.keys() != {NON_TRIVIALITY}:
+        return ""
+    trace = violated[NON_TRIVIALITY].shown
+    timeout = trace and _find_timeout(trace, promise.history)
+    if timeout is None:
+        return ""
+
+    has_unknown = any(result.verdict is Verdict.UNKNOWN for _, result in clauses)
+    subject = "AC3" if has_unknown else "only AC3"
+    return (
+        f"{subject} is violated, because the timeout in step {timeout.number} leads to an abort;"
+        f" if the protocol may give up, write `guarantee atomicity({promise.history})`"
+    )
+
+
+def _find_timeout(trace: Trace, history: str) -> Step | None:
+    """Return the last timeout that happens before the first abort, unless it only asks for votes."""
+    assert trace.execution is not None
+    story = [(), *(step.events for step in trace.execution.steps)]
+    entries = [entry for entry in list_entries(story) if entry.history == history]
+    aborts = [entry for entry in entries if entry.method == "decide" and not entry.value]
+    if not aborts:  # the abort is part of the initial state
+        return None
+
+    abort = aborts[0]
+    votes = [entry for entry in entries if entry.method == "vote" and entry.step < abort.step]
+    for step in reversed(trace.steps[: abort.step + 1]):
+        if step.sort != Kind.TIMEOUT.value or not _happens_before(trace, step, abort):
+            continue
+        if not any(_happens_before(trace, step, vote) for vote in votes):
+            return step
+    return None
+
+
+def _happens_before(trace: Trace, step: Step, event: Entry) -> bool:
+    """Return whether an event follows a step at the same node, or at the end of a chain of messages."""
+    if step.lane is None or event.lane is None or step.lane == event.lane:
+        return step.number <= event.step
+    return bool(find_between(trace, (step.number, step.lane), (event.step, event.lane)))
