@@ -11,9 +11,21 @@ from dsmc.histories.declarations import (
     expand_guarantee,
     list_parts,
 )
+from dsmc.histories.declarations.events import GLOBAL_ORDER_NEEDS
 from dsmc.ir import expr as x
 from dsmc.ir.fresh import code_of
-from dsmc.ir.history import CANCEL, DATABASE, RECOVER, REFUSE, REQUEST, History, Method, Promise
+from dsmc.ir.history import (
+    CANCEL,
+    DATABASE,
+    GLOBAL,
+    PER_KEY,
+    RECOVER,
+    REFUSE,
+    REQUEST,
+    History,
+    Method,
+    Promise,
+)
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.stmt import Event, walk
@@ -49,7 +61,19 @@ def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
         return (replace(parts[0], needs=(_REQUEST,)),)
     if find_history(program, promise).is_database:
         return tuple(map(_adapt_to_database, parts))
+    if parts[0].family is Family.ORDER:
+        return (_modify_order(parts[0], promise.words),)
     return parts
+
+
+def _modify_order(order: Declaration, words: tuple[str, ...]) -> Declaration:
+    """Return an ordering guarantee with the needs that it has under `global` and `per_key`."""
+    needs = order.needs
+    if GLOBAL in words and order.name == "total_order":
+        needs = GLOBAL_ORDER_NEEDS
+    if PER_KEY in words:
+        needs = tuple(replace(need, per_key=True) if need.relation else need for need in needs)
+    return replace(order, needs=needs)
 
 
 def _adapt_to_database(declaration: Declaration) -> Declaration:

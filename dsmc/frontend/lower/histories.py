@@ -21,6 +21,7 @@ from dsmc.frontend.lower.clients import Clients
 from dsmc.frontend.lower.convergent import Convergence
 from dsmc.frontend.lower.occurrences import Occurrence, OccurrenceFlags
 from dsmc.frontend.lower.recorders import list_recorders
+from dsmc.frontend.lower.related_messages import RelatedMessages
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -53,14 +54,15 @@ class _Histories:
         self._observing: dict[str, list[tuple[Promise, Variable]]] = {}
         self._occasions: dict[str, list[Occasion]] = {}
         self._in_the_end: list[Availability | Convergence] = []
-        self._occurrences: list[OccurrenceFlags] = []
+        self._occurrences: list[OccurrenceFlags | RelatedMessages] = []
         for promise in program.promises:
             if isinstance(promise, Occurrence):
                 history, clients = (
                     self._histories[promise.history],
                     Clients(program, promise.history),
                 )
-                self._occurrences.append(OccurrenceFlags(promise, history, clients))
+                recogniser = RelatedMessages if promise.need.relation else OccurrenceFlags
+                self._occurrences.append(recogniser(promise, history, clients))
             elif is_temporal(program, promise):
                 self._in_the_end.append(self._temporal(promise))
             else:

@@ -10,13 +10,14 @@ from collections.abc import Collection
 
 from dsmc.histories.declarations import events, operations, transactions
 from dsmc.histories.declarations.clauses import INTERNAL_DECLARATIONS
-from dsmc.histories.declarations.model import Declaration, Family, Need, Subject
+from dsmc.histories.declarations.model import Declaration, Family, Need, Relation, Subject
 
 __all__ = [
     "DECLARATIONS",
     "Declaration",
     "Family",
     "Need",
+    "Relation",
     "Subject",
     "expand_guarantee",
     "judges_recoveries",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.histories.declarations.model import Declaration, Family, Need, Subject
+from dsmc.histories.declarations.model import Declaration, Family, Need, Relation, Subject
 
 _SEND = Need("no message is sent", "does", ("send",))
 _OWN_SEND = Need("no node sends a message to itself", "does", ("send",), is_to_sender=True)
@@ -18,6 +18,23 @@ _STEP = Need("no step takes effect", "does", ("step",))
 _UPDATE = Need("no update is applied", "does", ("apply",))
 _VALUE = Need("no replica shows a value", "does", ("show",))
 _UPDATED_VALUE = Need("no replica shows a value after an update", "does", ("show",), after=_UPDATE)
+
+_related = partial(Need, kind="does", methods=("deliver",))
+_FIFO_PAIR = _related("no node delivers two messages of one sender", relation=Relation.SAME_SENDER)
+_CAUSAL_PAIR = _related(
+    "no node delivers two causally related messages", relation=Relation.CAUSE_AND_EFFECT
+)
+_COMMON_PAIR = _related(
+    "no two nodes deliver the same two messages", relation=Relation.PAIR_AT_TWO_NODES
+)
+_ANY_PAIR = _related("no node delivers two messages", relation=Relation.PAIR_AT_ONE_NODE)
+_COMMON_MESSAGE = _related(
+    "no two nodes deliver the same message", relation=Relation.MESSAGE_AT_TWO_NODES
+)
+#: Without a recorded `send`, it is unknown which other messages a node could have delivered.
+_TWO_MESSAGES = _related("no run has two messages", relation=Relation.TWO_MESSAGES, after=_SEND)
+#: Those of `total_order(b, global)`. In a cycle through three nodes, no two have a pair in common.
+GLOBAL_ORDER_NEEDS = (_DELIVERY, _ANY_PAIR, _COMMON_MESSAGE)
 
 _broadcast = partial(Declaration, Subject.BROADCAST, needs=(_DELIVERY,))
 _commit = partial(
@@ -38,7 +55,7 @@ DECLARATIONS = (
         "fifo_order",
         "No node delivers a message before an earlier message from the same sender",
         _HADZILACOS,
-        needs=(_DELIVERY, _SEND, _TRANSFER),
+        needs=(_DELIVERY, _SEND, _TRANSFER, _FIFO_PAIR),
         modifiers=("per_key",),
     ),
     _broadcast(
@@ -47,7 +64,7 @@ DECLARATIONS = (
         "No node delivers a message before one that its sender had already sent or delivered",
         _HADZILACOS,
         ("fifo_order",),
-        needs=(_DELIVERY, _SEND, _TRANSFER),
+        needs=(_DELIVERY, _SEND, _TRANSFER, _CAUSAL_PAIR),
         modifiers=("per_key",),
     ),
     _broadcast(
@@ -55,6 +72,7 @@ DECLARATIONS = (
         "total_order",
         "No two nodes first deliver two messages in opposite orders",
         _DEFAGO,
+        needs=(_DELIVERY, _COMMON_PAIR),
         modifiers=("per_key", "global"),
     ),
     _broadcast(
@@ -63,6 +81,8 @@ DECLARATIONS = (
         "For any two nodes, one's delivery sequence is a prefix of the other's",
         _DEFAGO,
         ("total_order",),
+        # Two nodes can violate it with one delivery each, so it needs no pair at one node.
+        needs=(_DELIVERY, _COMMON_MESSAGE, _TWO_MESSAGES),
         modifiers=("per_key", "global"),
     ),
     _broadcast(Family.OTHER, "no_duplication", "No node delivers a message twice", _HADZILACOS),

@@ -34,6 +34,17 @@ class Family(Enum):
     OTHER = "other"
 
 
+class Relation(Enum):
+    """What a run must contain for an ordering guarantee to compare anything. The value says how to get it."""
+
+    SAME_SENDER = "let a node send two messages, and record every delivery"
+    CAUSE_AND_EFFECT = "let a node send after it has sent or delivered, and record every delivery"
+    PAIR_AT_ONE_NODE = "send two messages to one node, and record every delivery"
+    PAIR_AT_TWO_NODES = "send two messages to the same two nodes, and record every delivery"
+    MESSAGE_AT_TWO_NODES = "send a message to two nodes, and record every delivery"
+    TWO_MESSAGES = "send a second one"
+
+
 class Need(Frozen):
     """An event that some run must contain. Otherwise a guarantee holds vacuously."""
 
@@ -53,6 +64,10 @@ class Need(Frozen):
     is_to_sender: bool = False
     #: It must occur infinitely often in a fair run that has finitely many updates.
     recurs: bool = False
+    #: One event is not enough: the run must contain deliveries or messages in this relation.
+    relation: Relation | None = None
+    #: The related messages must have the same key.
+    per_key: bool = False
 
 
 class Declaration(Frozen):
