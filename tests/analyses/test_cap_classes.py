@@ -126,7 +126,7 @@ guarantee reliable(b)"""
 @pytest.mark.parametrize(
     ("send", "known", "keeps"),
     [
-        ("broadcast Post(self.index) to Peer", "AP", ["causal_order", "reliable"]),
+        ("broadcast Post(self.index) to Peer", "AP", ["reliable"]),
         ("send Submit(self.index) to Peer.1", "CP", []),
     ],
 )

@@ -20,12 +20,13 @@ def suggest_atomicity(promise: Promise, clauses: Sequence[ClauseResult]) -> str:
     if violated.keys() != {NON_TRIVIALITY}:
         return ""
     trace = violated[NON_TRIVIALITY].shown
-    timeout = trace and _find_timeout(trace, promise.history)
+    timeout = _find_timeout(trace, promise.history) if trace else None
     if timeout is None:
         return ""
 
     has_unknown = any(result.verdict is Verdict.UNKNOWN for _, result in clauses)
-    subject = "AC3" if has_unknown else "only AC3"
+    has_second_property = "ac5" in promise.words
+    subject = "AC3" if has_unknown or has_second_property else "only AC3"
     return (
         f"{subject} is violated, because the timeout in step {timeout.number} leads to an abort;"
         f" if the protocol may give up, write `guarantee atomicity({promise.history})`"
