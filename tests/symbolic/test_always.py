@@ -1,9 +1,12 @@
 """The symbolic engine decides the formulas that are invariants, even if runs are endless."""
 
+from random import Random
+
 import pytest
 
 from dsmc.checker.api import Options, check, load
 from tests.support.common import words
+from tests.support.generator.shapes.timing import write_deadline_cycles
 
 pytestmark = pytest.mark.slow
 
@@ -69,3 +72,17 @@ def test_the_cycle_takes_a_strongly_fair_step_in_the_middle_of_a_wait(spec):
       strong fair action flip when left == 77 { odd := not odd } }
     ltl running { always (A.left > 0) }"""
     assert words(check(*load(spec(text)), Options(engine="symbolic")))["running"] == "violated"
+
+
+@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("longest", [1, 100_000])
+def test_a_formula_has_the_verdict_of_its_invariant(spec, seed, longest):
+    text = write_deadline_cycles(Random(seed)).replace("Client[2]", "Client[1]")
+    text = text.replace("patience: 0..1", f"patience: 0..{longest}")
+    text = text.replace("patience := 1", f"patience := {longest}")
+    conditions = ("Client.tries < 2", "Client.waiting implies Client.patience > 0")
+    for number, condition in enumerate(conditions):
+        text += f"invariant state{number} {{ {condition} }}\n"
+        text += f"ltl run{number} {{ always ({condition}) }}\n"
+    found = words(check(*load(spec(text)), Options(engine="symbolic")))
+    assert (found["run0"], found["run1"]) == (found["state0"], found["state1"])

@@ -23,6 +23,7 @@ def propose_lassos(machine: PythonMachine, run: Run) -> Iterator[Run]:
     leaps = Leaps(machine.system, PythonMachine) if delay else None
     most_ticks = 1 if delay and _may_skip_strong_step(machine.system, delay) else None
     path = list(run.states)
+    constraints: list[Owed | None] = [None] * run.length
     first_visits = {path[-1]: len(path) - 1}
     last_turns: dict[Owed | None, int] = {}
 
@@ -42,8 +43,9 @@ def propose_lassos(machine: PythonMachine, run: Run) -> Iterator[Run]:
             target = leaps.take(state, leaps.measure(state, most_ticks))
 
         path.append(target)
+        constraints.append(step.owed)
         if target in first_visits:
-            yield Run(tuple(path), start=first_visits[target])
+            yield Run(tuple(path), start=first_visits[target], owed=tuple(constraints))
         else:
             first_visits[target] = len(path) - 1
 
