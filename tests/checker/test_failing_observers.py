@@ -3,7 +3,6 @@
 import pytest
 
 from dsmc.checker.api import Options, check, load
-from dsmc.checker.plan.variants import cut_off
 from dsmc.engine.stop import CUT_OFF
 from dsmc.reduce.plan import Reductions, at_once
 
@@ -92,7 +91,7 @@ def test_a_selection_changes_no_verdict(spec, case, reductions):
 
 @pytest.mark.slow
 def test_a_large_system_beyond_the_error_is_left_unknown(spec, monkeypatch):
-    monkeypatch.setattr(cut_off, "WORK", 0.0)
+    monkeypatch.setattr("dsmc.checker.plan.schedule.CUT_OFF_WORK", 0.0)
     text = """history h: transactions<bool, 0..2> = 0
     role Client {
       var n: 0..1000000000

@@ -112,7 +112,7 @@ def test_durations_keep_their_ratios(spec):
 
 @pytest.mark.slow
 def test_undecided_three_nodes_are_reported_and_leave_work_for_other_instances(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.checker.smaller.schedule._FINAL_WORK", 0.3)
+    monkeypatch.setattr("dsmc.checker.plan.schedule.LAST_INSTANCES_WORK", 0.3)
     text = f"const X = 5\nconst TOP = 60\nrole A[X] {BODY}\ninvariant low {{ sum(a.n for a in A) < 999 }}"
     report = check(*load(spec(text)), Options(limits=Limits(2_000)))
     *others, three = report.smaller

@@ -1,4 +1,9 @@
-"""The tasks that look for further reductions once a search promises to be long."""
+"""The tasks that look for further reductions once a search promises to be long.
+
+An analysis can cost more than the whole search of a small model. So the search starts with the cheap
+reductions, and these tasks run in its pauses. If one finds a smaller system, it stores that in `better`
+and has the search abandoned. `escalation` then searches the smaller system.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,10 @@ class _Analysis:
     """Continues the `request` for the `static` reductions. A `better` system restarts the search."""
 
     def __init__(self, request: Preparation, static: Prepared) -> None:
-        self._request, self._static, self._allowed = request, static, request.reductions
+        self._request = request
+        self._static = static
+        self._allowed = request.reductions
+        #: Whether another turn might find more.
         self._is_open = True
         self.better: tuple[Reduced, ...] = ()
 
@@ -34,20 +42,24 @@ class OrderFinder(_Analysis):
     kind = Kind.STUBBORN_SETS
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """See `Task`."""
+        """Offer a turn, unless the solver has run already or a protocol reduction applies."""
         is_needless = self._allowed.solves or self._static.parts[0].is_rewritten
         if self._is_open and self._allowed.partial_order and not is_needless:
             yield Reason.SOLVER_REDUCTIONS
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`."""
-        at_once, sought = replace(self._allowed, patience=0), pause.attempt.properties - pause.hit
+        """Run the solver. Its result is better if it has stubborn sets or fewer variables."""
         prepared: Prepared = yield replace(
-            self._request, reason=turn.option, properties=sought, reductions=at_once, work=turn.work
+            self._request,
+            reason=turn.option,
+            properties=pause.attempt.properties - pause.hit,
+            reductions=replace(self._allowed, patience=0),  # 0 means "now"
+            work=turn.work,
         )
-        size = len(self._static.parts[0].system.variables)
-        is_better = any(p.hints.stubborn or len(p.system.variables) < size for p in prepared.parts)
-        return self._conclude(prepared, is_better=is_better)
+        variables = len(self._static.parts[0].system.variables)
+        is_smaller = any(len(part.system.variables) < variables for part in prepared.parts)
+        has_sets = any(part.hints.stubborn for part in prepared.parts)
+        return self._conclude(prepared, is_better=is_smaller or has_sets)
 
 
 class Reanalyser(_Analysis):
@@ -56,18 +68,24 @@ class Reanalyser(_Analysis):
     kind = Kind.REANALYSIS
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """See `Task`."""
-        allowed, static, part = self._allowed, self._static, pause.attempt.part
-        may_sort = allowed.allows("rounds") and allowed.sorting > 0 and not allowed.keep_lengths
-        may_sort &= not uses_switch("rounds", static.parts)
-        if self._is_open and (static.is_partial or (may_sort and part and _can_sort(part.system))):
+        """Offer a turn if the static analysis ran out of work, or sorting by round is untried."""
+        if self._is_open and (self._static.is_partial or self._may_sort(pause.attempt.part)):
             yield Reason.STATIC_REDUCTIONS
 
+    def _may_sort(self, part: Reduced | None) -> bool:
+        allowed = self._allowed
+        if not allowed.allows("rounds") or allowed.keep_lengths:
+            return False
+        was_tried = allowed.sorting <= 0 or uses_switch("rounds", self._static.parts)
+        return not was_tried and part is not None and _can_sort(part.system)
+
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`."""
-        static, at_once = self._static, replace(self._allowed, sorting=0.0)
-        prepared: Prepared = yield replace(self._request, reductions=at_once, work=turn.work)
-        is_new = static.is_partial and not prepared.is_partial and prepared.parts != static.parts
+        """Repeat the static reductions with more work."""
+        sort_now = replace(self._allowed, sorting=0.0)
+        prepared: Prepared = yield replace(self._request, reductions=sort_now, work=turn.work)
+
+        has_finished = self._static.is_partial and not prepared.is_partial
+        is_new = has_finished and prepared.parts != self._static.parts
         return self._conclude(prepared, is_better=is_new or uses_switch("rounds", prepared.parts))
 
 
@@ -82,15 +100,24 @@ class SaturationFinder(_Analysis):
     kind = Kind.SATURATION
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """See `Task`."""
-        allowed, part = self._allowed, pause.attempt.part
+        """Offer a turn for a system with messages and without stubborn sets."""
+        allowed = self._allowed
+        part = pause.attempt.part
         may_try = allowed.allows("saturation") and allowed.saturating and not allowed.keep_lengths
-        if self._is_open and may_try and part and part.system.channels and not part.hints.stubborn:
+        is_suitable = part and part.system.channels and not part.hints.stubborn
+        if self._is_open and may_try and is_suitable:
             yield Reason.SATURATION
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`."""
-        at_once, sought = replace(self._allowed, saturating=0), pause.attempt.properties - pause.hit
-        request = replace(self._request, reason=turn.option, properties=sought, reductions=at_once)
-        prepared: Prepared = yield replace(request, parts=(pause.attempt.part,), work=turn.work)
-        return self._conclude(replace(prepared, is_partial=False), is_better=True)
+        """Saturate the system. The result has no parts if that changes nothing."""
+        assert pause.attempt.part is not None
+        prepared: Prepared = yield replace(
+            self._request,
+            reason=turn.option,
+            properties=pause.attempt.properties - pause.hit,
+            reductions=replace(self._allowed, saturating=0),  # 0 means "now"
+            parts=(pause.attempt.part,),
+            work=turn.work,
+        )
+        final = replace(prepared, is_partial=False)  # there is no second turn
+        return self._conclude(final, is_better=True)

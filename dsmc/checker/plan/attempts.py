@@ -25,9 +25,10 @@ def search_with_tasks(
 ) -> Plan:
     """Search with pauses for side work, and add what that finds."""
     found = yield from search(scheduler.attach(attempt), parts)
-    return scheduler.conclude(
-        attempt.properties.union(query.question.temporal if attempt.liveness else ()), found
-    )
+    needed = attempt.properties
+    if attempt.liveness:
+        needed |= query.question.temporal
+    return scheduler.conclude(needed, found)
 
 
 def search(attempt: Attempt, parts: Sequence[Reduced] = ()) -> Plan:
@@ -35,40 +36,63 @@ def search(attempt: Attempt, parts: Sequence[Reduced] = ()) -> Plan:
     if not (parts and parts[0].applied):
         return (yield from _choose_engine(attempt))
     (part,) = parts
-    return totals.add_reductions((yield from _choose_engine(replace(attempt, part=part))), part)
+    found = yield from _choose_engine(replace(attempt, part=part))
+    return totals.add_reductions(found, part)
 
 
 def _choose_engine(attempt: Attempt) -> Plan:
-    """Use Python for the first few thousand states, then C.
+    """Use Python for the first few thousand states, and start again in C if there are more."""
+    if attempt.config.engine == "symbolic":
+        return (yield from _request(attempt))
+    if _starts_in_c(attempt):
+        return (yield from _search_in_c(attempt))
 
-    Checkpoints need C. So does symmetry: Python canonicalises 100 states while C is compiled.
-    """
-    config, budget = attempt.config, attempt.budget
-    if config.engine == "symbolic":
-        symbolic: Outcome = yield attempt
-        return symbolic
-    symmetric = attempt.part is not None and attempt.part.hints.symmetric
-    if not (config.engine == "c" or config.checkpoint or (symmetric and config.engine == "auto")):
-        python = replace(attempt, config=replace(config, engine="python"))
-        is_last = config.engine == "python" or budget == _cap(budget, PYTHON_STATES)
-        found: Outcome = (
-            yield python if is_last else replace(python, budget=_cap(budget, PYTHON_STATES))
-        )
-        if is_last or not is_over_budget(found):
-            return found
-        if attempt.reason is Reason.INITIAL:
-            attempt = replace(attempt, reason=Reason.COMPILED)
-    config = replace(config, engine="c")
-    compiled: Outcome = yield replace(attempt, config=config)
-    is_dive = config.depth_first and compiled.statistics.engine.name == "c"
-    if not is_dive or compiled.doubts or compiled.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
-        return compiled
-    # Depth-first search would never backtrack from an unbounded channel.
-    config, budget = replace(config, depth_first=False), _cap(budget, ENOUGH)
-    levels = yield replace(attempt, reason=Reason.UNBOUNDED_CHANNEL, config=config, budget=budget)
-    if budget.states == ENOUGH and is_over_budget(levels):
-        levels = levels.with_stop(compiled.statistics.stopped)
-    return totals.join_unbounded(compiled, levels)
+    in_python = replace(attempt, config=replace(attempt.config, engine="python"))
+    small_budget = _cap(attempt.budget, PYTHON_STATES)
+    if attempt.config.engine == "python" or attempt.budget == small_budget:
+        return (yield from _request(in_python))
+
+    found: Outcome = yield replace(in_python, budget=small_budget)
+    if not is_over_budget(found):
+        return found
+    if attempt.reason is Reason.INITIAL:
+        attempt = replace(attempt, reason=Reason.COMPILED)
+    return (yield from _search_in_c(attempt))
+
+
+def _request(attempt: Attempt) -> Plan:
+    found: Outcome = yield attempt
+    return found
+
+
+def _starts_in_c(attempt: Attempt) -> bool:
+    config = attempt.config
+    if config.engine == "c" or config.checkpoint:  # only C writes checkpoints
+        return True
+    # Python would canonicalise only about 100 states in the time that it takes to compile C.
+    is_symmetric = bool(attempt.part and attempt.part.hints.symmetric)
+    return is_symmetric and config.engine == "auto"
+
+
+def _search_in_c(attempt: Attempt) -> Plan:
+    config = replace(attempt.config, engine="c")
+    found: Outcome = yield replace(attempt, config=config)
+    was_depth_first = config.depth_first and found.statistics.engine.name == "c"
+    is_unbounded = found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not found.doubts
+    if not (was_depth_first and is_unbounded):
+        return found
+
+    # Depth-first search never backtracks from an unbounded channel, so it may miss even short runs.
+    budget = _cap(attempt.budget, ENOUGH)
+    breadth_first: Outcome = yield replace(
+        attempt,
+        reason=Reason.UNBOUNDED_CHANNEL,
+        config=replace(config, depth_first=False),
+        budget=budget,
+    )
+    if budget.states == ENOUGH and is_over_budget(breadth_first):
+        breadth_first = breadth_first.with_stop(found.statistics.stopped)
+    return totals.join_unbounded(found, breadth_first)
 
 
 def _cap(budget: Budget, states: int) -> Budget:

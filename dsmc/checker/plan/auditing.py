@@ -1,4 +1,8 @@
-"""What a round of reduced searches claims, and what becomes of it after its audit (see `checker.audit`)."""
+"""Requests the audit of a round of reduced searches, and withdraws its proofs unless the audit passes.
+
+A run is replayed in the original system, so a faulty reduction cannot cause a false violation. A proof
+cannot be replayed. Instead, `checker.audit` tests the reductions on which it rests.
+"""
 
 from __future__ import annotations
 
@@ -17,38 +21,46 @@ _UNAUDITED = (
 
 
 def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps[Outcome]:
-    """Audit what reduced systems have proved. Unless the audit passes, only runs remain of the result.
-
-    Like the rest of the plan, this is pure.
-    """
+    """Audit what reduced systems have proved. A failure becomes a doubt for the retry loop."""
     switches = list_switches(record for part in parts for record in part.applied)
     claims = _list_claims(query, found)
     if not (query.policy.audits and switches and claims):
         return found
-    transitions, is_escalated = found.statistics.transitions, query.reductions.after > 0
+
     audited: Outcome = yield Auditing(
-        claims, switches, transitions, tuple(parts), query.audit_length, is_escalated
+        claims=claims,
+        switches=switches,
+        transitions=found.statistics.transitions,
+        parts=tuple(parts),
+        length=query.audit_length,
+        is_escalated=query.reductions.after > 0,
     )
     found = found.add(audited.ledger).doubt(*audited.doubts)
-    if not (stopped := audited.statistics.stopped):
-        return found
-    unaudited = found.ledger.proved & (query.question.required_safety | query.question.temporal)
-    names = ", ".join(
-        query.facts.names[n] for n in sorted(unaudited - query.question.temporal_probes)
+    if audited.statistics.stopped:
+        return _withdraw_proofs(query, found, audited.statistics.stopped)
+    return found
+
+
+def _withdraw_proofs(query: Query, found: Outcome, stopped: str) -> Outcome:
+    """Keep only the runs of a search whose audit did not finish, and say so."""
+    names = query.facts.names
+    unaudited = sorted(found.ledger.proved & query.question.required) or [query.question.error]
+    listed = ", ".join(names[number] for number in unaudited)
+    note = _UNAUDITED.format(listed, found.statistics.states, stopped)
+    return replace(
+        found,
+        ledger=found.ledger.retract(),
+        statistics=replace(found.statistics, complete=False, complete_depth=0, stopped=stopped),
+        notes=(*found.notes, note),
     )
-    note = _UNAUDITED.format(
-        names or query.facts.names[query.question.error], found.statistics.states, stopped
-    )
-    statistics = replace(found.statistics, complete=False, complete_depth=0, stopped=stopped)
-    ledger = found.ledger.retract()
-    return replace(found, ledger=ledger, statistics=statistics, notes=(*found.notes, note))
 
 
 def _list_claims(query: Query, found: Outcome) -> frozenset[int]:
-    """The safety properties that no run is said to decide. Liveness holds only without range errors."""
+    """Return the safety properties for which the search claims that there is no run."""
+    question = query.question
     ledger = found.retract_doubted().ledger
-    if not query.question.temporal.isdisjoint(ledger.proved):
-        return frozenset({query.question.error})
-    if query.question.error in ledger.runs:
+    if question.temporal & ledger.proved:
+        return frozenset({question.error})  # a proof of liveness assumes that no step fails
+    if question.error in ledger.runs:
         return frozenset()
-    return ledger.proved & (query.question.required_safety | {query.question.error})
+    return ledger.proved & (question.required_safety | {question.error})

@@ -1,4 +1,12 @@
-"""One round of reduced safety searches, each with the reductions that the last has shown to be worthwhile."""
+"""One round of reduced safety searches, which pays for expensive reductions only if the search is long.
+
+1. Prepare the static reductions, and search the reduced system.
+2. If an analysis in a pause finds a smaller system (see `analyses`), search that instead.
+3. If the system can be saturated, search the saturated one. It has more runs than the original, so it
+   can only prove properties. If it does not, search again without saturation.
+
+Doubts about the result are left to `retry`, which may ask for another round.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +26,6 @@ from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Reduced, uses_switch
 
-#: A search of a saturated system is given up after this many states.
-SATURATED_STATES = 3_000_000
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
@@ -28,7 +34,9 @@ class Escalation:
     """Searches with ever more expensive reductions, each for the properties that are still open."""
 
     def __init__(self, query: Query, scheduler: Scheduler, tasks: Sequence[Task] = ()) -> None:
-        self._query, self._scheduler, self._tasks = query, scheduler, tasks
+        self._query = query
+        self._scheduler = scheduler
+        self._tasks = tasks
         self._open = query.question.wanted
         self._config = query.config
         #: The searches so far, without their proofs: only the last search is audited.
@@ -53,68 +61,95 @@ class Escalation:
             group=query.group,
         )
         static: Prepared = yield request
-        self._parts, self.preparation = static.parts, static.work
+        self._parts = static.parts
+        self.preparation = static.work
+
+        # A reduction may settle a property by assuming others, which the search must then decide.
         settled = list_settled(query, static.parts)
         claims = [part.number_claims(query.facts.names) for part in static.parts]
-        assumed = frozenset(n for one in claims for n in one.assumes)
-        self._open = self._open - settled | assumed
+        assumed = frozenset(number for claim in claims for number in claim.assumes)
+        self._open = (self._open - settled) | assumed
         self._scheduler.require(assumed)
+
+        is_all_settled = settled and self._open <= query.question.probes
+        if is_all_settled or not static.parts:
+            last = skip_search(static.stopped, static.doubts)
+        else:
+            last = yield from self._saturate_if_large(request, static)
+            last = self._scheduler.conclude(self._open, last.doubt(*self._defects))
+
+        known = last.ledger + self._scheduler.ledger
+        proofs = Ledger()
+        for claim in claims:
+            proofs += record_static_proofs(claim, known)
+        proofs = proofs.select(settled)
+
         notes = []
         if query.false_alarms and not uses_switch("monitors", static.parts):
             notes.append(_FULL_HISTORIES)
-        if not static.parts or (settled and self._open <= query.question.probes):
-            last = skip_search(static.stopped, static.doubts)
-        else:
-            last = (yield from self._saturate_if_large(request, static)).doubt(*self._defects)
-            last = self._scheduler.conclude(self._open, last)
-        known = last.ledger + self._scheduler.ledger
-        proofs = sum((record_static_proofs(one, known) for one in claims), Ledger())
-        proofs = proofs.select(settled)
         if proofs.entries:
             notes.append(_NEVER_BLOCKS)
-        return Round(totals.join_attempts(self._stages, last.add(proofs), notes), self._parts)
+        found = totals.join_attempts(self._stages, last.add(proofs), notes)
+        return Round(found, self._parts)
 
     def _saturate_if_large(self, request: Preparation, static: Prepared) -> Plan:
         """Search, and try a proof by saturation if that is long or endless. If it fails, start again."""
-        saturated, found = static.parts, None
+        saturated = static.parts
+        found = None
         if not uses_switch("saturation", saturated):
             finder = SaturationFinder(request, static)
             found = yield from self._reanalyse_if_large(request, static, finder)
             cause = None if found.doubts else found.statistics.cause
             if cause is Cause.UNBOUNDED_CHANNEL and self._open - self._query.question.probes:
+                # The search may have ended before the finder's turn was due.
                 endless = Attempt(request.reason, self._open, self._config, part=self._parts[0])
                 yield from self._scheduler.run_after(finder, endless, found)
             saturated = finder.better
             if not saturated or cause not in (Cause.ABANDONED, Cause.UNBOUNDED_CHANNEL):
                 return found
-        if ended := (yield from self._prove(saturated)):
-            return ended
+
+        concluded = yield from self._prove(saturated)
+        if concluded:
+            return concluded
         if found and found.statistics.cause is Cause.UNBOUNDED_CHANNEL:
-            return found
+            return found  # another exact search would end in the same way
+
         exact = tuple(part.without_saturation() for part in saturated)
         request = replace(request, reductions=request.reductions.without(("saturation",)))
         return (yield from self._reanalyse_if_large(request, replace(static, parts=exact)))
 
     def _prove(self, parts: tuple[Reduced, ...]) -> Steps[Outcome | None]:
-        """Search an over-approximation whose runs do not lift. Return None if it finds a violation.
-
-        The witnesses that it finds are left to the next round. If it is cut short, so is the plan.
-        """
-        budget, aside = Budget(SATURATED_STATES), self._query.question.probes
-        attempt = Attempt(Reason.SATURATION, self._open, self._config, budget, traces=False)
-        attempt = replace(attempt, supervisors=self._query.supervisors)
+        """Search a saturated system. Return None if an exact search is still needed."""
+        attempt = Attempt(
+            Reason.SATURATION,
+            self._open,
+            self._config,
+            Budget(schedule.SATURATED_STATES),
+            traces=False,  # its runs need not be runs of the original
+            supervisors=self._query.supervisors,
+        )
         found = yield from search(self._scheduler.attach(attempt, *self._tasks), parts)
-        defects = (doubt for doubt in found.doubts if doubt.kind.is_defect)
-        self._defects += (replace(doubt, properties=frozenset()) for doubt in defects)
-        if not found.doubts and found.statistics.cause in CUT_SHORT:
-            return Outcome(Ledger(), replace(found.statistics, complete_depth=0))
-        if found.doubts or not found.statistics.complete:
+
+        for doubt in found.doubts:
+            if doubt.kind.is_defect:
+                # It is reported, but touches no property, because this result is dropped.
+                self._defects.append(replace(doubt, properties=frozenset()))
+        if found.doubts:
             return None
+        if found.statistics.cause in CUT_SHORT:
+            return Outcome(Ledger(), replace(found.statistics, complete_depth=0))
+        if not found.statistics.complete:
+            return None
+
         self._parts = parts
-        if not (seen := frozenset(found.ledger.runs) - aside):
+        hit = frozenset(found.ledger.runs) - self._query.question.probes
+        if not hit:
             return found
-        rest = replace(found, ledger=found.ledger.select(found.ledger.entries.keys() - seen))
-        return rest.doubt(Doubt(DoubtKind.SPURIOUS_RUN, ("saturation",), properties=seen))
+
+        # Keep the proofs. The doubt makes the next round look for real witnesses.
+        rest = found.ledger.select(found.ledger.entries.keys() - hit)
+        doubt = Doubt(DoubtKind.SPURIOUS_RUN, ("saturation",), properties=hit)
+        return replace(found, ledger=rest).doubt(doubt)
 
     def _reanalyse_if_large(self, request: Preparation, static: Prepared, *others: Task) -> Plan:
         """Search, and start again if further analysis gives a smaller system."""
@@ -122,14 +157,16 @@ class Escalation:
             self._reanalyser = Reanalyser(request, static)
             if static.is_partial:  # that was its first instalment
                 self._scheduler.given[self._reanalyser] = schedule.ANALYSIS_WORK
-        finders = self._reanalyser, OrderFinder(request, static)
-        found = yield from self._stage(static.parts, *finders, *others)
-        better = finders[0].better or finders[1].better
+        order_finder = OrderFinder(request, static)
+        found = yield from self._search_stage(static.parts, self._reanalyser, order_finder, *others)
+
+        better = self._reanalyser.better or order_finder.better
         if better and not found.doubts and found.statistics.cause is Cause.ABANDONED:
-            return (yield from self._stage(better, *others))
+            return (yield from self._search_stage(better, *others))
         return found
 
-    def _stage(self, parts: tuple[Reduced, ...], *own: Task) -> Plan:
+    def _search_stage(self, parts: tuple[Reduced, ...], *own: Task) -> Plan:
+        """Search one reduced system, with its `own` tasks besides those of the whole round."""
         query = self._query
         keeps_lengths = query.reductions.keep_lengths
         reason = Reason.SHORTEST_TRACE if keeps_lengths else Reason.STATIC_REDUCTIONS
@@ -147,6 +184,7 @@ class Escalation:
 
 def list_settled(query: Query, parts: Sequence[Reduced]) -> frozenset[int]:
     """Return the properties that the reductions decide without a search."""
-    return query.question.wanted & {
-        n for part in parts for n in part.number_claims(query.facts.names).settled
-    }
+    settled: set[int] = set()
+    for part in parts:
+        settled.update(part.number_claims(query.facts.names).settled)
+    return query.question.wanted & settled

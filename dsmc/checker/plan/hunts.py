@@ -1,4 +1,8 @@
-"""The tasks that hunt for runs beyond the reach of a search. They are incomplete, and so prove nothing."""
+"""The tasks that hunt for runs beyond the reach of a search.
+
+A bug that takes 40 steps may lie behind billions of states for a breadth-first search, although a random
+run, or a search without faults, meets it within a second. A hunt is incomplete, and so proves nothing.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +18,6 @@ from dsmc.checker.plan.side_work import Gain, Pause, Task, Turn
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.stop import Cause
 
-#: If one violation ends the check, so many hunts follow a search that an unbounded channel ended.
-LAST_HUNTS = 3
-
 
 class BugHunter:
     """Accompanies an explicit search. After an alarm or a defect, it leaves the rest to the retry loop."""
@@ -24,44 +25,58 @@ class BugHunter:
     kind = Kind.HUNTS
 
     def __init__(self, query: Query) -> None:
-        self._query, self._round = query, 0
+        self._query = query
+        self._round = 0
         self.begin_round()
 
     def begin_round(self) -> None:
         """Start again with the first method and the smallest turn, for another reduced system."""
-        faults = (Reason.NO_FAULTS, Reason.FEWER_FAULTS)[: self._query.facts.most_faults]
-        self._methods = itertools.cycle((Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM, *faults))
+        methods = [Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM]
+        if self._query.facts.most_faults > 0:
+            methods.append(Reason.NO_FAULTS)
+        if self._query.facts.most_faults > 1:
+            methods.append(Reason.FEWER_FAULTS)
+        self._methods = itertools.cycle(methods)
+        #: The methods that have come to their end without a run.
         self._exhausted: set[Reason] = set()
         self._round += 1
 
     def list_options(self, pause: Pause) -> Iterator[int]:
-        """See `Task`. All methods of a round are one option, so that each turn has a new seed."""
+        """Offer a turn while a property is open. The option is the round.
+
+        All methods thus share one count of turns, which gives each turn a new seed.
+        """
         config = self._query.config
         may_hunt = self._query.policy.hunts and config.engine != "python" and not config.depth_first
         if may_hunt and self._list_targets(pause):
             yield self._round
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`. Only random runs are not trapped by a channel that grows without bound."""
-        targets, part = self._list_targets(pause), pause.attempt.part
-        methods = (m for m in self._methods if m is Reason.RANDOM or m not in self._exhausted)
-        is_endless = pause.attempt.reason is Reason.UNBOUNDED_CHANNEL
-        method = Reason.RANDOM if is_endless else next(methods)
-        result: Outcome = yield Hunt(method, targets, turn.work, turn.number, part)
+        """Hunt with the next method."""
+        targets = self._list_targets(pause)
+        method = self._choose_method(pause)
+        result: Outcome = yield Hunt(
+            method, targets, turn.work, seed=turn.number, part=pause.attempt.part
+        )
+
         runs = result.ledger.select(result.ledger.runs.keys() & targets)
-        if any(d.kind is DoubtKind.ALARM or d.kind.is_defect for d in result.doubts):
+        if any(doubt.kind is DoubtKind.ALARM or doubt.kind.is_defect for doubt in result.doubts):
+            # The paused search uses the same reductions, and would meet the same doubt later.
             return Gain(runs, doubts=result.doubts, restarts=True)
         if result.statistics.cause is not Cause.ABANDONED and not result.ledger.runs:
             self._exhausted.add(method)
         return Gain(runs)
 
+    def _choose_method(self, pause: Pause) -> Reason:
+        if pause.attempt.reason is Reason.UNBOUNDED_CHANNEL:
+            return Reason.RANDOM  # the growing channel would trap every other method
+        useless = self._exhausted - {Reason.RANDOM}  # another seed may always find more
+        return next(method for method in self._methods if method not in useless)
+
     def _list_targets(self, pause: Pause) -> frozenset[int]:
-        return (
-            pause.attempt.properties
-            - pause.decided
-            - self._query.question.probes
-            - self._query.question.shortest
-        )
+        question = self._query.question
+        undecided = pause.attempt.properties - pause.decided
+        return undecided - question.probes - question.shortest
 
 
 class FirstHunter(BugHunter):
@@ -74,7 +89,7 @@ class FirstHunter(BugHunter):
         self._proof = proof
 
     def list_options(self, pause: Pause) -> Iterator[int]:
-        """See `Task`."""
+        """Offer a turn only if the proof is about to take one."""
         if any(self._proof.list_options(pause)):
             yield from super().list_options(pause)
 
@@ -83,21 +98,27 @@ class WideHunter:
     """Accompanies a symbolic search: it hunts for stalls, or among the boundary values of wide choices."""
 
     def __init__(self, kind: Kind, query: Query, sought: frozenset[int]) -> None:
-        self.kind, self._query, self._sought = kind, query, sought - query.question.shortest
-        cuts = [(method, cut) for cut in Cut for method in (Reason.BREADTH_FIRST, Reason.RANDOM)]
-        self.options = [(Reason.STALLS, None)] if kind is Kind.STALLS else cuts
+        self.kind = kind
+        self._query = query
+        self._sought = sought - query.question.shortest
+        self._options: list[tuple[Reason, Cut | None]] = []
+        if kind is Kind.STALLS:
+            self._options.append((Reason.STALLS, None))
+        else:
+            for cut in Cut:
+                self._options += [(Reason.BREADTH_FIRST, cut), (Reason.RANDOM, cut)]
         #: For each cut, the properties that no further hunt would decide.
         self._given_up = defaultdict[Cut | None, frozenset[int]](frozenset)
 
     def list_options(self, pause: Pause) -> list[tuple[Reason, Cut | None]]:
-        """See `Task`."""
-        return [(method, cut) for method, cut in self.options if self._list_targets(pause, cut)]
+        """Offer each method and cut that may still decide a property."""
+        return [(method, cut) for method, cut in self._options if self._list_targets(pause, cut)]
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`."""
+        """Hunt, and note the properties for which this cut is of no further use."""
         method, cut = turn.option
         targets = self._list_targets(pause, cut)
-        result: Outcome = yield Hunt(method, targets, turn.work, turn.number, cut=cut)
+        result: Outcome = yield Hunt(method, targets, turn.work, seed=turn.number, cut=cut)
         self._given_up[cut] |= result.ledger.open.keys()
         return Gain(result.ledger.select(result.ledger.runs))
 

@@ -26,18 +26,21 @@ class InvariantFinder:
         self.found = skip_search()
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """See `Task`. Only a search judges full histories."""
-        part, is_open = pause.attempt.part, self._open - pause.decided - self._query.question.probes
-        if self._may_try and is_open and not (part and part.system.observers):
-            yield Reason.INVARIANT
+        """Offer the one turn while a property is open."""
+        undecided = self._open - pause.decided - self._query.question.probes
+        if not (self._may_try and undecided):
+            return
+        part = pause.attempt.part
+        if part and part.system.observers:
+            return  # only a search can judge full histories
+        yield Reason.INVARIANT
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`."""
+        """Try to prove the open properties."""
         self._may_try = False
         self.found = yield Proving(self._open - pause.decided, turn.work)
-        if (
-            self._query.question.error in self.found.ledger.proved
-        ):  # so no later search can void the proofs
+        if self._query.question.error in self.found.ledger.proved:
+            # Without range errors, no later search can void the proofs.
             yield Announcement(self.found)
         # The probes that it reached need no trace, so the search must not wait to shorten them.
         ledger = self.found.ledger

@@ -1,4 +1,11 @@
-"""The plan for temporal properties: after safety, as quiescence or on a reduced graph if possible."""
+"""The plan for temporal properties, which need the whole state graph and allow only a few reductions.
+
+So safety is checked first, with all reductions. Liveness then takes the cheapest way that decides it:
+
+1. If every run ends, check the states in which a run can end. That is a safety check ("quiescence").
+2. Search a reduced graph for fair cycles.
+3. Search the graph of the system itself.
+"""
 
 from __future__ import annotations
 
@@ -32,55 +39,69 @@ _OUT_OF_STATES = (Cause.STATE_BUDGET, Cause.STATE_LIMIT)
 
 
 def check_separately(query: Query, scheduler: Scheduler) -> Plan:
-    """Check safety with all reductions, then liveness. A small system needs only the first search,
-    which also finds the lassos near the initial states of a large one.
-    """
-    found, after = skip_search(), query.reductions.after
-    if after:
-        found = yield from check_liveness(query, query.make_first_attempt(after), scheduler)
+    """Check safety with all reductions, and then liveness."""
+    question = query.question
+    found = skip_search()
+    if query.reductions.after:
+        # This decides a small system, and finds the lassos near the initial states of a large one.
+        first = query.make_first_attempt(query.reductions.after)
+        found = yield from check_liveness(query, first, scheduler)
         if not is_over_budget(found):
             return found
     if found.statistics.engine.name == "c":
         query = replace(query, config=replace(query.config, engine="c"))
-    wanted = query.question.wanted - found.ledger.decided
-    temporal = query.question.temporal - (found.ledger.runs.keys() - query.question.shortest)
-    needs_liveness = bool(temporal - query.question.temporal_probes)
-    if wanted - query.question.probes - ({query.question.error} if needs_liveness else set()):
-        reductions = replace(query.reductions, after=0)
-        safety = yield from check_safety(
-            replace(query.ask(wanted=wanted), reductions=reductions), scheduler
-        )
-        found = totals.join_attempts([replace(found, ledger=found.ledger.retract())], safety)
-        found = found.add(record_stop(query.question.temporal, safety.statistics.stopped))
+
+    # A lasso in a part of the graph need not be the shortest.
+    temporal = question.temporal - (found.ledger.runs.keys() - question.shortest)
+    wanted = question.wanted - found.ledger.decided
+    open_safety = wanted - question.probes
+    if temporal - question.temporal_probes:
+        open_safety -= {question.error}  # the liveness search finds range errors too
+
+    if open_safety:
+        reduce_now = replace(query.reductions, after=0)
+        safety_query = replace(query.ask(wanted=wanted), reductions=reduce_now)
+        safety = yield from check_safety(safety_query, scheduler)
+        without_proofs = replace(found, ledger=found.ledger.retract())
+        found = totals.join_attempts([without_proofs], safety)
+        found = found.add(record_stop(question.temporal, safety.statistics.stopped))
         if found.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
             return found
     else:
         found = found.with_stop("")
+
     temporal -= scheduler.ledger.decided
-    if not temporal - query.question.temporal_probes:
+    if temporal <= question.temporal_probes:
         return found
     yield from announce_safety(query, found)
-    wanted -= found.ledger.decided
-    is_safety_decided = wanted <= query.question.probes | {query.question.error}
-    may_reduce = is_safety_decided and query.question.error not in found.ledger.runs
+    rest = query.ask(wanted=wanted - found.ledger.decided)
+    return (yield from _check_after_safety(rest, temporal, found, scheduler))
+
+
+def _check_after_safety(
+    query: Query, temporal: frozenset[int], found: Outcome, scheduler: Scheduler
+) -> Plan:
+    """Decide the open `temporal` properties: with reductions if possible, and otherwise without."""
+    question = query.question
     earlier = [found]
-    if (
-        may_reduce
+    is_safety_decided = question.required_safety <= {question.error}
+    may_reduce = (
+        is_safety_decided
+        and question.error not in found.ledger.runs
         and query.config.engine != "python"
-        and temporal.isdisjoint(query.question.shortest)
-    ):
-        reduced = yield from reduce_liveness(
-            query.ask(
-                wanted=(wanted | {query.question.error}) - found.ledger.proved, temporal=temporal
-            ),
-            scheduler,
-        )
-        is_decided = temporal - query.question.temporal_probes <= reduced.ledger.decided
+        and temporal.isdisjoint(question.shortest)
+    )
+    if may_reduce:
+        wanted = (question.wanted | {question.error}) - found.ledger.proved
+        rest = query.ask(wanted=wanted, temporal=temporal)
+        reduced = yield from reduce_liveness(rest, scheduler)
+        is_decided = rest.question.required_temporal <= reduced.ledger.decided
         if is_decided or reduced.statistics.cause in CUT_SHORT:
             return totals.join_liveness(found, reduced)
         found = found.add(reduced.ledger.select(temporal))
         earlier.append(reduced)
-    attempt = Attempt(Reason.LIVENESS, wanted, query.config, supervisors=query.supervisors)
+
+    attempt = Attempt(Reason.LIVENESS, question.wanted, query.config, supervisors=query.supervisors)
     unreduced = yield from _check_unreduced(query, attempt, scheduler, earlier)
     return totals.join_liveness(found, unreduced)
 
@@ -93,19 +114,25 @@ def _check_unreduced(
     Only this search finds lassos in a part of the graph. It cannot end by itself then, and may need
     millions of states to notice the growth that a reduced search has already shown.
     """
-    unbounded = (one for one in earlier if one.statistics.cause is Cause.UNBOUNDED_CHANNEL)
-    growing = next((one for one in unbounded if one.pump), None)
+    growing = next(filter(_shows_growth, earlier), None)
     if growing is None or query.is_patient:
         return (yield from check_liveness(query, attempt, scheduler))
+
     budget = Budget(2 * max(ENOUGH, growing.statistics.states))
     found = yield from check_liveness(query, replace(attempt, budget=budget), scheduler)
     if found.statistics.cause not in _OUT_OF_STATES:
         return found
+
+    # Report the channel as the cause, since a larger budget would not help.
     stopped = growing.statistics.stopped
     cut = [n for n, entry in found.ledger.open.items() if cause_of(entry.note) in _OUT_OF_STATES]
     ledger = found.ledger.fill(record_stop(cut, stopped))
     notes = (*found.notes, BRIEF_SEARCH)
     return replace(found.with_stop(stopped), ledger=ledger, pump=growing.pump, notes=notes)
+
+
+def _shows_growth(found: Outcome) -> bool:
+    return found.statistics.cause is Cause.UNBOUNDED_CHANNEL and found.pump is not None
 
 
 def announce_safety(query: Query, found: Outcome) -> Steps[None]:
@@ -123,52 +150,61 @@ def reduce_liveness(query: Query, scheduler: Scheduler) -> Plan:
         lambda rest: _search_for_lassos(rest, scheduler),
         skip_search(),
     )
-    s = found.statistics
-    used = s.reductions.attribute_to("liveness")
-    found = replace(found, statistics=replace(s, reductions=used))
-    return found.add(record_stop(query.question.temporal, s.stopped))
+    statistics = found.statistics
+    used = statistics.reductions.attribute_to("liveness")
+    found = replace(found, statistics=replace(statistics, reductions=used))
+    return found.add(record_stop(query.question.temporal, statistics.stopped))
 
 
 def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[Round]:
-    """If every run ends, a safety check is enough. Otherwise search a reduced graph for fair cycles."""
-    wanted, refusals = query.question.wanted | query.question.temporal, Ledger()
-    if query.question.fair and query.reductions.quiescence:
-        restated: Prepared = yield Preparation(Reason.QUIESCENCE, wanted, query.reductions)
+    """Make one round of the retry loop: check quiescence, or else search a reduced graph."""
+    question = query.question
+    properties = question.wanted | question.temporal
+    refusals = Ledger()
+
+    if question.fair and query.reductions.quiescence:
+        restated: Prepared = yield Preparation(Reason.QUIESCENCE, properties, query.reductions)
         if restated.stopped or restated.doubts:
             return Round(skip_search(restated.stopped, restated.doubts))
         refusals = restated.refusals
-        if parts := restated.parts:
-            found = yield Attempt(
-                Reason.QUIESCENCE, query.question.wanted, query.config, part=parts[0]
-            )
-            return Round((yield from audit_round(query, found.add(refusals), parts)), parts)
+        if restated.parts:  # every run ends
+            part = restated.parts[0]
+            found = yield Attempt(Reason.QUIESCENCE, question.wanted, query.config, part=part)
+            found = yield from audit_round(query, found.add(refusals), restated.parts)
+            return Round(found, restated.parts)
+
     if query.config.engine == "symbolic":  # it has no state graph
         return Round(skip_search().add(refusals))
-    prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, query.reductions)
+
+    prepared: Prepared = yield Preparation(Reason.LIVENESS, properties, query.reductions)
     if not prepared.parts:
         return Round(skip_search(prepared.stopped, prepared.doubts))
-    attempt = Attempt(Reason.LIVENESS, query.question.wanted, query.config, liveness=True)
-    attempt = replace(attempt, supervisors=query.supervisors)
+
+    attempt = Attempt(
+        Reason.LIVENESS, question.wanted, query.config, liveness=True, supervisors=query.supervisors
+    )
     found = yield from search_with_tasks(query, attempt, scheduler, prepared.parts)
-    return Round((yield from audit_round(query, found, prepared.parts)), prepared.parts)
+    found = yield from audit_round(query, found, prepared.parts)
+    return Round(found, prepared.parts)
 
 
 def check_liveness(query: Query, attempt: Attempt, scheduler: Scheduler) -> Plan:
-    """Decide temporal properties too. If the search did not keep the state graph, Python builds it."""
+    """Search the system itself, and decide the temporal properties on its state graph."""
+    temporal = query.question.temporal
     found = yield from search_with_tasks(query, replace(attempt, liveness=True), scheduler)
-    s = found.statistics
-    unchecked = query.question.required_temporal - found.ledger.entries.keys()
-    if (
-        query.question.temporal & (found.ledger.entries.keys() - scheduler.ledger.decided)
-        or not unchecked
-    ):
+
+    checked = found.ledger.entries.keys()
+    checked_by_search = temporal & (checked - scheduler.ledger.decided)
+    if checked_by_search or query.question.required_temporal <= checked:
         return found
-    if is_over(s.stopped, s.depth):
-        return found.add(record_stop(query.question.temporal, s.stopped))
+
+    statistics = found.statistics
+    if is_over(statistics.stopped, statistics.depth):
+        return found.add(record_stop(temporal, statistics.stopped))
+
+    # The search did not keep the graph, so Python builds it.
     yield from announce_safety(query, found)
     python = replace(query.config, engine="python", depth_first=False)
-    graph: Outcome = yield Attempt(Reason.LIVENESS, query.question.temporal, python, after=s)
-    ledger = (
-        found.ledger + record_stop(query.question.temporal, graph.statistics.stopped) + graph.ledger
-    )
+    graph: Outcome = yield Attempt(Reason.LIVENESS, temporal, python, after=statistics)
+    ledger = found.ledger + record_stop(temporal, graph.statistics.stopped) + graph.ledger
     return replace(found, ledger=ledger, graph_note=graph.graph_note)

@@ -19,27 +19,35 @@ class Obstacle(Frozen):
 
 def find_obstacle(attempt: Attempt) -> Obstacle | None:
     """Return None if the attempt can be partitioned, or if there is no cluster."""
-    config, earlier = attempt.config, attempt.after
+    config = attempt.config
+    earlier = attempt.after
     if not config.cluster:
         return None
+
     follows_small = earlier and (earlier.states <= AFTER or earlier.cause is Cause.STATE_BUDGET)
-    here = {
-        "the state space is small": attempt.budget.states or follows_small,
-        "the search is short": any(isinstance(one, Deadline) for one in attempt.supervisors),
-        "the search writes checkpoints": config.checkpoint,
-    }
-    on_worker = {
-        "liveness checking needs the whole state graph": attempt.liveness or earlier,
-        "the search is depth-first": config.depth_first,
-        "the Python engine was chosen": config.engine == "python",
-    }
-    reasons = (why for why, applies in (here | on_worker).items() if applies)
-    return next((Obstacle(why, why in on_worker) for why in reasons), None)
+    if attempt.budget.states or follows_small:
+        return Obstacle("the state space is small", on_worker=False)
+    if any(isinstance(supervisor, Deadline) for supervisor in attempt.supervisors):
+        return Obstacle("the search is short", on_worker=False)
+    if config.checkpoint:
+        return Obstacle("the search writes checkpoints", on_worker=False)
+
+    # These searches may be large, so they go to the worker with the most memory.
+    if attempt.liveness or earlier:
+        return Obstacle("liveness checking needs the whole state graph", on_worker=True)
+    if config.depth_first:
+        return Obstacle("the search is depth-first", on_worker=True)
+    if config.engine == "python":
+        return Obstacle("the Python engine was chosen", on_worker=True)
+    return None
 
 
 def note_obstacle(found: Outcome, obstacle: Obstacle) -> Outcome:
     """Say in the report that the search was not partitioned."""
     engine = found.statistics.engine
     place = "one worker" if obstacle.on_worker else "this machine alone"
-    note = "; ".join(filter(None, (f"searched on {place}: {obstacle.reason}", engine.note)))
-    return replace(found, statistics=replace(found.statistics, engine=replace(engine, note=note)))
+    note = f"searched on {place}: {obstacle.reason}"
+    if engine.note:
+        note += f"; {engine.note}"
+    statistics = replace(found.statistics, engine=replace(engine, note=note))
+    return replace(found, statistics=statistics)

@@ -2,7 +2,7 @@
 
 The explicit engines begin, so a system that they decide at once keeps its counts. Then they take turns with
 the symbolic engine, which continues where it has paused. Unless durations are long, both get the same work,
-so the check takes about twice as long as the better one alone. Like the rest of the plan, this is pure.
+so the check takes about twice as long as the better one alone.
 """
 
 from __future__ import annotations
@@ -32,19 +32,24 @@ TICKS_HEAD_START = 2.0
 #: Single ticks seldom win after their head start, so a delay step then gets this multiple of their work.
 _DELAY_FACTOR = 4
 #: Their work between two turns: at least this much, and this share of all so far.
-_LEAST_TURN, _TURN_SHARE = 0.5, 1 / 8
-#: The work that transitions do not show: to compile a system or to analyse it, to store a state, and for C
-#: to try one combination of choices.
-_COMPILING, _ANALYSING, _STATE, _COMBINATION = 0.15, 0.3, 5e-7, 1e-8
+_LEAST_TURN = 0.5
+_TURN_SHARE = 1 / 8
+# The work of the explicit engines that their transitions do not show.
+_COMPILING = 0.15
+_ANALYSING = 0.3
+_STATE = 5e-7  # to store one
+_COMBINATION = 1e-8  # for C to try one combination of choices
 #: C does not pause within a step. If one may give more new states than this, its search is stopped at
 #: that number, and starts again with a multiple.
-_MANY_STATES, _GROWTH = 3_000_000, 4
+_MANY_STATES = 3_000_000
+_GROWTH = 4
 _MAY_NEED_FEWER_STATES = (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
 def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
     """Follow the `explicit` plan for a query, unless the symbolic engine decides the query first."""
-    rival, result = _Rival(query), None
+    rival = _Rival(query)
+    result = None
     while True:
         try:
             request = explicit.send(result)
@@ -53,8 +58,11 @@ def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
         # A check of liveness as quiescence has a race of its own.
         if isinstance(request, Attempt) and request.reason is not Reason.QUIESCENCE:
             result = yield from rival.accompany(request)
-        elif not (isinstance(request, Preparation) and (yield from rival.charge(_ANALYSING))):
-            result = yield request
+        else:
+            if isinstance(request, Preparation):
+                yield from rival.charge(_ANALYSING)
+            if not rival.has_won:
+                result = yield request
         if rival.has_won:
             return rival.found
 
@@ -74,70 +82,94 @@ class _Rival:
     @property
     def has_won(self) -> bool:
         """Whether the symbolic plan has ended with all that the query needs."""
-        query, ledger = self._query, self.found.ledger
-        needed = (query.question.required_safety) | (query.question.required_temporal)
-        is_enough = query.question.is_ended_by(ledger.runs)
-        is_finished = not self.found.statistics.stopped and needed <= ledger.decided
-        has_all_runs = bool(needed) and needed <= ledger.runs.keys()
+        if not self._has_ended:
+            return False
+        question = self._query.question
+        ledger = self.found.ledger
+        statistics = self.found.statistics
+
+        is_finished = not statistics.stopped and question.required <= ledger.decided
+        has_all_runs = bool(question.required) and question.required <= ledger.runs.keys()
         # Single ticks would only find the same growth later, and the check goes on with a cap.
-        piles_up = query.facts.has_delays and self.found.statistics.cause is Cause.UNBOUNDED_CHANNEL
-        return self._has_ended and (is_enough or is_finished or has_all_runs or piles_up)
+        piles_up = self._query.facts.has_delays and statistics.cause is Cause.UNBOUNDED_CHANNEL
+        return is_finished or has_all_runs or piles_up or question.is_ended_by(ledger.runs)
 
     def accompany(self, attempt: Attempt) -> Steps[Outcome]:
-        """Make an explicit attempt, with turns in its pauses. C is charged for one step in advance."""
+        """Make an explicit attempt, with symbolic turns in its pauses."""
         attempt = replace(attempt, supervisors=(self, *attempt.supervisors))
-        most, width = attempt.budget.states or math.inf, self._query.facts.fixed_width
+        most_states = attempt.budget.states or math.inf
         if attempt.config.engine != "python":
-            step = _COMBINATION * width + _STATE * min(width, most, _MANY_STATES)
-            if min(self._query.facts.first_steps, most) > _MANY_STATES:
-                step += _STATE * self._query.facts.first_steps  # few of them may give new states
-            if (yield from self.charge(_COMPILING + step)):
+            # C cannot pause within a step, so it pays for one in advance.
+            yield from self.charge(_COMPILING + self._estimate_step(most_states))
+            if self.has_won:
                 return self.found
+
+        # Only a budget of states can interrupt a very wide step.
         states = _MANY_STATES
-        while not self._has_ended and states < min(self._query.facts.width, most):
+        while not self._has_ended and states < min(self._query.facts.width, most_states):
             found: Outcome = yield replace(attempt, budget=Budget(states, is_exact=True))
             if found.statistics.cause is not Cause.STATE_BUDGET:
                 return found
-            if (yield from self.charge(_STATE * states)):
+            yield from self.charge(_STATE * states)
+            if self.has_won:
                 return found
             states *= _GROWTH
         whole: Outcome = yield attempt
         return whole
 
-    def charge(self, work: float) -> Advice:
-        """Count work of the explicit engines outside their searches. Return whether they have lost."""
+    def _estimate_step(self, most_states: float) -> float:
+        """Return the work that C needs for the widest step."""
+        facts = self._query.facts
+        new_states = min(facts.fixed_width, most_states, _MANY_STATES)
+        work = _COMBINATION * facts.fixed_width + _STATE * new_states
+        if min(facts.first_steps, most_states) > _MANY_STATES:
+            work += _STATE * facts.first_steps  # few of them may give new states
+        return work
+
+    def charge(self, work: float) -> Steps[None]:
+        """Count work of the explicit engines outside their searches, which may earn a turn."""
         self._charged += work
-        return (yield from self._catch_up(self._searched))
+        yield from self._catch_up(self._searched)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`."""
+        """Take a turn if one is due, and abandon the explicit search if it has lost."""
         self._searched = now.work
-        return (yield from self._catch_up(max(now.work, _STATE * now.states)))
-
-    def _catch_up(self, searched: float) -> Advice:
-        if (work := searched + self._charged) >= self._due:
-            self._due = work + max(_LEAST_TURN, _TURN_SHARE * work)
-            is_favoured = self._query.facts.has_delays and (
-                self._has_begun or not self._query.facts.may_tick
-            )
-            yield from self._take_turn(work * _DELAY_FACTOR if is_favoured else work)
+        yield from self._catch_up(max(now.work, _STATE * now.states))
         return self.has_won
 
-    def _take_turn(self, work: float) -> Advice:
+    def _catch_up(self, searched: float) -> Steps[None]:
+        """If a turn is due, bring the symbolic engine's work level with that of the explicit ones."""
+        work = searched + self._charged
+        if work < self._due:
+            return
+        self._due = work + max(_LEAST_TURN, _TURN_SHARE * work)
+
+        facts = self._query.facts
+        if facts.has_delays and (self._has_begun or not facts.may_tick):
+            work *= _DELAY_FACTOR
+        yield from self._take_turn(work)
+
+    def _take_turn(self, work: float) -> Steps[None]:
         if not self._has_ended:
             result: TurnResult = yield SymbolicTurn(work)
-            self.found, self._has_ended, self._has_begun = result.found, result.has_ended, True
-        return self.has_won
+            self.found = result.found
+            self._has_ended = result.has_ended
+            self._has_begun = True
 
     def conclude(self, explicit: Outcome) -> Steps[Outcome]:
-        """Join the outcomes. After a limit the symbolic engine goes on alone, if only to end its plan."""
+        """Join the outcome of the explicit plan, which has ended, with that of the symbolic one."""
         cause = explicit.statistics.cause
-        may_go_on = cause in _MAY_NEED_FEWER_STATES or (cause in RESUMABLE and self._has_begun)
-        if may_go_on and (yield from self._take_turn(math.inf)):
-            return self.found
+        if cause in _MAY_NEED_FEWER_STATES or (cause in RESUMABLE and self._has_begun):
+            # The symbolic engine goes on alone. If the time is up, that only ends its plan.
+            yield from self._take_turn(math.inf)
+            if self.has_won:
+                return self.found
+
         symbolic = self.found
         if cause is None:
             return explicit.add(symbolic.ledger.select(symbolic.ledger.runs))
+
+        # Neither has finished. Keep all verdicts, and the counts of the search that got deeper.
         ledger = explicit.ledger + symbolic.ledger.select(symbolic.ledger.decided)
         refusals = [stop for stop in symbolic.list_stops() if cause_of(stop) is Cause.UNSUPPORTED]
         is_further = symbolic.statistics.complete_depth > explicit.statistics.complete_depth

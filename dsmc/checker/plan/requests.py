@@ -1,4 +1,9 @@
-"""The requests that the search plan makes of the runner."""
+"""The requests that the search plan makes of the runner, and their results.
+
+Three terms recur. A *part* is a reduced system, with the records that lead back to the original. A search
+*hits* a property when it meets a violation or a witness. *Work* is counted, and not timed; one unit takes
+about a second (see `base.work`).
+"""
 
 from __future__ import annotations
 
@@ -99,12 +104,13 @@ class Prepared(Frozen):
 
 
 class Auditing(Frozen):
-    """Audit the claim that no run decides some properties, made after so many transitions with the
-    reductions of some switches. The result is an `Outcome` with the runs and doubts that it finds.
-    """
+    """Test the reductions behind a proof. The result is an `Outcome` with the runs and doubts found."""
 
+    #: The properties that are claimed to have no run.
     claims: frozenset[int]
+    #: The names of the reductions that the search has used.
     switches: tuple[str, ...]
+    #: The size of that search. A larger one gets a longer audit.
     transitions: int
     #: The reduced systems whose reductions are tested, and a factor for the effort.
     parts: tuple[Reduced, ...] = ()

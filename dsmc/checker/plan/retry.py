@@ -1,8 +1,12 @@
 """The retry loop: search, keep what no doubt touches, weaken the reductions, and search for the rest.
 
-It serves safety, monitors and liveness alike, and knows a reduction only by its record (see
-`reduce.interface`). It is pure, like the rest of the plan. It ends because every round but the last
-decides a property, turns a switch off, or moves on to one of finitely many monitors.
+Example: a reduced system proves `a`, but its counterexample to `b` is no run of the original. The outcome
+then has a *doubt* about `b`, which names the suspect reductions. The proof of `a` stays, and the next
+round searches for `b` with a *fallback* that one of the suspects offers, such as being turned off.
+
+The loop serves safety, monitors and liveness alike, and knows a reduction only by its record (see
+`reduce.interface`). It ends because every round but the last decides a property, turns a switch off, or
+moves on to one of finitely many monitors.
 """
 
 from __future__ import annotations
@@ -34,78 +38,92 @@ def retry(
 ) -> Steps[tuple[Outcome, Query]]:
     """Add rounds to what was `found` until no doubt is left. Also return the query of the last round."""
     notes: list[str] = []
+    # The reductions that were turned off because they may have made the state space infinite.
     growth: Doubt | None = None
+    # The last complete search that proved a property. The report shows its counts.
     proof: Outcome | None = None
     while True:
         query = _narrow(query, found)
         last = yield from search(query)
         doubts = last.found.doubts
-        found = totals.join_attempts([found], last.found.retract_doubted(), notes)
-        if last.found.statistics.complete and last.found.retract_doubted().ledger.proved:
+        trusted = last.found.retract_doubted()
+        found = totals.join_attempts([found], trusted, notes)
+        if last.found.statistics.complete and trusted.ledger.proved:
             proof = last.found
-        for doubt in doubts:
-            if doubt.kind.is_defect:
-                yield Incident(doubt)
-        # A search with stubborn sets can end although the system is infinite.
-        is_guided = any(part.hints.stubborn for part in last.parts)
-        if growth and last.found.statistics.complete and not doubts and not is_guided:
-            yield Incident(growth)  # only now is it known that the reduction caused it
+        yield from _report_incidents(last, growth)
+
         weaker = replace(query, reason=None)
         for doubt in doubts:
             fallback = _choose_fallback(query, doubt, last.parts)
-            weaker = _apply(weaker, doubt, fallback)
-            notes += filter(None, [fallback.note])
+            weaker = _weaken(weaker, doubt, fallback)
+            if fallback.note:
+                notes.append(fallback.note)
+            if doubt.kind is DoubtKind.RANGE_ERROR:
+                weaker = replace(weaker, reason=Reason.RANGE_ERROR)
             if doubt.kind is DoubtKind.GROWTH and isinstance(fallback.change, Disable):
-                off = tuple(s for s in doubt.suspects if s in fallback.change.switches)
+                off = tuple(name for name in doubt.suspects if name in fallback.change.switches)
                 growth = replace(doubt, suspects=off)
+
+        question = query.question
         doubted = _list_doubted(query, doubts)
-        weaker = _narrow(
-            weaker.ask(wanted=weaker.question.wanted | doubted & {query.question.error}), found
-        )
-        is_enough = query.question.is_ended_by(found.ledger.runs)
-        if not doubted or is_enough or found.statistics.cause in _FINAL:
+        if question.error in doubted:  # it must be resolved even if it was not asked for
+            weaker = weaker.ask(wanted=question.wanted | {question.error})
+        weaker = _narrow(weaker, found)
+
+        must_end = question.is_ended_by(found.ledger.runs) or found.statistics.cause in _FINAL
+        if must_end or not doubted:
             return totals.prefer_proof(found, proof), weaker
-        if not _list_open(weaker):
+        if not weaker.question.required:
             return totals.prefer_proof(found.with_stop(""), proof), weaker
-        if replace(weaker, config=query.config, reason=query.reason) == query:
+        would_repeat = replace(weaker, config=query.config, reason=query.reason) == query
+        if would_repeat:
             assert found.statistics.stopped, "only a limit keeps a round from making progress"
             return found, weaker
         query = weaker
 
 
+def _report_incidents(last: Round, growth: Doubt | None) -> Steps[None]:
+    """Report the defects of a round, and an earlier round's `growth` if a reduction has caused it."""
+    for doubt in last.found.doubts:
+        if doubt.kind.is_defect:
+            yield Incident(doubt)
+
+    # A search with stubborn sets can end although the system is infinite.
+    is_guided = any(part.hints.stubborn for part in last.parts)
+    is_finite = last.found.statistics.complete and not (last.found.doubts or is_guided)
+    if growth and is_finite:
+        yield Incident(growth)
+
+
 def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
     everything = query.question.wanted | query.question.temporal
-    each = (everything if doubt.properties is None else doubt.properties for doubt in doubts)
-    return frozenset[int]().union(*each)
-
-
-def _list_open(query: Query) -> frozenset[int]:
-    return (query.question.required_safety) | (query.question.required_temporal)
+    doubted = frozenset[int]()
+    for doubt in doubts:
+        doubted |= everything if doubt.properties is None else doubt.properties
+    return doubted
 
 
 def _narrow(query: Query, found: Outcome) -> Query:
-    """Remove the decided properties. A search that needed the C engine will need it again."""
-    engine = "c" if found.statistics.engine.name == "c" else query.config.engine
-    return replace(
-        query.ask(
-            wanted=query.question.wanted - found.ledger.decided,
-            temporal=query.question.temporal - found.ledger.decided,
-        ),
-        config=replace(query.config, engine=engine),
-    )
+    """Return the query for the properties that are still open."""
+    if found.statistics.engine.name == "c":  # the next search will be too large for Python as well
+        query = replace(query, config=replace(query.config, engine="c"))
+    question = query.question
+    decided = found.ledger.decided
+    return query.ask(wanted=question.wanted - decided, temporal=question.temporal - decided)
 
 
 def _choose_fallback(query: Query, doubt: Doubt, parts: tuple[Reduced, ...]) -> Fallback:
-    suspects = (r for part in parts for r in part.applied if {*r.switches} & {*doubt.suspects})
-    offered = (fallback for record in suspects for fallback in record.fallbacks)
-    useful = (f for f in offered if f.on is doubt.kind and _weaken(query, doubt, f) != query)
+    """Return the suspects' best-ranked answer to a doubt, among those that change the query."""
+    records = [record for part in parts for record in part.applied]
+    useful = []
+    for record in records:
+        if set(record.switches).isdisjoint(doubt.suspects):
+            continue
+        for fallback in record.fallbacks:
+            if fallback.on is doubt.kind and _weaken(query, doubt, fallback) != query:
+                useful.append(fallback)
     last_resort = Fallback(doubt.kind, 0, Disable(doubt.suspects))
     return min(useful, key=lambda fallback: fallback.rank, default=last_resort)
-
-
-def _apply(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
-    reason = Reason.RANGE_ERROR if doubt.kind is DoubtKind.RANGE_ERROR else query.reason
-    return replace(_weaken(query, doubt, fallback), reason=reason)
 
 
 def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
@@ -115,7 +133,5 @@ def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
         case KeepLengths():
             return replace(query, reductions=replace(query.reductions, keep_lengths=True))
         case RefineMonitor(alarms):
-            rung = alarms.intersection(
-                query.facts.names[number] for number in doubt.properties or ()
-            )
-            return replace(query, false_alarms=(*query.false_alarms, *sorted(rung)))
+            doubted = {query.facts.names[number] for number in doubt.properties or ()}
+            return replace(query, false_alarms=(*query.false_alarms, *sorted(alarms & doubted)))

@@ -1,4 +1,10 @@
-"""The plan for safety properties: a brief unreduced search, reduced ones, and then shorter traces."""
+"""The plan for safety properties.
+
+1. Search the system itself for a while. That decides a small model without any analysis.
+2. Divide the properties into groups, if each depends on only a part of the system (a *slice*).
+3. For each group, search with reductions (`escalation`) until no doubt is left (`retry`).
+4. Search again for shorter runs, where a reduction may have made them longer than necessary.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +16,7 @@ from dsmc.checker.plan import schedule, totals
 from dsmc.checker.plan.attempts import is_over_budget, search_with_tasks
 from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.escalation import Escalation, list_settled
-from dsmc.checker.plan.hunts import LAST_HUNTS, BugHunter, FirstHunter
+from dsmc.checker.plan.hunts import BugHunter, FirstHunter
 from dsmc.checker.plan.invariants import InvariantFinder
 from dsmc.checker.plan.policy import Purpose
 from dsmc.checker.plan.query import Query
@@ -27,12 +33,14 @@ _MOST_WITHOUT_GROUPS = 2
 
 def check_safety(query: Query, scheduler: Scheduler) -> Plan:
     """Search the system itself, and then each of its slices with reductions."""
-    found, after = skip_search(), query.reductions.after
-    if after:
-        found = yield from search_with_tasks(query, query.make_first_attempt(after), scheduler)
+    found = skip_search()
+    if query.reductions.after:
+        first = query.make_first_attempt(query.reductions.after)
+        found = yield from search_with_tasks(query, first, scheduler)
         # A reduction may remove what the symbolic engine cannot handle.
         if not (is_over_budget(found) or found.statistics.cause is Cause.UNSUPPORTED):
             return found
+
     groups: Sequence[frozenset[int]] = ()
     if query.reductions.slices_safety and len(query.facts.names) > _MOST_WITHOUT_GROUPS:
         divided: Prepared = yield Preparation(
@@ -41,27 +49,38 @@ def check_safety(query: Query, scheduler: Scheduler) -> Plan:
         for doubt in divided.doubts:
             yield Incident(doubt)
         groups = divided.groups
+
     reduced = _ReducedSearches(query, found, scheduler)
-    return (yield from _check_groups(query, groups, reduced) if groups else reduced.decide(query))
+    if groups:
+        return (yield from _check_groups(query, groups, reduced))
+    return (yield from reduced.check_group(query))
 
 
 def _check_groups(
     query: Query, groups: Sequence[frozenset[int]], reduced: _ReducedSearches
 ) -> Plan:
-    """Search the slice of each group with an open property. Any slice decides those that all share."""
+    """Search the slice of each group that has an open property."""
+    question = query.question
+    # Any slice decides the properties that all groups share, but one must be searched.
     shared = frozenset.intersection(*groups)
-    needed = query.question.required_safety - reduced.first.ledger.decided - shared
+    needed = question.required_safety - reduced.first.ledger.decided - shared
+    open_groups = [group for group in groups if group & needed] or groups[:1]
+
     slices: list[Outcome] = []
-    for group in [group for group in groups if group & needed] or groups[:1]:
-        if (proved := reduced.finder.found.ledger.proved) and group & needed <= proved:
-            continue
-        part = replace(query.ask(wanted=query.question.wanted & group), group=group)
-        slices.append((yield from reduced.decide(part)))
-        if query.question.is_ended_by(slices[-1].ledger.runs) and needed - group - proved:
-            return totals.join_slices(slices, stopped=FIRST_FOUND)
-        if slices[-1].statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
-            break
+    for group in open_groups:
+        proved = reduced.finder.found.ledger.proved
+        if proved and (group & needed) <= proved:
+            continue  # an invariant that was learnt during an earlier slice covers this one
+
+        group_query = replace(query.ask(wanted=question.wanted & group), group=group)
+        found = yield from reduced.check_group(group_query)
+        slices.append(found)
         needed -= group
+
+        if question.is_ended_by(found.ledger.runs) and needed - proved:
+            return totals.join_slices(slices, stopped=FIRST_FOUND)
+        if found.statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
+            break
     return totals.join_slices(slices)
 
 
@@ -69,65 +88,83 @@ class _ReducedSearches:
     """Decides groups of properties with reductions. They share the hunts, and one try at a proof."""
 
     def __init__(self, query: Query, first: Outcome, scheduler: Scheduler) -> None:
-        self.first, self._scheduler = first, scheduler
-        self.finder, self._hunter = InvariantFinder(query, first.ledger), BugHunter(query)
+        self.first = first
+        self._scheduler = scheduler
+        self.finder = InvariantFinder(query, first.ledger)
+        self._hunter = BugHunter(query)
         self._tasks = (FirstHunter(query, self.finder), self.finder, self._hunter)
         #: The work of preparing the static reductions, which a search for shorter runs would repeat.
         self._preparation = 0.0
 
-    def decide(self, query: Query) -> Plan:
-        """Search for what the first search has left open, and then shorten the traces."""
+    def check_group(self, query: Query) -> Plan:
+        """Search for what the first search has left open, and then shorten the runs."""
         safety = query.ask(temporal=frozenset())
-        found, last = yield from retry(safety, self._search, self.first)
+        found, last_query = yield from retry(safety, self._search_round, self.first)
         found = self.finder.conclude(found)
-        can_go_on = found.statistics.cause in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND)
-        if (
-            query.config.depth_first
-            or query.policy.is_brief
-            or not (can_go_on and query.policy.shortens)
-        ):
+
+        if query.policy.is_brief or not query.policy.shortens:
             return found
-        long = found.ledger.not_shortest - self._scheduler.ledger.decided  # those had their time
-        reductions = replace(last.reductions, keep_lengths=True)
+        if query.config.depth_first:
+            return found  # that order gives no shortest runs
+        if found.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND):
+            return found  # a second search would be stopped in the same way
+        again = replace(last_query, config=query.config, reason=None)
+        return (yield from self._shorten_runs(again, found))
+
+    def _shorten_runs(self, query: Query, found: Outcome) -> Plan:
+        """Search again, with only the reductions that preserve the lengths of runs."""
+        reductions = replace(query.reductions, keep_lengths=True)
         if "partial_order" in found.statistics.applied:  # its analysis is not repeated
             reductions = replace(reductions, patience=0)
-        exact = replace(last, config=query.config, reductions=reductions, reason=None)
-        found = yield from _shorten(
-            exact.derive(Purpose.SHORTENING).ask(wanted=long & query.question.shortest), found
-        )
+        # The scheduler has already let the search look for shorter runs than those of its tasks.
+        long = found.ledger.not_shortest - self._scheduler.ledger.decided
+
+        # A length that the spec expects is found whatever that costs.
+        expected = query.derive(Purpose.SHORTENING).ask(wanted=long & query.question.shortest)
+        found = yield from _find_shortest(replace(expected, reductions=reductions), found)
+
+        # The other runs get a small budget, unless it is known to be too small.
         long -= query.question.shortest | self._scheduler.slow
-        if long <= query.facts.witnesses and self._preparation > schedule.WITNESS_WORK:
+        witnesses = query.facts.witnesses
+        if long <= witnesses and self._preparation > schedule.WITNESS_WORK:
             return found
+
+        deadline = Deadline(schedule.SHORTEN_WORK, witnesses)
+        optional = query.derive(Purpose.SHORTENING, deadline).ask(wanted=long)
         reductions = replace(reductions, partial_order=reductions.solves)
-        deadline = Deadline(schedule.SHORTEN_WORK, query.facts.witnesses)
-        quick = replace(
-            exact.derive(Purpose.SHORTENING, deadline).ask(wanted=long), reductions=reductions
-        )
-        return (yield from _shorten(quick, found))
+        return (yield from _find_shortest(replace(optional, reductions=reductions), found))
 
-    def _search(self, query: Query) -> Steps[Round]:
+    def _search_round(self, query: Query) -> Steps[Round]:
         """Escalate through the reductions, and audit what they prove."""
-        scheduler = self._scheduler
         self._hunter.begin_round()
-        escalation = Escalation(query, scheduler, self._tasks)
+        escalation = Escalation(query, self._scheduler, self._tasks)
         last = yield from escalation.plan()
-        found, self._preparation = last.found, max(self._preparation, escalation.preparation)
+        self._preparation = max(self._preparation, escalation.preparation)
+
+        found = last.found
         if found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not found.doubts:
-            needed = query.question.wanted - list_settled(query, last.parts)
+            found = yield from self._hunt_beyond_growth(query, last)
+        found = yield from audit_round(query, found, last.parts)
+        return Round(found, last.parts)
+
+    def _hunt_beyond_growth(self, query: Query, last: Round) -> Plan:
+        """Give the hunts their last turns, after an unbounded channel has ended the search."""
+        needed = query.question.wanted - list_settled(query, last.parts)
+        was_long = last.found.statistics.states >= ENOUGH
+        if was_long or query.question.is_ended_by(needed):
             attempt = Attempt(Reason.UNBOUNDED_CHANNEL, needed, query.config, part=last.parts[0])
-            usual = 1 if found.statistics.states >= ENOUGH else 0
-            turns = LAST_HUNTS if needed & query.question.stop_at_any else usual
-            yield from scheduler.run_after(self._hunter, attempt, found, turns)
-            found = scheduler.conclude(needed, found)
-        return replace(last, found=(yield from audit_round(query, found, last.parts)))
+            yield from self._scheduler.run_after(self._hunter, attempt, last.found)
+        return self._scheduler.conclude(needed, last.found)
 
 
-def _shorten(query: Query, found: Outcome) -> Plan:
+def _find_shortest(query: Query, found: Outcome) -> Plan:
     """Search for the shortest runs. That search is not audited, so only its runs are used."""
     if not query.question.wanted:
         return found
-    exact, _ = yield from retry(
-        query, lambda rest: Escalation(rest, Scheduler(rest)).plan(), skip_search()
-    )
+
+    def search_round(rest: Query) -> Steps[Round]:
+        return Escalation(rest, Scheduler(rest)).plan()
+
+    exact, _ = yield from retry(query, search_round, skip_search())
     shortened = found.ledger.not_shortest - exact.ledger.not_shortest
     return found.add(exact.ledger.retract().select(shortened))

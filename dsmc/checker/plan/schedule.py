@@ -13,8 +13,8 @@ the search is expected to take 12.5: after about 6 if its levels grow, and after
 All amounts are counted work, of which a unit takes about a second (see `base.work`). So the schedule is the
 same under any load, unless there is a time limit. `python -m bench.baseline` shows what a change costs.
 
-After each turn, `side_work.find_stop` says whether the search is still needed. If a search gives up, hunts
-(see `safety` and `symbolic`) and smaller instances (`smaller.schedule`) get some last turns.
+After each turn, `side_work.find_stop` says whether the search is still needed. If a search gives up, some
+tasks get the turns in their row's `last`.
 
 Two races are no side work, because either party can decide everything: that of the explicit engines with
 the symbolic one (`race`), and that of Python with C within the latter (`search.handles.turns`).
@@ -23,15 +23,20 @@ the symbolic one (`race`), and that of Python with C within the latter (`search.
 from __future__ import annotations
 
 import enum
+import math
 from typing import NamedTuple
 
 from dsmc.checker.plan.requests import Attempt, Reason, Snapshot
 from dsmc.reduce.plan import Reductions
 
-#: The budget is this share of the work that a search is expected to take. One task may use a part of it.
-BUDGET, MOST_FOR_ONE = 0.2, 0.6
-#: The budget ends once pauses have taken this share of a time limit, except for each task's first units.
-TIME_SHARE, FIRST_WORK = 1 / 3, 4.0
+#: The budget of side work is this share of the work that a search is expected to take.
+BUDGET = 0.2
+#: One task may use this share of the budget.
+MOST_FOR_ONE = 0.6
+#: The budget ends once pauses have taken this share of a time limit.
+TIME_SHARE = 1 / 3
+#: Even then, each task may do this much work in all.
+FIRST_WORK = 4.0
 #: Under a shorter time limit, the turns outside the budget shrink in proportion.
 FULL_SECONDS = 48.0
 #: A failing proof is slow for its counted work, so it also ends after this share of the remaining time.
@@ -41,11 +46,21 @@ _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: Levels can grow fast until shortly before the end, so that factor rises only by one for this much work.
 _TRUST_WORK = 3.0
 #: The work of the static reductions before the search, and of the first try to find stubborn sets.
-ANALYSIS_WORK, SOLVER_WORK = 4.0, 3.0
+ANALYSIS_WORK = 4.0
+SOLVER_WORK = 3.0
 #: No further analysis pays for a search with fewer states.
 REANALYSIS_STATES = 50_000
 #: The work for finding a shorter counterexample, and for a shorter witness of `reachable`.
-SHORTEN_WORK, WITNESS_WORK = 3.0, 0.5
+SHORTEN_WORK = 3.0
+WITNESS_WORK = 0.5
+#: If one violation would end the check, the hunts after a search that an unbounded channel has ended.
+LAST_HUNTS = 3
+#: The least work for smaller instances, after a search has given up.
+LAST_INSTANCES_WORK = 8.0
+#: The work of all checks that leave out an observer with a range error (see `variants.cut_off`).
+CUT_OFF_WORK = 10.0
+#: A search of a saturated system is given up after this many states.
+SATURATED_STATES = 3_000_000
 
 
 class Kind(enum.Enum):
@@ -114,9 +129,16 @@ class Start(NamedTuple):
 
     def is_reached(self, now: Snapshot) -> bool:
         """Return whether a search meets all the bounds."""
-        counted = (now.growth, now.own_work, now.work, now.states, now.time_used, now.is_fragmented)
-        derived = (forecast(now), now.own_work / max(1, now.states))
-        return all(value >= least for value, least in zip(counted + derived, self, strict=True))
+        return (
+            now.growth >= self.growth
+            and now.own_work >= self.own_work
+            and now.work >= self.work
+            and now.states >= self.states
+            and now.time_used >= self.time_used
+            and (now.is_fragmented or not self.is_fragmented)
+            and forecast(now) >= self.forecast
+            and now.own_work / max(1, now.states) >= self.work_per_state
+        )
 
 
 class Advance(NamedTuple):
@@ -124,6 +146,23 @@ class Advance(NamedTuple):
 
     share: float = 0
     most: float = 0
+
+
+class LastTurns(NamedTuple):
+    """The limits on a task's turns after a search has given up."""
+
+    turns: float = math.inf
+    #: The largest turn has this work, or this multiple of the searches' work if that is more.
+    work: float = math.inf
+    times_searched: float = 0
+    #: The largest turn if the query's policy is brief.
+    brief_work: float = math.inf
+
+    def limit_turn(self, searched: float, *, is_brief: bool) -> float:
+        """Return the work of the largest turn."""
+        if is_brief:
+            return self.brief_work
+        return max(self.work, self.times_searched * searched)
 
 
 class Share(NamedTuple):
@@ -136,22 +175,32 @@ class Share(NamedTuple):
     first: float
     factor: float = 1
     advance: Advance = Advance()
+    last: LastTurns = LastTurns(turns=0)
 
     def size_turn(self, turns: int, had: float) -> float:
         """Return the work of the next turn of a task that has `had` some."""
-        is_instalment = self.funding is Funding.CREDIT
-        return max(self.first, had) if is_instalment else self.first * self.factor**turns
+        if self.funding is Funding.CREDIT:
+            return max(self.first, had)
+        return self.first * self.factor**turns
 
     def is_due(self, now: Snapshot, work: float, had: float, charged: float) -> bool:
         """Return whether a task may do some `work`, after all tasks together were `charged` some."""
         if not any(start.is_reached(now) for start in self.starts):
             return False
-        budget = BUDGET * min(forecast(now), now.work * max(1, now.work / _TRUST_WORK))
-        in_time = max(TIME_SHARE * now.seconds_allowed - now.seconds_paused, FIRST_WORK - had)
-        spare = min(budget - charged, MOST_FOR_ONE * budget - had, in_time)
-        if self.funding is Funding.SAVED:
-            return work <= max(spare, min(self.advance.share * now.work, self.advance.most) - had)
-        return self.funding is Funding.EXTRA or not had or spare >= 0
+        if self.funding is Funding.EXTRA:
+            return True
+
+        most_trusted = now.work * max(1, now.work / _TRUST_WORK)
+        budget = BUDGET * min(forecast(now), most_trusted)
+        left_for_all = budget - charged
+        left_for_task = MOST_FOR_ONE * budget - had
+        left_in_time = max(TIME_SHARE * now.seconds_allowed - now.seconds_paused, FIRST_WORK - had)
+        spare = min(left_for_all, left_for_task, left_in_time)
+        if self.funding is Funding.CREDIT:
+            return not had or spare >= 0
+
+        advance = min(self.advance.share * now.work, self.advance.most)
+        return work <= max(spare, advance - had)
 
 
 #: Growth falls as a search proceeds, and few of those that end within a minute reach one of these points.
@@ -165,7 +214,8 @@ HOPELESS = (
 
 def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     """Return the table. If one violation would end the check, it `is_urgent`, and hunts come first."""
-    at_once, soon = (Start(),), (Start(work=3),)
+    at_once = (Start(),)
+    soon = (Start(work=3),)
     # Urgent hunts get as much work as the search, and other ways to a verdict wait for them.
     hunting = Advance(share=1, most=16) if is_urgent else Advance()
     cutting = hunting if is_urgent else Advance(share=2, most=2)
@@ -185,25 +235,96 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
         Start(states=allowed.patience, growth=1),
     )
     return {
-        #                            during           starts       funding         first, factor, advance
-        Kind.THREE_NODES:      Share(~Search.FIRST,   HOPELESS,    Funding.EXTRA,  8),
-        Kind.SMALLER:          Share(Search.ANY,      late,        Funding.SAVED,  2.5, 1.2, Advance(2, 2.5)),
-        Kind.REPLAY:           Share(Search.ANY,      at_once,     Funding.EXTRA,  0),
-        Kind.FIRST_HUNT:       Share(Search.EXPLICIT, proving,     Funding.EXTRA,  0.5),
-        Kind.PROOF:            Share(Search.EXPLICIT, proving,     Funding.EXTRA,  16),
-        Kind.HUNTS:            Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.2, hunting),
-        Kind.VARIANT_HUNTS:    Share(Search.EXPLICIT, soon,        Funding.SAVED,  1.5, 1.5, hunting),
-        Kind.FEWER_PROPERTIES: Share(Search.EXPLICIT, after_hunts, Funding.SAVED,  4, 3),
-        Kind.STALLS:           Share(Search.SYMBOLIC, at_once,     Funding.SAVED,  0.5, 2.5, Advance(1, 0.5)),
-        Kind.FEW_ZONES:        Share(Search.SYMBOLIC, fragmented,  Funding.SAVED,  0.5, 1.2, Advance(1, 8)),
-        Kind.COARSE:           Share(Search.SYMBOLIC, fragmented,  Funding.SAVED,  1, 1.2, Advance(3, 40)),
-        Kind.BOUNDARIES:       Share(Search.SYMBOLIC, slow,        Funding.SAVED,  0.5, 2.5, cutting),
-        Kind.REANALYSIS:       Share(Search.ANY,      long,        Funding.CREDIT, ANALYSIS_WORK),
-        Kind.STUBBORN_SETS:    Share(Search.EXPLICIT, large,       Funding.CREDIT, SOLVER_WORK),
-        Kind.SATURATION:       Share(Search.EXPLICIT, repeating,   Funding.CREDIT, 20),
-    }  # fmt: skip
+        Kind.THREE_NODES: Share(
+            during=~Search.FIRST, starts=HOPELESS, funding=Funding.EXTRA, first=8
+        ),
+        Kind.SMALLER: Share(
+            during=Search.ANY,
+            starts=late,
+            funding=Funding.SAVED,
+            first=2.5,
+            factor=1.2,
+            advance=Advance(share=2, most=2.5),
+            last=LastTurns(work=LAST_INSTANCES_WORK),
+        ),
+        Kind.REPLAY: Share(during=Search.ANY, starts=at_once, funding=Funding.EXTRA, first=0),
+        Kind.FIRST_HUNT: Share(
+            during=Search.EXPLICIT, starts=proving, funding=Funding.EXTRA, first=0.5
+        ),
+        Kind.PROOF: Share(during=Search.EXPLICIT, starts=proving, funding=Funding.EXTRA, first=16),
+        Kind.HUNTS: Share(
+            during=Search.EXPLICIT,
+            starts=soon,
+            funding=Funding.SAVED,
+            first=1.5,
+            factor=1.2,
+            advance=hunting,
+            last=LastTurns(turns=LAST_HUNTS if is_urgent else 1),
+        ),
+        Kind.VARIANT_HUNTS: Share(
+            during=Search.EXPLICIT,
+            starts=soon,
+            funding=Funding.SAVED,
+            first=1.5,
+            factor=1.5,
+            advance=hunting,
+        ),
+        Kind.FEWER_PROPERTIES: Share(
+            during=Search.EXPLICIT, starts=after_hunts, funding=Funding.SAVED, first=4, factor=3
+        ),
+        Kind.STALLS: Share(
+            during=Search.SYMBOLIC,
+            starts=at_once,
+            funding=Funding.SAVED,
+            first=0.5,
+            factor=2.5,
+            advance=Advance(share=1, most=0.5),
+            last=LastTurns(work=10, times_searched=4, brief_work=2),
+        ),
+        Kind.FEW_ZONES: Share(
+            during=Search.SYMBOLIC,
+            starts=fragmented,
+            funding=Funding.SAVED,
+            first=0.5,
+            factor=1.2,
+            advance=Advance(share=1, most=8),
+        ),
+        Kind.COARSE: Share(
+            during=Search.SYMBOLIC,
+            starts=fragmented,
+            funding=Funding.SAVED,
+            first=1,
+            factor=1.2,
+            advance=Advance(share=3, most=40),
+        ),
+        Kind.BOUNDARIES: Share(
+            during=Search.SYMBOLIC,
+            starts=slow,
+            funding=Funding.SAVED,
+            first=0.5,
+            factor=2.5,
+            advance=cutting,
+            last=LastTurns(turns=4),  # two methods for each of two cuts
+        ),
+        Kind.REANALYSIS: Share(
+            during=Search.ANY, starts=long, funding=Funding.CREDIT, first=ANALYSIS_WORK
+        ),
+        Kind.STUBBORN_SETS: Share(
+            during=Search.EXPLICIT, starts=large, funding=Funding.CREDIT, first=SOLVER_WORK
+        ),
+        Kind.SATURATION: Share(
+            during=Search.EXPLICIT,
+            starts=repeating,
+            funding=Funding.CREDIT,
+            first=20,
+            last=LastTurns(turns=1),
+        ),
+    }
 
 
 def forecast(now: Snapshot) -> float:
     """Return the work that a search is expected to take in all. Level sizes usually follow a bell curve."""
-    return now.work * next((times for growth, times in _FORECASTS if now.growth > growth), 1)
+    for growth, factor in _FORECASTS:
+        if now.growth > growth:
+            return now.work * factor
+    return now.work

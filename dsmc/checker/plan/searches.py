@@ -1,7 +1,4 @@
-"""The search plan: which searches decide a query, and in which order.
-
-The plan is pure. It yields requests, receives their results and returns their combined outcome; it
-reads no clock and runs nothing, so the same log always leads to the same next request.
+"""The entry point of the search plan, which chooses the plan for a query's engine and properties.
 
 Small state spaces are searched unreduced, so their counts are those of the system. In larger ones,
 `safety` comes before `liveness`. `schedule` says what runs in the pauses of these searches.
@@ -33,15 +30,21 @@ def plan_searches(query: Query, tasks: Sequence[Task] = ()) -> Plan:
     if query.only_hunt:
         return (yield from _hunt_once(query, query.only_hunt))
     explicit = _check_explicitly(query, Scheduler(query, tasks))
-    may_race = query.facts.width and not query.stays_explicit
-    return (yield from race(query, explicit) if may_race else explicit)
+    if query.facts.width and not query.stays_explicit:
+        return (yield from race(query, explicit))
+    return (yield from explicit)
 
 
 def _check_explicitly(query: Query, scheduler: Scheduler) -> Plan:
     if query.may_reduce:
-        return (check_separately if query.question.temporal else check_safety)(query, scheduler)
-    check = check_liveness if query.question.temporal else search_with_tasks
-    return check(query, query.make_first_attempt(), scheduler)
+        if query.question.temporal:
+            return check_separately(query, scheduler)
+        return check_safety(query, scheduler)
+
+    attempt = query.make_first_attempt()
+    if query.question.temporal:
+        return check_liveness(query, attempt, scheduler)
+    return search_with_tasks(query, attempt, scheduler)
 
 
 def _hunt_once(query: Query, hunt: Hunt) -> Plan:

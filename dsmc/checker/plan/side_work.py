@@ -1,13 +1,15 @@
 """Gives tasks their turns in the pauses of a search, and decides whether the search is still needed.
 
-`schedule` has the table that says when each is due. Like the rest of the plan, the scheduler is pure.
+`schedule` has the table that says when each task is due. A plan uses the scheduler like this:
+
+    found = yield scheduler.attach(attempt)       # the runner calls `advise` in each pause
+    found = scheduler.conclude(properties, found)  # adds what the tasks have found
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
-from math import inf
 from typing import Any, NamedTuple, Protocol
 
 from dsmc.base.frozen import replace
@@ -90,13 +92,17 @@ def find_stop(query: Query, waiting: frozenset[int], gained: Ledger) -> str | No
 
     Otherwise return the stop to report, which is empty if all are decided.
     """
-    waiting -= query.question.probes | query.question.temporal_probes | gained.decided
-    temporal = query.question.required_temporal
-    if temporal and temporal <= gained.with_run:  # range errors were sought only for their proofs
-        waiting -= {query.question.error} - query.question.wanted
-    if gained.decided and not (waiting or query.question.exhaustive):
+    question = query.question
+    waiting -= question.probes | question.temporal_probes | gained.decided
+    temporal = question.required_temporal
+    if temporal and temporal <= gained.with_run and question.error not in question.wanted:
+        waiting -= {question.error}  # range errors were sought only for a proof of liveness
+
+    if gained.decided and not (waiting or question.exhaustive):
         return ""
-    return None if query.question.stop_at_any.isdisjoint(gained.with_run) else FIRST_FOUND
+    if question.is_ended_by(gained.with_run):
+        return FIRST_FOUND
+    return None
 
 
 class Scheduler:
@@ -104,25 +110,33 @@ class Scheduler:
 
     def __init__(self, query: Query, tasks: Iterable[Task] = ()) -> None:
         self._query = query
-        self._tasks = self._active = tuple(tasks)
+        self._tasks = tuple(tasks)
+        #: These, and the tasks of the current search.
+        self._active = self._tasks
         #: The work that each task was given, and the turns that each of its options had.
         self.given = defaultdict[Task, float](float)
         self._turns = Counter[tuple[Task, object]]()
         #: The work of the searches, and that which was charged to the budget.
-        self.searched = self._charged = 0.0
-        self.ledger = self._transferred = Ledger()
+        self._searched = 0.0
+        self._charged = 0.0
+        #: What the tasks have decided: in this system, and in other variants of the program.
+        self.ledger = Ledger()
+        self._transferred = Ledger()
         #: The properties whose runs were hunted, and may be much longer than necessary.
         self._hunted: frozenset[int] = frozenset()
         #: Those whose runs took more work than a search for shorter ones would get.
         self.slow: frozenset[int] = frozenset()
         self._doubts: list[Doubt] = []
-        self._searches, self._proof = 0, skip_search()
+        self._searches = 0
+        #: The coarse search that has proved properties of the current search's system, if any.
+        self._proof = skip_search()
         self._shortening = Deadline(schedule.SHORTEN_WORK, query.facts.witnesses)
 
     def attach(self, attempt: Attempt, *own: Task) -> Attempt:
         """Return the next search, with pauses for the scheduler's tasks and for its `own`."""
         self._active = (*self._tasks, *own)
-        self._searches, self._proof = self._searches + 1, skip_search()
+        self._searches += 1
+        self._proof = skip_search()
         self._shortening = Deadline(schedule.SHORTEN_WORK, self._query.facts.witnesses)
         supervisors = (*attempt.supervisors, self) if self._active else attempt.supervisors
         return replace(attempt, supervisors=supervisors)
@@ -132,30 +146,50 @@ class Scheduler:
         self._query = self._query.ask(wanted=self._query.question.wanted | properties)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`. A search that is no longer needed gets a little work to find shorter runs."""
-        query, self.searched = self._query, now.work
+        """Run the tasks that are due, and return whether to abandon the search."""
+        question = self._query.question
+        self._searched = now.work
         if now.work > schedule.SHORTEN_WORK:
             self.slow |= attempt.properties - now.decided
-        hit = now.decided if attempt.traces else frozenset()  # otherwise its hits give no runs
-        waiting = attempt.properties.union(query.question.temporal if attempt.liveness else ())
-        waiting -= hit | query.question.probes
         self._discard_refuted_proof(now.decided)
+
+        with_run = now.decided if attempt.traces else frozenset()
+        waiting = attempt.properties
+        if attempt.liveness:
+            waiting |= question.temporal
+        waiting -= with_run | question.probes
         if not waiting:
             return False
-        is_urgent = query.question.is_ended_by(waiting)
-        for kind, share in schedule.list_shares(query.reductions, is_urgent=is_urgent).items():
+
+        for kind, share in self._list_shares(waiting).items():
             task = next((task for task in self._active if task.kind is kind), None)
-            if task and self._is_needed(waiting):
-                pause = Pause(attempt, now.decided, hit | self._gained.decided, self._searches)
-                if (yield from self._offer_turn(task, share, pause, now)):
-                    return True
+            if task is None or not self._is_needed(waiting):
+                continue
+            decided = with_run | self._gained.decided
+            pause = Pause(attempt, hit=now.decided, decided=decided, search=self._searches)
+            restarts = yield from self._offer_turn(task, share, pause, now)
+            if restarts:
+                return True
+
         if self._is_needed(waiting):
             return False
-        long = (self._hunted | self._list_unsure_probes()) & (attempt.properties - hit)
-        is_enough = query.question.stop_at_any & (self.ledger.with_run | self._transferred.with_run)
-        if is_enough or not (long and attempt.traces and query.policy.shortens):
+        return (yield from self._wait_for_shorter_runs(attempt, now))
+
+    def _list_shares(self, waiting: frozenset[int]) -> dict[Kind, Share]:
+        is_urgent = self._query.question.is_ended_by(waiting)
+        return schedule.list_shares(self._query.reductions, is_urgent=is_urgent)
+
+    def _wait_for_shorter_runs(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """Let a search that is no longer needed go on a little. Return whether to abandon it."""
+        if not (attempt.traces and self._query.policy.shortens):
             return True
-        return (yield from self._shortening.advise(replace(attempt, properties=long), now))
+        if self._query.question.is_ended_by(self.ledger.with_run | self._transferred.with_run):
+            return True
+        not_hit = attempt.properties - now.decided
+        improvable = not_hit & (self._hunted | self._list_unsure_probes())
+        if not improvable:
+            return True
+        return (yield from self._shortening.advise(replace(attempt, properties=improvable), now))
 
     @property
     def _gained(self) -> Ledger:
@@ -168,49 +202,62 @@ class Scheduler:
 
     def _list_unsure_probes(self) -> frozenset[int]:
         """Return the tests of vacuity that a coarse proof has left to the exact search."""
-        return (
-            self._query.question.probes - self._gained.decided
-            if self._proof.ledger.proved
-            else frozenset()
-        )
+        if not self._proof.ledger.proved:
+            return frozenset()
+        return self._query.question.probes - self._gained.decided
 
     def _is_needed(self, waiting: frozenset[int]) -> bool:
-        """The plan cannot go on from transferred evidence, so that must also decide liveness."""
-        query, both = self._query, Ledger({**self._transferred.entries, **self._gained.entries})
-        is_open = find_stop(query, waiting, self._gained) is None
-        return is_open and find_stop(query, waiting | query.question.temporal, both) is None
+        """Return whether the tasks have left something for the search to decide."""
+        query = self._query
+        if find_stop(query, waiting, self._gained) is not None:
+            return False
+        # The plan cannot go on from transferred evidence, so that must also decide liveness.
+        everything = Ledger({**self._transferred.entries, **self._gained.entries})
+        return find_stop(query, waiting | query.question.temporal, everything) is None
 
     def _offer_turn(self, task: Task, share: Share, pause: Pause, now: Snapshot) -> Advice:
         """Run a task if it is due. Return whether the search must begin again."""
-        applies = schedule.classify_search(pause.attempt) in share.during
-        turn = self._plan_turn(task, share, pause) if applies else None
+        if schedule.classify_search(pause.attempt) not in share.during:
+            return False
+        turn = self._plan_turn(task, share, pause)
         if turn is None or not share.is_due(now, turn.work, self.given[task], self._charged):
             return False
+
         if share.funding is Funding.EXTRA:
-            work = turn.work * min(1, now.seconds_allowed / schedule.FULL_SECONDS)
-            return (yield from self._run_turn(task, pause, turn._replace(work=work))).restarts
-        gain = yield from self._run_turn(task, pause, turn)
-        self._charged += turn.work if gain.work is None else gain.work
+            # No budget restrains this turn, so it shrinks with a short time limit.
+            scale = min(1, now.seconds_allowed / schedule.FULL_SECONDS)
+            gain = yield from self._run_turn(task, pause, turn._replace(work=turn.work * scale))
+        else:
+            gain = yield from self._run_turn(task, pause, turn)
+            self._charged += turn.work if gain.work is None else gain.work
         return gain.restarts
 
-    def run_after(
-        self, task: Task, attempt: Attempt, found: Outcome, turns: float = inf, most: float = inf
-    ) -> Steps[None]:
-        """Give a task some turns, each of at `most` some work, after a search has given up."""
-        share = schedule.list_shares(self._query.reductions, is_urgent=False)[task.kind]
-        while turns and self._query.question.stop_at_any.isdisjoint(self.ledger.runs):
-            pause = Pause(attempt, frozenset(), found.ledger.decided | self.ledger.decided)
-            if not (turn := self._plan_turn(task, share, pause)) or turn.work > most:
+    def run_after(self, task: Task, attempt: Attempt, found: Outcome) -> Steps[None]:
+        """Give a task the last turns of its row, after a search has given up."""
+        query = self._query
+        share = self._list_shares(attempt.properties)[task.kind]
+        most_work = share.last.limit_turn(self._searched, is_brief=query.policy.is_brief)
+
+        turns = 0
+        while turns < share.last.turns and not query.question.is_ended_by(self.ledger.runs):
+            decided = found.ledger.decided | self.ledger.decided
+            pause = Pause(attempt, hit=frozenset(), decided=decided)
+            turn = self._plan_turn(task, share, pause)
+            if turn is None or turn.work > most_work:
                 return
             gain = yield from self._run_turn(task, pause, turn)
-            turns = 0 if gain.restarts else turns - 1
+            if gain.restarts:
+                return
+            turns += 1
 
     def _plan_turn(self, task: Task, share: Share, pause: Pause) -> Turn | None:
         """Return the next turn of a task, or None if it has nothing to try."""
-        option = min(task.list_options(pause), key=lambda o: self._turns[task, o], default=None)
-        number = self._turns[task, option]
-        work = share.size_turn(number, self.given[task])
-        return None if option is None else Turn(option, work, number)
+        options = list(task.list_options(pause))
+        if not options:
+            return None
+        least_tried = min(options, key=lambda option: self._turns[task, option])
+        number = self._turns[task, least_tried]
+        return Turn(least_tried, share.size_turn(number, self.given[task]), number)
 
     def _run_turn(self, task: Task, pause: Pause, turn: Turn) -> Steps[Gain]:
         gain = yield from task.run(pause, turn)
@@ -229,9 +276,14 @@ class Scheduler:
         """Add the tasks' runs and doubts to the outcome of a search, as if that had found them."""
         cause = found.statistics.cause
         stop = find_stop(self._query, needed - found.ledger.decided, self._gained)
-        if stop is not None and (cause in _GIVEN_UP if stop else cause is not Cause.INTERRUPTED):
+        if stop == "" and cause is not Cause.INTERRUPTED:
+            found = found.with_stop(
+                ""
+            )  # all is decided, so it does not matter why the search ended
+        elif stop and cause in _GIVEN_UP:
             found = found.with_stop(stop)
         found = totals.add_coarse_proof(found, self._proof)
         self._proof = skip_search()
-        doubts, self._doubts = self._doubts, []
+        doubts = self._doubts
+        self._doubts = []
         return found.add(self.ledger.select(self.ledger.runs)).doubt(*doubts)

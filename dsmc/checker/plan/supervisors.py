@@ -10,13 +10,15 @@ class Deadline:
     """Abandons searches some work after it first sees one, or sooner once only `witnesses` are open."""
 
     def __init__(self, work: float, witnesses: frozenset[int] = frozenset()) -> None:
-        self._work, self._witnesses = work, witnesses
+        self._work = work
+        self._witnesses = witnesses
         self._began: float | None = None
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`."""
-        yield from ()
+        """Return whether the work is used up."""
+        yield from ()  # a generator that makes no request
         if self._witnesses and attempt.properties - now.decided <= self._witnesses:
             self._work = min(self._work, WITNESS_WORK)
-        self._began = now.work if self._began is None else self._began
+        if self._began is None:
+            self._began = now.work
         return now.work - self._began >= self._work

@@ -23,54 +23,63 @@ from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of
 _NOT_SYMBOLIC = ("partial_order", "saturation")
 #: Each further order of a loop that waits has zones of its own, which costs more than symmetry saves.
 _NOT_TIMED = (*_NOT_SYMBOLIC, "any_order")
-#: After the search, stalls are sought with up to this much work, or this multiple of the search's.
-#: A query with a deadline gets less.
-STALL_WORK, _STALL_FACTOR, _BRIEF_STALL_WORK = 10.0, 4, 2.0
 
 
 def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
-    """Check safety with the static reductions, and liveness only where it reduces to quiescence."""
+    """Check safety with the static reductions, and liveness only where it reduces to safety."""
     if query.only_hunt:
         return skip_search(Stop(Cause.ABANDONED))
-    reductions = replace(
-        query.reductions.without(_NOT_TIMED if query.facts.has_delays else _NOT_SYMBOLIC),
-        after=0
-        if query.facts.has_delays and query.facts.is_punctual
-        else min(query.reductions.after, PYTHON_STATES),
-        keep_lengths=query.reductions.keep_lengths or bool(query.question.shortest),
-    )
-    temporal = query.question.required_temporal
-    needed = (query.question.required_safety) | temporal or frozenset({query.question.error})
-    may_cut = query.policy.hunts and query.reductions.any and not query.question.is_counted
-    boundaries = WideHunter(Kind.BOUNDARIES, query, needed - temporal if may_cut else frozenset())
+
+    question = query.question
+    temporal = question.required_temporal
+    needed = question.required or frozenset({question.error})
+    may_hunt = query.policy.hunts and query.reductions.any and not question.is_counted
+    query = _adapt_to_engine(query)
+
+    boundaries = WideHunter(Kind.BOUNDARIES, query, needed - temporal if may_hunt else frozenset())
     stalls = WideHunter(Kind.STALLS, query, temporal)
-    query = replace(query, reductions=reductions, policy=replace(query.policy, hunts=False))
-    zones = (ZoneHunter(query), CoarseProver()) if may_cut and not query.policy.is_brief else ()
-    scheduler = Scheduler(query, (*tasks, *zones, boundaries, stalls))
-    wanted = query.question.wanted | ({query.question.error} if temporal else set())
-    shorten = (
-        query.policy.shortens and not query.facts.has_delays
-    )  # fewer delay steps need not be fewer ticks
-    safety = replace(
-        query.ask(wanted=wanted, temporal=frozenset()),
-        policy=replace(query.policy, shortens=shorten),
-    )
-    if query.may_reduce:
-        found = yield from check_safety(safety, scheduler)
-    else:
-        found = yield from search_with_tasks(safety, safety.make_first_attempt(), scheduler)
-    rest = query.ask(temporal=query.question.temporal - found.ledger.decided)
+    if may_hunt and not query.policy.is_brief:
+        tasks = (*tasks, ZoneHunter(query), CoarseProver())
+    scheduler = Scheduler(query, (*tasks, boundaries, stalls))
+
+    found = yield from _check_safety_first(query, scheduler)
+    rest = query.ask(temporal=question.temporal - found.ledger.decided)
     found = yield from _add_liveness(rest, found, scheduler)
     if found.statistics.cause not in (None, Cause.UNSUPPORTED, Cause.STATE_LIMIT):
         return found
+
+    # A hunt may still find a run for a property that the engine has given up on.
     attempt = Attempt(Reason.INITIAL, needed, query.config)
     if Cause.UNSUPPORTED in map(cause_of, found.list_stops()):
-        yield from scheduler.run_after(boundaries, attempt, found, turns=len(boundaries.options))
-    most = max(STALL_WORK, _STALL_FACTOR * scheduler.searched)
-    yield from scheduler.run_after(
-        stalls, attempt, found, most=_BRIEF_STALL_WORK if query.policy.is_brief else most
-    )
+        yield from scheduler.run_after(boundaries, attempt, found)
+    yield from scheduler.run_after(stalls, attempt, found)
     return scheduler.conclude(needed, found)
+
+
+def _adapt_to_engine(query: Query) -> Query:
+    """Turn off the reductions and hunts of the explicit engines, and reduce sooner."""
+    facts = query.facts
+    reductions = query.reductions.without(_NOT_TIMED if facts.has_delays else _NOT_SYMBOLIC)
+    if facts.has_delays and facts.is_punctual:
+        reductions = replace(reductions, after=0)
+    else:
+        reductions = replace(reductions, after=min(reductions.after, PYTHON_STATES))
+    if query.question.shortest:
+        reductions = replace(reductions, keep_lengths=True)
+    return replace(query, reductions=reductions, policy=replace(query.policy, hunts=False))
+
+
+def _check_safety_first(query: Query, scheduler: Scheduler) -> Plan:
+    wanted = query.question.wanted
+    if query.question.required_temporal:
+        wanted |= {query.question.error}  # a proof of liveness assumes that no step fails
+    safety = query.ask(wanted=wanted, temporal=frozenset())
+    if query.facts.has_delays:  # fewer delay steps need not be fewer ticks
+        safety = replace(safety, policy=replace(safety.policy, shortens=False))
+
+    if query.may_reduce:
+        return check_safety(safety, scheduler)
+    return search_with_tasks(safety, safety.make_first_attempt(), scheduler)
 
 
 def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
@@ -98,6 +107,7 @@ def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
     last = yield from reduce_liveness(query.ask(wanted=frozenset()), scheduler)
     if last.statistics.depth:
         found = totals.join_liveness(found, last)
+
     reasons = record_stop(query.question.temporal, _explain_no_liveness(query)) + Ledger(
         last.ledger.open
     )

@@ -1,5 +1,7 @@
-"""The outcome of several searches of one system: their ledgers add up, and this module chooses the
-counts and notes to report. No verdict depends on that choice.
+"""Combines the outcomes of several searches of one system.
+
+Their ledgers simply add up. But a report shows only one set of counts and notes, which this module
+chooses. No verdict depends on that choice.
 """
 
 from __future__ import annotations
@@ -24,11 +26,12 @@ def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str
     statistics = last.statistics
     if not statistics.complete:
         size = attrgetter("states" if statistics.cause in RESUMABLE else "complete_depth")
-        chosen = max((one.statistics for one in (last, *reversed(earlier))), key=size)
+        latest_first = [outcome.statistics for outcome in (last, *reversed(earlier))]
+        chosen = max(latest_first, key=size)
         statistics = replace(chosen, stopped=statistics.stopped)
     return replace(
         last,
-        ledger=sum((one.ledger for one in (*earlier, last)), Ledger()),
+        ledger=_add_ledgers([*earlier, last]),
         statistics=statistics,
         notes=tuple(dict.fromkeys((*last.notes, *notes))),
     )
@@ -41,42 +44,47 @@ def join_slices(slices: Sequence[Outcome], stopped: str = "") -> Outcome:
     """
     if len(slices) == 1 and not stopped:
         return slices[0]
-    each = [one.statistics for one in slices]
-    largest = max(each, key=attrgetter("states"))
+    searches = [outcome.statistics for outcome in slices]
+    unfinished = [search for search in searches if search.stopped]
+    largest = max(searches, key=attrgetter("states"))
+    label = f"{len(searches)} slices, the largest" if len(searches) > 1 else ""
+    switches = [switch for search in searches for switch in search.applied]
     statistics = replace(
         largest,
-        states=sum(s.states for s in each),
-        transitions=sum(s.transitions for s in each),
-        depth=max(s.depth for s in each),
-        complete_depth=min(
-            (s.complete_depth for s in each if s.stopped), default=largest.complete_depth
-        ),
-        seconds=sum(s.seconds for s in each),
-        complete=not stopped and all(s.complete for s in each),
-        stopped=next((s.stopped for s in each if s.stopped), stopped),
+        states=sum(search.states for search in searches),
+        transitions=sum(search.transitions for search in searches),
+        depth=max(search.depth for search in searches),
+        complete_depth=min(search.complete_depth for search in unfinished or [largest]),
+        seconds=sum(search.seconds for search in searches),
+        complete=not stopped and all(search.complete for search in searches),
+        stopped=unfinished[0].stopped if unfinished else stopped,
         unreduced=0,
-        earlier=sum(s.earlier for s in each),
-        reductions=largest.reductions.attribute_to(
-            f"{len(each)} slices, the largest" if each[1:] else ""
-        ),
-        applied=tuple(dict.fromkeys(switch for s in each for switch in s.applied)),
+        earlier=sum(search.earlier for search in searches),
+        reductions=largest.reductions.attribute_to(label),
+        applied=tuple(dict.fromkeys(switches)),
     )
-    notes = tuple(dict.fromkeys(note for one in slices for note in one.notes))
-    pump = next((one.pump for one in slices if one.pump), None)
-    return Outcome(sum((one.ledger for one in slices), Ledger()), statistics, pump, notes)
+
+    notes = [note for outcome in slices for note in outcome.notes]
+    pump = next((outcome.pump for outcome in slices if outcome.pump), None)
+    return Outcome(_add_ledgers(slices), statistics, pump, tuple(dict.fromkeys(notes)))
+
+
+def _add_ledgers(outcomes: Sequence[Outcome]) -> Ledger:
+    return sum((outcome.ledger for outcome in outcomes), Ledger())
 
 
 def prefer_proof(found: Outcome, proof: Outcome | None) -> Outcome:
     """Report the complete search that proved some properties, if later ones only found runs for the rest."""
-    s = found.statistics
-    if proof is None or s.complete or s.stopped:
+    statistics = found.statistics
+    if proof is None or statistics.complete or statistics.stopped:
         return found
     return replace(found, statistics=proof.statistics, pump=None)
 
 
 def join_liveness(safety: Outcome, last: Outcome) -> Outcome:
     """Report the counts of the liveness search, and the reductions of both."""
-    before, after = safety.statistics, last.statistics
+    before = safety.statistics
+    after = last.statistics
     used = before.reductions.attribute_to(f"safety checked on {before.states:,} states")
     statistics = replace(
         after,
@@ -89,21 +97,23 @@ def join_liveness(safety: Outcome, last: Outcome) -> Outcome:
 
 def join_unbounded(dive: Outcome, levels: Outcome) -> Outcome:
     """Report the breadth-first search that followed a depth-first one into an unbounded channel."""
-    s = levels.statistics
-    engine = replace(s.engine, note="; ".join(filter(None, (s.engine.note, _BREADTH_FIRST))))
+    statistics = levels.statistics
+    engine = replace(
+        statistics.engine, note="; ".join(filter(None, (statistics.engine.note, _BREADTH_FIRST)))
+    )
     return replace(
         levels,
         ledger=dive.ledger + levels.ledger,
-        statistics=replace(s, engine=engine),
+        statistics=replace(statistics, engine=engine),
         pump=levels.pump or dive.pump,
     )
 
 
 def add_reductions(found: Outcome, part: Reduced) -> Outcome:
     """Report the reductions that led to the system that was searched."""
-    s = found.statistics
-    used = describe([part], s.unreduced / max(s.states, 1))
-    statistics = replace(s, reductions=used, applied=list_switches(part.applied))
+    counts = found.statistics
+    used = describe([part], counts.unreduced / max(counts.states, 1))
+    statistics = replace(counts, reductions=used, applied=list_switches(part.applied))
     return replace(found, statistics=statistics)
 
 
@@ -112,17 +122,19 @@ def add_coarse_proof(found: Outcome, coarse: Outcome) -> Outcome:
     proofs = coarse.ledger.select(coarse.ledger.proved - found.ledger.decided)
     if not proofs.entries:
         return found
+
     found = found.add(proofs)
     if found.statistics.stopped:
         return found
-    s = coarse.statistics
+
+    counts = coarse.statistics
     statistics = replace(
         found.statistics,
-        states=s.states,
-        transitions=s.transitions,
-        depth=s.depth,
-        seconds=found.statistics.seconds + s.seconds,
-        engine=s.engine,
+        states=counts.states,
+        transitions=counts.transitions,
+        depth=counts.depth,
+        seconds=found.statistics.seconds + counts.seconds,
+        engine=counts.engine,
         complete=True,
     )
     return replace(found, statistics=statistics, notes=(*found.notes, _COARSE))

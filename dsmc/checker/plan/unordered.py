@@ -19,14 +19,15 @@ PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError)
 
 
 def collects_from_queues(program: Program) -> bool:
-    """Does a quorum receive messages from FIFO links?"""
+    """Return whether a quorum receives messages from FIFO links."""
     queued = {decl.kind.name for decl in program.messages if decl.network is NetworkKind.FIFO}
     if not queued:
         return False
-    statements = (st for block in code_of(program) for st in s.walk(block))
-    arms = (arm for st in statements if isinstance(st, s.Receive) for arm in st.arms)
-    patterns = [arm.pattern for arm in arms if isinstance(arm, s.Collect)]
-    patterns += (handler.pattern for code in program.codes for handler in code.quorum_handlers)
+    patterns = [handler.pattern for code in program.codes for handler in code.quorum_handlers]
+    for block in code_of(program):
+        for statement in s.walk(block):
+            if isinstance(statement, s.Receive):
+                patterns += [arm.pattern for arm in statement.arms if isinstance(arm, s.Collect)]
     return any(pattern.kind in queued for pattern in patterns)
 
 

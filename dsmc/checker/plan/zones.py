@@ -1,6 +1,9 @@
 """The tasks that approximate a symbolic search whose shapes have many regions (docs/design/zones.md).
 
-Each searches the same system as the paused search, and resumes where its last turn has ended.
+A *zone* bounds numbers and their differences, as in `0 <= x - y <= 5`. Widening each region to a zone
+adds states, so it can only prove properties. Keeping a few zones drops states, so it can only find runs.
+
+Each task searches the same system as the paused search, and resumes where its last turn has ended.
 """
 
 from __future__ import annotations
@@ -28,12 +31,12 @@ class CoarseProver:
         self._ended: set[int] = set()
 
     def list_options(self, pause: Pause) -> Iterator[int]:
-        """See `Task`."""
+        """Offer turns until the coarse search for the paused one has ended."""
         if pause.search not in self._ended:
             yield pause.search
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`."""
+        """Continue the coarse search."""
         found: Outcome = yield Approximation(
             pause.attempt, pause.decided, turn.work, Precision.COARSE
         )
@@ -50,24 +53,26 @@ class ZoneHunter:
 
     def __init__(self, query: Query) -> None:
         self._query = query
+        #: For each search, the widths that are not exhausted yet.
         self._widths: dict[int, list[int]] = {}
 
     def list_options(self, pause: Pause) -> Iterator[int]:
-        """See `Task`."""
-        sought = pause.attempt.properties - pause.decided - self._query.question.shortest
-        if sought - self._query.question.probes and self._widths.setdefault(
-            pause.search, [*_WIDTHS]
-        ):
+        """Offer turns while a property is open and a width is left."""
+        question = self._query.question
+        sought = pause.attempt.properties - pause.decided - question.shortest - question.probes
+        widths = self._widths.setdefault(pause.search, list(_WIDTHS))
+        if sought and widths:
             yield pause.search
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """See `Task`. After a doubt about a reduction, the retry loop begins another search."""
-        widths, ignored = self._widths[pause.search], pause.decided | self._query.question.shortest
+        """Continue the hunt. After a doubt about a reduction, the retry loop begins another search."""
+        widths = self._widths[pause.search]
+        ignored = pause.decided | self._query.question.shortest
         found: Outcome = yield Approximation(
             pause.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]
         )
         if found.statistics.cause not in (None, Cause.ABANDONED):
-            widths.clear()
+            widths.clear()  # a wider hunt would be stopped in the same way
         elif not found.statistics.stopped:
             del widths[0]
         runs = found.ledger.select(found.ledger.runs.keys() - ignored)

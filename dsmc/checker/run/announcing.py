@@ -50,8 +50,11 @@ class Announcer:
         is_side_check: bool = False,
     ) -> None:
         self._is_side_check = is_side_check
-        self._target, self._options, self._known = target, options, known
-        self._notice, self._is_valid = notice, is_valid
+        self._target = target
+        self._options = options
+        self._known = known
+        self._notice = notice
+        self._is_valid = is_valid
         self._properties = target.system.properties  # without the probes
         self._ledger = Ledger()
         #: The properties whose runs were already fetched from a search.
@@ -87,11 +90,14 @@ class Announcer:
                 found = skip_search().add(record_runs({number: runs[number]}))
                 evidence = Evidence(self._target, Findings(found), self._options)
                 result = evidence.judge_unexplained(number)
-                if result.is_unexplained and (
-                    self._is_valid(result)
-                    or self._is_valid(replace(result, trace=evidence.find_trace(number), note=""))
-                ):
+                if result.is_unexplained and self._carries_over(result, evidence, number):
                     self._pass_on(result, evidence.conclude([number]), evidence)
+
+    def _carries_over(self, result: Result, evidence: Evidence, number: int) -> bool:
+        """Return whether a run is valid for the original. Its trace is built only if that is unclear."""
+        if self._is_valid(result):
+            return True
+        return self._is_valid(replace(result, trace=evidence.find_trace(number), note=""))
 
     @meter_apart()
     def announce_runs(self) -> None:
@@ -135,10 +141,11 @@ class Announcer:
         """Announce the verdict on a property if it is known. The faults that it needs come later."""
         evidence = Evidence(self._target, Findings(found), self._options)
         ledger = evidence.conclude([number])
-        for result in (
-            () if ledger.open else filter(self._is_valid, build_results(ledger, evidence))
-        ):
+        if ledger.open:
+            return
+        for result in filter(self._is_valid, build_results(ledger, evidence)):
             self._explained |= ledger.runs
+            # A later search may still find a shorter run.
             self._pass_on(replace(result, shortest=number not in ledger.runs), ledger, evidence)
 
     def _pass_on(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger, record_stop
@@ -15,6 +17,11 @@ from dsmc.engine.outcome import Precision
 from dsmc.engine.stop import Cause, Stop
 
 
+class _Unfinished(NamedTuple):
+    attempt: Attempt
+    search: ResumedSearch
+
+
 class Approximator:
     """Keeps one unfinished search of each precision."""
 
@@ -22,46 +29,53 @@ class Approximator:
         self._context = context
         #: What the exact search explores, and for which properties.
         self._exact: object = None
-        self._searches: dict[Precision, tuple[Attempt, ResumedSearch]] = {}
+        self._searches: dict[Precision, _Unfinished] = {}
         #: What each coarse search has proved.
         self.proofs: list[Ledger] = []
 
     def run(self, request: Approximation) -> Outcome:
         """Take a turn. Its outcome is abandoned if the search can be resumed."""
-        exact, precision, runner = request.attempt, request.precision, self._context.runner
-        query = self._context.query
-        if precision is Precision.COARSE:  # a hit is no violation
-            query = replace(query, question=replace(query.question, stop_at_any=frozenset()))
-        system = (exact.part or self._context.machine).system
-        if (
-            system.observers
-        ):  # only a real run shows that one gives up, and their tokens fit no zone
+        system = (request.attempt.part or self._context.machine).system
+        if system.observers:
+            # Only a real run shows that an observer gives up, and its tokens fit no zone.
             return skip_search(Stop(Cause.UNSUPPORTED, detail="an observer"))
-        if self._exact != (exact.part, exact.properties):
-            self._exact = exact.part, exact.properties
-            self.close()
-        if precision not in self._searches:
-            config = replace(exact.config, precision=precision, most_similar=request.most_similar)
-            alarms = (
-                exact.part.number_claims(query.facts.names).stop_at if exact.part else frozenset()
-            )
-            wanted = exact.properties - request.ignored | alarms
-            first = Attempt(request.reason, wanted, config, part=exact.part)
-            self._searches[precision] = first, ResumedSearch(runner)
-        attempt, search = self._searches[precision]
-        attempt = replace(attempt, supervisors=(Deadline(request.work),))
-        found = search.resume(attempt, Searcher(self._context._replace(query=query)).explore)
+
+        query = self._context.query
+        if request.precision is Precision.COARSE:  # a hit is no violation
+            query = replace(query, question=replace(query.question, stop_at_any=frozenset()))
+
+        unfinished = self._find_or_begin(request)
+        attempt = replace(unfinished.attempt, supervisors=(Deadline(request.work),))
+        searcher = Searcher(self._context._replace(query=query))
+        found = unfinished.search.resume(attempt, searcher.explore)
+
+        runner = self._context.runner
         if found.statistics.cause is not Cause.ABANDONED:
-            if runner.log[-1].statistics:  # its size explains no unknown result
-                runner.log[-1] = replace(
-                    runner.log[-1], too_large=None, prepared="ended without a proof"
-                )
-            self._searches.pop(precision)[1].close()
+            entry = runner.log[-1]
+            if entry.statistics:  # its size explains no unknown result
+                runner.log[-1] = replace(entry, too_large=None, prepared="ended without a proof")
+            self._searches.pop(request.precision).search.close()
         if found.statistics.cause is Cause.FAILED_AUDIT:
-            runner.warnings[warn_of_proof(found.statistics.stopped)] = None
+            runner.add_warning(warn_of_proof(found.statistics.stopped))
         if found.ledger.proved and not found.doubts:
             self.proofs.append(found.ledger)
         return found
+
+    def _find_or_begin(self, request: Approximation) -> _Unfinished:
+        exact = request.attempt
+        if self._exact != (exact.part, exact.properties):  # the plan has moved on to another search
+            self._exact = (exact.part, exact.properties)
+            self.close()
+
+        precision = request.precision
+        if precision not in self._searches:
+            wanted = exact.properties - request.ignored
+            if exact.part:  # the alarm of a monitor must not be ignored
+                wanted |= exact.part.number_claims(self._context.query.facts.names).stop_at
+            config = replace(exact.config, precision=precision, most_similar=request.most_similar)
+            attempt = Attempt(request.reason, wanted, config, part=exact.part)
+            self._searches[precision] = _Unfinished(attempt, ResumedSearch(self._context.runner))
+        return self._searches[precision]
 
     def retract_refuted(self, found: Outcome) -> Outcome:
         """Warn if a run contradicts a coarse search, and withdraw the proofs that may rest on that.
@@ -69,11 +83,12 @@ class Approximator:
         The scheduler has discarded them already if it saw the run while the exact search could go on.
         """
         for coarse in self.proofs:
-            if not (refuted := coarse.proved & found.ledger.with_run):
+            refuted = coarse.proved & found.ledger.with_run
+            if not refuted:
                 continue
             name = self._context.query.facts.names[min(refuted)]
             detail = f"the coarse search has missed a run that decides `{name}`"
-            self._context.runner.warnings[warn_of_proof(detail)] = None
+            self._context.runner.add_warning(warn_of_proof(detail))
             if any(found.ledger.entries.get(n) is proof for n, proof in coarse.proofs.items()):
                 stop = Stop(Cause.FAILED_AUDIT, detail=detail)
                 # With a `Stop` as their reason, the proofs that were announced would be restored.
@@ -85,4 +100,5 @@ class Approximator:
     def close(self) -> None:
         """Free the states of the unfinished searches."""
         while self._searches:
-            self._searches.popitem()[1][1].close()
+            _, unfinished = self._searches.popitem()
+            unfinished.search.close()

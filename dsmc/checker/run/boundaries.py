@@ -33,12 +33,15 @@ from dsmc.traces.runs.steps import ReplayError, steps_of
 from dsmc.traces.runs.validate import validate
 
 FOUND = "found by trying boundary values; may not be the shortest"
-#: In one unit of work, C stores so many states, or tries so many choices that give none.
-_STATES, _CHOICES = 1_000_000, 100_000_000
-#: The work that is counted for a step of a random run covers so many choices.
+#: The states that C stores in one unit of work.
+_STATES = 1_000_000
+#: The choices that it tries in one unit, if they give no state.
+_CHOICES = 100_000_000
+#: The choices that are covered by the counted work of one random step.
 _CHOICES_PER_STEP = 64
-#: The values that may replace those of a run, if no step then has more than so many choices.
-_SMALL, _SHORT_STEP = (-1, 0, 1, 2), 1_000
+#: The values that may replace those of a run, if no step then has more than `_SHORT_STEP` choices.
+_SMALL = (-1, 0, 1, 2)
+_SHORT_STEP = 1_000
 
 
 def hunt_boundaries(
@@ -48,10 +51,12 @@ def hunt_boundaries(
     explore: Callable[[PythonMachine, Query, Attempt], Outcome],
 ) -> Outcome:
     """Return the validated runs of a hunt, and an open entry for each property that it cannot decide."""
-    system, hopeless = original.system, record_stop(hunt.properties, "")
+    system = original.system
+    hopeless = record_stop(hunt.properties, "")
     kept = choose_boundaries(system, has_constants=hunt.cut is Cut.CONSTANTS)
     if kept is None:
         return skip_search().add(hopeless)
+
     at_rest = {n for n, prop in enumerate(system.properties) if isinstance(prop, AT_REST)}
     # A state may be at rest only because of the cut, so such a hit must not end the hunt.
     stop_at_any = query.question.stop_at_any - at_rest
@@ -62,7 +67,9 @@ def hunt_boundaries(
         found = explore(PythonMachine(cut_choices(system, kept)), query, attempt)
     except TooManyChoices:  # of a kind that is not cut, such as subsets
         return skip_search().add(hopeless)
+
     hits = found.ledger.select(hunt.properties | {query.question.error}).runs
+    # A longer hunt would only repeat a complete search, or find the same rejected hit again.
     ledger = hopeless if found.statistics.complete else hopeless.select(hits)
     with overtime():  # the runs would be lost
         machines = _build_marked(system, kept) if hits else []
@@ -80,7 +87,7 @@ def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
     """Return the hunt's machine with marked picks, and one with small values if its steps stay short."""
     wider = kept._replace(constants=(*kept.constants, *_SMALL))
     options = (kept, wider) if measure_step(system, wider) <= _SHORT_STEP else (kept,)
-    return [PythonMachine(cut_choices(system, one, marks_picks=True)) for one in options]
+    return [PythonMachine(cut_choices(system, values, marks_picks=True)) for values in options]
 
 
 def _offer_runs(
@@ -97,13 +104,18 @@ def _offer_runs(
     return list(dict.fromkeys(runs))
 
 
-def _plan_attempt(hunt: Hunt, step: int) -> Attempt:
-    """Counted work does not show the choices that a step tries, so wider steps get fewer transitions."""
+def _plan_attempt(hunt: Hunt, choices: int) -> Attempt:
+    """Return the search of a hunt in a system whose widest step has a number of `choices`."""
     is_random = hunt.reason is Reason.RANDOM
+    # Counted work does not show the choices that a step tries, so wider steps get fewer transitions.
+    if is_random:
+        work = hunt.work * min(1, _CHOICES_PER_STEP / choices)
+        budget = Budget()
+    else:
+        work = hunt.work
+        states = int(work * min(_STATES, _CHOICES / choices))
+        budget = Budget(max(choices + 1, states), is_exact=True)  # at least one whole step
     config = SearchConfig(threads=1, engine="c", depth_first=is_random)
-    work = hunt.work * min(1, _CHOICES_PER_STEP / step) if is_random else hunt.work
-    states = max(step + 1, int(hunt.work * min(_STATES, _CHOICES / step)))
-    budget = Budget() if is_random else Budget(states, is_exact=True)
     return Attempt(
         hunt.reason, hunt.properties, config, budget, supervisors=(Deadline(work),), seed=hunt.seed
     )
@@ -116,5 +128,5 @@ def _offer_choices(original: PythonMachine, marked: PythonMachine, number: int, 
     original.offer(list_picked(start))
     for step in steps:
         wide = {param.name for param in step.action.params if has_wide_integer(param.type)}
-        arguments = (label for label in step.labels if label[0] in wide)
+        arguments = [(name, value, of) for name, value, of in step.labels if name in wide]
         original.offer((*arguments, *list_picked(step.events)))

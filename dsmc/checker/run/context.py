@@ -43,7 +43,8 @@ class RunState:
     """The limits and the log of one check."""
 
     def __init__(self, limits: Limits, watch: Watcher | None = None) -> None:
-        self._limits, self.watch = limits, watch
+        self._limits = limits
+        self.watch = watch
         self.smaller: SmallerInstances | None = None
         #: Receives the work of a search's transitions at each milestone.
         self.on_work: Callable[[float], None] = lambda _: None
@@ -62,7 +63,13 @@ class RunState:
 
     def measure_time_used(self) -> float:
         """Return the share of the time limit that has passed."""
-        return 1 - (self.seconds_left() or 0) / self._limits.seconds if self._limits.seconds else 0
+        if not self._limits.seconds:
+            return 0
+        return 1 - (self.seconds_left() or 0) / self._limits.seconds
+
+    def add_warning(self, warning: Diagnostic) -> None:
+        """Add a warning to the report, unless it is there already."""
+        self.warnings.setdefault(warning)
 
     def restrict(self, limits: Limits) -> Limits:
         """Return the limits with the time that is left."""

@@ -13,25 +13,40 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 
-#: One transition in Python. In C: for each word of a state, each collection and each observer.
-_PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
-#: If an observer's calls are counted: each of them, and in place of `_OBSERVER` the look in C's cache.
-_CALL, _CACHED = 4e-5, 2e-7
+#: One transition in Python.
+_PYTHON = 5e-6
 #: One value of a wide choice in Python.
 _VALUE = 5e-7
 #: A step of a random run in Python, which labels all successors.
 _PYTHON_STEP = 2e-4
-#: The factors for canonicalising a state, for selecting a stubborn set and for saturating a state.
-_SYMMETRY, _PARTIAL_ORDER, _SATURATION = 2.5, 4, 2
-#: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
-#: canonicalise it for each interchangeable name.
-_ENTRY, _RENAMED_ENTRY = 4e-9, 2e-9
-#: A step of a random run computes about this many transitions. With observers it costs several times
-#: that, because their answers are seldom cached.
-_RANDOM_STEP, _RANDOM_OBSERVED = 10, 4
-#: To compile a system for a search, and more for each statement. The front end takes twice as much,
-#: and an analysis or an audit five times.
-_COMPILING, _STATEMENT, _FRONT_END, _ANALYSIS = 0.05, 3e-4, 2, 5
+
+# One transition in C costs this much for each word, collection and observer of a state.
+_WORD = 2e-8
+_COLLECTION = 6e-8
+_OBSERVER = 2e-6
+#: To copy each further entry of a map of collections, such as the queue of a link.
+_ENTRY = 4e-9
+#: To canonicalise such an entry, for each interchangeable name.
+_RENAMED_ENTRY = 2e-9
+# If the calls of an observer are counted, these replace `_OBSERVER`: a call, and a lookup in C's cache.
+_CALL = 4e-5
+_CACHED = 2e-7
+
+# The factors by which a reduction slows down a transition.
+_SYMMETRY = 2.5
+_PARTIAL_ORDER = 4
+_SATURATION = 2
+#: A step of a random run computes about this many transitions.
+_RANDOM_STEP = 10
+#: A further factor for random runs with observers, whose answers are then seldom cached.
+_RANDOM_OBSERVED = 4
+
+# To compile a system for a search: a fixed part, and one for each statement.
+_COMPILING = 0.05
+_STATEMENT = 3e-4
+# The front end, and an analysis or an audit, cost these multiples of that.
+_FRONT_END = 2
+_ANALYSIS = 5
 
 
 def make_meter(attempt: Attempt, original: System) -> Callable[[Progress], float]:
@@ -61,6 +76,7 @@ def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> f
     system = part.system if part else original
     if find_obstacle(system):  # Python runs in place of C
         return _PYTHON_STEP if attempt.reason is Reason.RANDOM else _PYTHON
+
     layout = Layout(system)
     entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
     cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed) + _ENTRY * entries
@@ -71,8 +87,11 @@ def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> f
         names = sum(of.size for of in part.hints.symmetric)
         cost = cost * _SYMMETRY + _RENAMED_ENTRY * entries * names
     cost += observing
-    cost *= _SATURATION if attempt.reason is Reason.SATURATION else 1
-    return cost * (_PARTIAL_ORDER if part and part.hints.stubborn else 1)
+    if attempt.reason is Reason.SATURATION:
+        cost *= _SATURATION
+    if part and part.hints.stubborn:
+        cost *= _PARTIAL_ORDER
+    return cost
 
 
 def estimate_overhead(system: System, log: Sequence[LogEntry]) -> float:
@@ -83,7 +102,8 @@ def estimate_overhead(system: System, log: Sequence[LogEntry]) -> float:
 
 def estimate_setup(system: System, *, is_search: bool) -> float:
     """Return the work of a search or an analysis, apart from its transitions and its solver."""
-    return (1 if is_search else _ANALYSIS) * (_COMPILING + _STATEMENT * _count_statements(system))
+    compiling = _COMPILING + _STATEMENT * _count_statements(system)
+    return compiling if is_search else _ANALYSIS * compiling
 
 
 @cache_on_node
@@ -92,4 +112,6 @@ def _count_statements(system: System) -> int:
 
 
 def _count_collections(of: t.Type) -> int:
-    return (t.size(of.key) or 1) * _count_collections(of.value) if isinstance(of, t.Map) else 1
+    if isinstance(of, t.Map):
+        return (t.size(of.key) or 1) * _count_collections(of.value)
+    return 1

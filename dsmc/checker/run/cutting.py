@@ -1,5 +1,8 @@
 """Cuts each wide choice of a system to a few boundary values, so that the explicit engines can hunt in it.
 
+Example: of an amount in `0..1000000`, the first hunt keeps 0, 1 and 1000000. If the spec compares the
+amount with 500, a later one adds 499, 500, 501 and 999999.
+
 The cut system has the variables and properties of the original, and some of its steps. So its runs are runs
 of the original. But it may come to rest where the original can still move, and it proves nothing.
 """
@@ -42,7 +45,7 @@ PICKED = "boundary value"
 
 
 class Boundaries(NamedTuple):
-    """The values to keep of a range: so many at its low and at its high end, and some constants."""
+    """The values to keep of a range: a number of its lowest and of its highest, and some constants."""
 
     lowest: int
     highest: int
@@ -56,19 +59,28 @@ class Boundaries(NamedTuple):
 
 def choose_boundaries(system: System, *, has_constants: bool) -> Boundaries | None:
     """Return the values for a hunt, or None if even the fewest would make a step too long."""
-    options = [Boundaries(2, 1), Boundaries(1, 1)]
+    options = [Boundaries(lowest=2, highest=1), Boundaries(lowest=1, highest=1)]
     if has_constants:
         constants = sorted(set(_list_constants(system)))
         around = sorted({constant + step for constant in constants for step in (-1, 0, 1)})
-        options = [Boundaries(2, 2, tuple(values)) for values in (around, constants, ())]
-    return next((one for one in options if measure_step(system, one) <= LONGEST_STEP), None)
+        options = [
+            Boundaries(lowest=2, highest=2, constants=tuple(values))
+            for values in (around, constants, ())
+        ]
+    for kept in options:  # from the most values to the fewest
+        if measure_step(system, kept) <= LONGEST_STEP:
+            return kept
+    return None
 
 
 def _count_most_rounds(system: System) -> int:
     blocks = (system.init, *(action.body for action in system.actions))
-    loops = (one for block in blocks for one in s.walk(block) if isinstance(one, s.For))
-    widest = count_widest_fold(restrict_system(system))
-    return max([widest, *(count_elements(loop.domain) for loop in loops)])
+    most = count_widest_fold(restrict_system(system))
+    for block in blocks:
+        for statement in s.walk(block):
+            if isinstance(statement, s.For):
+                most = max(most, count_elements(statement.domain))
+    return most
 
 
 def _list_constants(system: System) -> Iterator[int]:
@@ -120,7 +132,8 @@ def cut_choices(system: System, kept: Boundaries, *, marks_picks: bool = False) 
 
 def list_picked(events: Sequence[Event]) -> list[tuple[str, t.Value, t.Type]]:
     """Return the name, value and type of each pick that a cut system has marked."""
-    return [(one.text, one.values[0], one.types[0]) for one in events if one.kind == PICKED]
+    picks = [event for event in events if event.kind == PICKED]
+    return [(pick.text, pick.values[0], pick.types[0]) for pick in picks]
 
 
 def _replace_domains(
@@ -133,24 +146,28 @@ def _replace_domains(
     """
     narrowing = replace(system, tries_all=False)
 
+    def cut_pick(pick: s.Pick) -> Iterator[s.Statement]:
+        (narrowed,) = narrow((pick,), narrowing)
+        assert isinstance(narrowed, s.Pick)
+        if is_wide_domain(narrowed.domain):
+            yield replace(pick, domain=cut(narrowed, x.TRUE))
+        else:
+            yield narrowed
+        if marks_picks:
+            yield s.Mark(PICKED, (x.Local(pick.name, pick.type),), pick.name)
+
     def cut_block(block: s.Block) -> s.Block:
         statements: list[s.Statement] = []
-        for one in block:
-            if isinstance(one, s.Pick) and is_wide_domain(one.domain):
-                (narrowed,) = narrow((one,), narrowing)
-                assert isinstance(narrowed, s.Pick)
-                is_wide = is_wide_domain(narrowed.domain)
-                statements.append(
-                    replace(one, domain=cut(narrowed, x.TRUE)) if is_wide else narrowed
-                )
-                if marks_picks:
-                    statements.append(s.Mark(PICKED, (x.Local(one.name, one.type),), one.name))
+        for statement in block:
+            if isinstance(statement, s.Pick) and is_wide_domain(statement.domain):
+                statements += cut_pick(statement)
             else:
-                statements.append(s.map_parts(one, lambda e: e, cut_block))
+                statements.append(s.map_parts(statement, lambda e: e, cut_block))
         return tuple(statements)
 
     def cut_action(action: Action) -> Action:
-        stages, params = staged(action, narrowing), []
+        stages = staged(action, narrowing)
+        params = []
         is_reached = stages.first
         for param, narrowed in zip(action.params, stages.action.params, strict=True):
             domain = param.domain
@@ -168,7 +185,8 @@ def _replace_domains(
 
 def _list_if(condition: x.Expr, choice: Choice) -> x.Expr:
     """Return the values of a choice as a sequence, which is empty unless a condition holds."""
-    of, each = t.Seq(choice.type), x.Binder(choice.name, choice.type, choice.domain, x.TRUE)
+    of = t.Seq(choice.type)
+    each = x.Binder(choice.name, choice.type, choice.domain, x.TRUE)
     values = x.Fold(x.Quantifier.SEQ, (each,), x.Local(choice.name, choice.type), of)
     return x.Cond(condition, values, x.Lit((), of), of)
 
@@ -180,7 +198,8 @@ def _select_between(first: x.Expr, last: x.Expr, of: t.Type, kept: Boundaries) -
     values += (x.number(value) for value in kept.constants if of.low < value < of.high)
     values += (_apply(Op.SUB, last, x.number(n)) for n in reversed(range(kept.highest)))
     for value in values:
-        yield x.Convert(_apply(Op.GREATEST, first, _apply(Op.LEAST, value, last)), of)
+        clamped = _apply(Op.GREATEST, first, _apply(Op.LEAST, value, last))
+        yield x.Convert(clamped, of)
 
 
 def _apply(op: Op, left: x.Expr, right: x.Expr) -> x.Expr:

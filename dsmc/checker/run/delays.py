@@ -1,4 +1,8 @@
-"""Lets a symbolic plan search the system with a delay step, and translates its results back into ticks."""
+"""Lets a symbolic plan search the system with a delay step, and translates its results back into ticks.
+
+With ticks of a millisecond, a timeout of an hour is 3,600,000 steps away. A *delay step* passes an unknown
+amount of time at once, up to the next deadline (see `reduce.delays`).
+"""
 
 from __future__ import annotations
 
@@ -38,13 +42,16 @@ class Delays:
         """Return an outcome in the terms of the original. No run is known to have the fewest ticks."""
         if self.machine is self._original:
             return found
-        ledger, runs = found.ledger, found.ledger.runs
+        ledger = found.ledger
+        runs = found.ledger.runs
         restored = {
             number: RunFound(ticked, shortest=run.length < 1, note=ledger.get_run_note(number))
             for number, run in runs.items()
             if (ticked := self._restore_run(run))
         }
-        if len(restored) < len(runs) or (ledger.proved and not self._passes_audit):
+        has_false_run = len(restored) < len(runs)
+        if has_false_run or (ledger.proved and not self._passes_audit):
+            # The delay step is faulty, so only the runs that did replay are kept.
             statistics = replace(found.statistics, complete=False, stopped=_DEFECT)
             found = Outcome(record_stop(ledger.entries, _DEFECT), statistics)
         ledger = Ledger({**found.ledger.entries, **restored})
@@ -52,9 +59,15 @@ class Delays:
 
     def restore_progress(self, now: Progress) -> Progress:
         """Return a report of progress whose runs are those of the original."""
-        if self.machine is self._original or (find_run := now.find_run) is None:
+        find_delayed = now.find_run
+        if self.machine is self._original or find_delayed is None:
             return now
-        return replace(now, find_run=lambda n: (run := find_run(n)) and self._restore_run(run))
+
+        def find_run(number: int) -> Run | None:
+            run = find_delayed(number)
+            return self._restore_run(run) if run else None
+
+        return replace(now, find_run=find_run)
 
     def _restore_run(self, run: Run) -> Run | None:
         from dsmc.traces.lifting.delays import restore_ticks

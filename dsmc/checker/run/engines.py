@@ -47,10 +47,11 @@ def decide_with_engines(
         except TooManyChoices as error:  # a range has turned out to be wide in some state
             refusals.append(error)
             continue
-        earlier, found = found, replace(outcome, notes=(*outcome.notes, *notes))
-        if earlier:
-            found = found.add(earlier.ledger.select(earlier.ledger.runs))
+
         is_refused = Cause.UNSUPPORTED in map(cause_of, outcome.list_stops())
+        if found:  # an engine that gave up may have found runs before that
+            outcome = outcome.add(found.ledger.select(found.ledger.runs))
+        found = replace(outcome, notes=(*outcome.notes, *notes))
         if chosen.config.engine != "symbolic" or not is_refused:
             break
     if found is None:
@@ -69,7 +70,8 @@ def needs_ticks(system: System, query: Query, found: Outcome) -> bool:
 
 def list_engines(system: System, query: Query) -> Iterator[Choice]:
     """Yield the ways to search a system, the best first."""
-    engine, has_choices = query.config.engine, bool(list_wide_choices(system))
+    engine = query.config.engine
+    has_choices = bool(list_wide_choices(system))
     # Counts and lengths are those of single ticks.
     may_delay = not (query.stays_explicit or query.question.shortest)
     has_delays = engine in ("auto", "symbolic") and may_delay and bool(add_long_delays(system))
@@ -81,6 +83,7 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
     elif engine != "auto" or not (has_choices or has_delays):
         yield Choice(query)
     elif can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
+        # Either kind of engine may be faster. A `width` makes the plan race them.
         facts = replace(
             facts,
             width=most_choices(system),

@@ -25,8 +25,11 @@ class Hunter:
     """Runs the hunts for one query. `decide` follows the plan for a nested one, as `Runner.decide` does."""
 
     def __init__(self, context: Context, decide: Callable[..., Outcome]) -> None:
-        self._context, self._decide = context, functools.partial(decide, note=context.note)
-        self._runner, self._machine, self._query = context.runner, context.machine, context.query
+        self._context = context
+        self._decide = functools.partial(decide, note=context.note)
+        self._runner = context.runner
+        self._machine = context.machine
+        self._query = context.query
         #: For each property, the faults under which it was checked exhaustively.
         self.safe_faults: dict[int, str] = {}
 
@@ -62,14 +65,18 @@ class Hunter:
                 seed=hunt.seed,
             )
             found = Searcher(self._context._replace(query=query)).explore(attempt)
-        return replace(found, ledger=record_runs(found.ledger.select(hunt.properties).runs))
+
+        # A hunt proves nothing, and its runs need not be the shortest.
+        runs = found.ledger.select(hunt.properties).runs
+        return replace(found, ledger=record_runs(runs))
 
     def _hunt_widely(self, query: Query, hunt: Hunt) -> Outcome:
         """Hunt for stalls, or among boundary values. A stop makes further hunts pointless."""
         from dsmc.checker.run.boundaries import hunt_boundaries
         from dsmc.checker.run.stalls import find_stalls
 
-        runner, label = self._runner, self._context.extend_label((hunt.cut or hunt.reason).value)
+        runner = self._runner
+        label = self._context.extend_label((hunt.cut or hunt.reason).value)
 
         def explore(machine: PythonMachine, query: Query, attempt: Attempt) -> Outcome:
             context = self._context._replace(machine=machine, query=query, variant=label)
@@ -89,18 +96,22 @@ class Hunter:
         return found
 
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
+        """Follow the whole plan on a system without faults, or with each fault at most once."""
         reason = hunt.reason
         part = hunt.part and choose_hunted(hunt.part, reason)
         alarms = part.number_claims(query.facts.names).stop_at if part else frozenset()
+        reductions = query.reductions.without(("partial_order", "saturation"))
+        if alarms:  # an unreduced search would spend the whole turn in observers
+            reductions = replace(reductions, after=0)
+
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
-        static = query.reductions.without(("partial_order", "saturation"))
-        static = replace(static, after=0) if alarms else static  # observers would use up its time
-        query = replace(query, reductions=static, config=replace(query.config, engine="c"))
+        query = replace(query, reductions=reductions, config=replace(query.config, engine="c"))
         found = self._decide(self._machine.for_system(system), query, reason.value)
-        runs = found.ledger.runs
-        if query.question.error not in runs:
-            self.safe_faults |= dict.fromkeys(
-                query.question.wanted & found.ledger.proved, reason.value
-            )
-        rings = bool(alarms.intersection(query.question.wanted, runs))
-        return replace(found, doubts=(Doubt(DoubtKind.ALARM),) * rings)
+
+        wanted = query.question.wanted
+        if query.question.error not in found.ledger.runs:
+            self.safe_faults |= dict.fromkeys(wanted & found.ledger.proved, reason.value)
+        if alarms.intersection(wanted, found.ledger.runs):
+            # The paused search would raise the same alarm, and could then prove nothing.
+            return replace(found, doubts=(Doubt(DoubtKind.ALARM),))
+        return replace(found, doubts=())

@@ -45,32 +45,39 @@ def restrict_faults(system: System, *, once: bool) -> System:
     budgets = _list_budgets(system)
 
     def restrict(action: Action) -> Action:
-        spent = s.assigned(action.body) if action.origin.kind is Kind.FAULT else ()
-        unused = [x.equal(v, x.Lit(full, v.type)) for v, full in budgets.items() if v.name in spent]
-        return replace(action, guard=x.conjunction([*unused, action.guard])) if unused else action
+        if action.origin.kind is not Kind.FAULT:
+            return action
+        assigned = s.assigned(action.body)
+        still_full = [
+            x.equal(budget, x.Lit(full, budget.type))
+            for budget, full in budgets.items()
+            if budget.name in assigned
+        ]
+        if not still_full:
+            return action
+        return replace(action, guard=x.conjunction([*still_full, action.guard]))
 
     kept = (action for action in system.actions if once or action.origin.kind is not Kind.FAULT)
     return replace(system, actions=tuple(map(restrict, kept)))
 
 
 def _list_budgets(system: System) -> dict[x.Global, int]:
+    """Return the variables that count the remaining faults, each with its initial value."""
     budgets = Purpose.BUDGET.select(system.variables).values()
     return {x.Global(v.name, v.type): (t.size(v.type) or 1) - 1 for v in budgets}
 
 
 def choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
-    """Return the system to hunt in while a search explores `part`. None stands for the unreduced one.
-
-    The runs of a saturated system do not lift, and stubborn sets pay only in a complete search. A state
-    that a search may leave to another interleaving would end a random run, so those expand every state.
-    Random runs leap over long waits, and a leap of a reduced system does not lift.
-    """
+    """Return the system to hunt in while a search explores `part`. None stands for the unreduced one."""
     if reason is Reason.RANDOM and has_long_waits(part.system):
-        return None
+        return (
+            None  # random runs leap over such waits, and a leap of a reduced system does not lift
+        )
     if "saturation" in list_switches(part.applied):
-        part = part.without_saturation()
-    part = part.without_partial_order()
+        part = part.without_saturation()  # its runs do not lift
+    part = part.without_partial_order()  # it pays only in a complete search
     if reason is Reason.RANDOM:
+        # A search may leave a state to another interleaving, but a random run would end there.
         part = replace(part, system=replace(part.system, expanded=x.TRUE))
     return part if part.applied else None
 
@@ -92,10 +99,22 @@ def run_randomly(
     depth = _RUN_LENGTH * (seed + 1 if seed % 3 == 2 else 1)
     plan = Plan(_MOST_RUNS, depth, seed, "swarm", limits.seconds, postpone_from=faults)
     runs = _walk_with_leaps(machine, goal, plan, stop_at_goal)
-    is_late = cause_of(runs.stopped) is Cause.TIME_LIMIT
-    stopped = time_limit(limits.all_seconds) if is_late else runs.stopped or Stop(Cause.ABANDONED)
-    counts = (runs.states, runs.steps, runs.initial, runs.longest, 0, runs.seconds)
-    statistics = Statistics(*counts, False, stopped, runs.engine)
+
+    stopped = runs.stopped or Stop(Cause.ABANDONED)
+    if cause_of(stopped) is Cause.TIME_LIMIT:
+        stopped = time_limit(limits.all_seconds)  # the user's limit, and not what was left of it
+
+    statistics = Statistics(
+        states=runs.states,
+        transitions=runs.steps,
+        initial=runs.initial,
+        depth=runs.longest,
+        complete_depth=0,
+        seconds=runs.seconds,
+        complete=False,
+        stopped=stopped,
+        engine=runs.engine,
+    )
     return SearchResult(Unfinished(stopped), frozenset(runs.decided), runs.decided, statistics)
 
 
@@ -119,5 +138,6 @@ def minimise_runs(machine: PythonMachine, found: Outcome, notice: Callable[[str]
                 from dsmc.checker.run.magnitudes import lower_magnitudes
                 from dsmc.traces.minimal import minimal
 
-                runs[number] = minimal(machine, number, lower_magnitudes(machine, number, run)).run
+                with_small_numbers = lower_magnitudes(machine, number, run)
+                runs[number] = minimal(machine, number, with_small_numbers).run
     return replace(found, ledger=found.ledger.with_runs(runs))

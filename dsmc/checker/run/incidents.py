@@ -28,7 +28,8 @@ def warn(doubt: Doubt) -> Diagnostic:
     code, what = _WARNINGS[doubt.kind]
     titles = ", ".join(SWITCHES[switch].title for switch in doubt.suspects)
     detail = f" ({doubt.detail})" if doubt.detail else ""
-    owners = {s if SWITCHES[s].help else SWITCHES[s].needs for s in doubt.suspects}
+    # A switch without help has no flag of its own, and is turned off with the one that it needs.
+    owners = {name if SWITCHES[name].help else SWITCHES[name].needs for name in doubt.suspects}
     flags = " ".join(flag for flag, switch in FLAGS.items() if switch in owners)
     advice = f"the verdicts are not affected; `{flags}` avoids the wasted search"
     if doubt.kind.is_defect:

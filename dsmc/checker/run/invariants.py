@@ -42,20 +42,16 @@ def find_invariant(machine: PythonMachine, task: Task) -> Learnt:
 def run_proof(machine: PythonMachine, query: Query, request: Proving) -> Proof:
     """Try to prove the properties of a request. Raises like `find_invariant`."""
     probes = request.properties & query.question.probes
-    learnt = find_invariant(
-        machine,
-        Task(
-            request.properties,
-            request.work,
-            probes,
-            query.reductions,
-            false_alarms=query.false_alarms,
-        ),
+    task = Task(
+        request.properties, request.work, probes, query.reductions, false_alarms=query.false_alarms
     )
+    learnt = find_invariant(machine, task)
+
     unproved = sorted(request.properties - probes - learnt.proved - learnt.decided)
     reasons = dict.fromkeys(learnt.reasons[number] for number in unproved)
     if learnt.certificate is None:
         return Proof(skip_search(), f"not proved: {'; '.join(reasons or learnt.reasons.values())}")
+
     reached_probes = record_runs(dict.fromkeys(probes & learnt.decided, NOT_TOLD))
     found = skip_search().add(record_invariant(learnt.certificate) + reached_probes)
     names = ", ".join(query.facts.names[number] for number in sorted(learnt.proved - probes))

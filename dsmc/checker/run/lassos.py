@@ -30,7 +30,8 @@ def find_lasso_among(
 
     Without one the result is unknown, never a proof. Its note then names the limit that was met, if any.
     """
-    system, monitor = original.system, LimitMonitor(limits)
+    system = original.system
+    monitor = LimitMonitor(limits)
     prop = next(prop for _, prop in list_temporal(system) if prop.name == name)
     graph, end = explore_graph(original, limits, fair=fair, only=states)
     result = check_property(PythonGraph(graph), end, system, prop, monitor.check)

@@ -28,13 +28,18 @@ def lower_magnitudes(machine: PythonMachine, number: int, run: Run) -> Run:
     if not (machine.is_sampled and run.states) or run.start is not None:
         return run
     machine.admit(run.path)
-    search, first = _Search(machine, number, run), run.states[0]
-    if weight := search.weigh(*run.states):
-        smaller = [one for one in machine.initial()[0] if search.weigh(one) < search.weigh(first)]
-        with suppress(Spent):
-            found = search.find_run(smaller) or search.find_run([first])
-            if found and search.weigh(*found.states) < weight:
-                return found
+    search = _Search(machine, number, run)
+    weight = search.weigh(*run.states)
+    if weight == 0:
+        return run
+
+    first = run.states[0]
+    initial = machine.initial()[0]
+    smaller_starts = [state for state in initial if search.weigh(state) < search.weigh(first)]
+    with suppress(Spent):
+        found = search.find_run(smaller_starts) or search.find_run([first])
+        if found and search.weigh(*found.states) < weight:
+            return found
     return run
 
 
@@ -43,7 +48,8 @@ class _Search:
 
     def __init__(self, machine: PythonMachine, number: int, run: Run) -> None:
         budget = Budget(machine.system, is_sampled=True)
-        self._decode, self._length = machine.decode, run.length
+        self._decode = machine.decode
+        self._length = run.length
         self._goal = Goal(machine, number, run, budget)
         self._follower = Follower(machine, _identify, budget.step, budget.wait)
         self._steps = group_ticks(self._goal.list_steps(run)[: len(run.states) - 1])
@@ -55,7 +61,8 @@ class _Search:
 
     def find_run(self, starts: Iterable[State]) -> Run | None:
         """Return the first run from some states that decides the property. Raises `Spent`."""
-        stack = [(0, Path(one)) for one in sorted(starts, key=self.weigh)[::-1]]
+        smallest_first = sorted(starts, key=self.weigh)
+        stack = [(0, Path(state)) for state in reversed(smallest_first)]
         seen: set[tuple[int, State]] = set()
         while stack and len(seen) < _MOST_STATES:
             depth, path = stack.pop()
@@ -65,15 +72,16 @@ class _Search:
             if depth < len(self._steps):
                 steps = self._list_alike(depth, path.state)
                 stack += ((depth + 1, path.extend(step)) for step in reversed(steps))
-            elif (
-                found := self._goal.complete(path.list_states())
-            ) and found.length == self._length:
-                return found
+            else:
+                found = self._goal.complete(path.list_states())
+                if found and found.length == self._length:
+                    return found
         return None
 
     def _list_alike(self, depth: int, state: State) -> list[TracedStep]:
         """Return the steps from a state that are of the same kind as one of the run."""
-        if isinstance(original := self._steps[depth], Wait):
+        original = self._steps[depth]
+        if isinstance(original, Wait):
             return self._follower.wait(original.schedule, state)
         kind = self._classify(self._states[depth], original)
         steps = self._follower.repeat(state, original.action.name, _identify(original))
@@ -85,6 +93,7 @@ class _Search:
 
 
 def _identify(step: TracedStep) -> Hashable:
+    """Return the arguments of a step that must stay the same."""
     return tuple(value for _, value, of in step.labels if not has_wide_integer(of))
 
 

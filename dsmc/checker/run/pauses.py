@@ -1,4 +1,8 @@
-"""Counts the work of searches, and consults their supervisors at each milestone."""
+"""Counts the work of searches, and consults their supervisors at each milestone.
+
+A *milestone* is a fixed number of transitions. An engine reports the milestones that it has passed, and
+the supervisors see each in turn, so their decisions do not depend on the speed of the machine.
+"""
 
 from __future__ import annotations
 
@@ -31,26 +35,36 @@ def ends_at_milestone(attempt: Attempt) -> bool:
 
 def is_supervised(attempt: Attempt) -> bool:
     """Return whether later decisions depend on a search's work. A resumed check may skip the first."""
-    is_first = classify_search(attempt) is Search.FIRST
-    return any(not (is_first and isinstance(one, Scheduler)) for one in attempt.supervisors)
+    if classify_search(attempt) is Search.FIRST:
+        return any(not isinstance(supervisor, Scheduler) for supervisor in attempt.supervisors)
+    return bool(attempt.supervisors)
 
 
 class Pauses:
     """The pauses of the searches for one query. `run` runs the requests of their supervisors."""
 
     def __init__(self, context: Context, run: Callable[[Any], Any]) -> None:
-        self._context, self._run = context, run
+        self._context = context
+        self._run = run
         self._allowed = context.runner.seconds_left() or math.inf
-        #: The work of all supervised searches, and the time of all pauses.
-        self._searched = self.seconds = 0.0
+        #: The work of all supervised searches.
+        self._searched = 0.0
+        #: The time of all pauses.
+        self.seconds = 0.0
 
     def begin(self, attempt: Attempt) -> None:
         """Start counting for another search."""
-        self._attempt, self._earlier = attempt, self._searched
+        self._attempt = attempt
+        self._earlier = self._searched
         self._meter = make_meter(attempt, self._context.machine.system)
-        self._growth, self._level = 1.0, Progress(0, 0, 0, 0, 0.0)
-        #: The work of its transitions, the cost of its pauses, and whether it has passed its budget.
-        self.work, self.paused, self.is_over_budget = 0.0, Cost(), False
+        #: The first milestone of the current level, and that level's size relative to the one before.
+        self._level = Progress(0, 0, 0, 0, 0.0)
+        self._growth = 1.0
+        #: The work of this search's transitions.
+        self.work = 0.0
+        #: The cost of its pauses.
+        self.paused = Cost()
+        self.is_over_budget = False
 
     def consult(self, now: Progress, announce: Callable[[Progress], None]) -> bool:
         """Pause the search, and return whether to abandon it."""
@@ -65,38 +79,58 @@ class Pauses:
         return abandons
 
     def _pause(self, now: Progress) -> bool:
-        attempt, level = self._attempt, self._level
+        attempt = self._attempt
+        level = self._level
         has_levels = not attempt.config.depth_first
         if has_levels and not now.frontier and not self._context.query.facts.width:
             return False  # it is about to end; with wide choices, even the last level can take long
         if has_levels and now.frontier and now.depth > level.depth:
-            self._growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
+            # Several levels may have passed since the last milestone, so take the geometric mean.
+            ratio = now.frontier / (level.frontier or 1)
+            self._growth = ratio ** (1 / (now.depth - level.depth))
             self._level = now
         if ends_at_milestone(attempt) and (self._level is now or not has_levels):
             self.is_over_budget = now.states >= _OVERESTIMATE * (attempt.budget.states or 0)
             if self.is_over_budget:
                 return True
-        snapshot, supervisors = self._take_snapshot(now), self._list_supervisors(now)
-        return any(follow(one.advise(attempt, snapshot), self._run) for one in supervisors)
+
+        snapshot = self._take_snapshot(now)
+        for supervisor in self._list_supervisors(now):
+            abandons = follow(supervisor.advise(attempt, snapshot), self._run)
+            if abandons:
+                return True
+        return False
 
     def _take_snapshot(self, now: Progress) -> Snapshot:
-        runner, added = self._context.runner, max(0.0, self._meter(now) - self.work)
+        runner = self._context.runner
+        added = max(0.0, self._meter(now) - self.work)
         self.work += added
         runner.on_work(added)
         own = self.work + (now.effort.solving if isinstance(now, WideProgress) else 0)
         if is_supervised(self._attempt):
             runner.searched += added
             self._searched = self._earlier + own
-        is_fragmented = isinstance(now, WideProgress) and now.effort.is_fragmented
-        times = self._allowed, max(0.0, self.seconds), runner.measure_time_used()
         return Snapshot(
-            now.states, self._growth, self._earlier + own, own, now.decided, *times, is_fragmented
+            states=now.states,
+            growth=self._growth,
+            work=self._earlier + own,
+            own_work=own,
+            decided=now.decided,
+            seconds_allowed=self._allowed,
+            seconds_paused=max(0.0, self.seconds),
+            time_used=runner.measure_time_used(),
+            is_fragmented=isinstance(now, WideProgress) and now.effort.is_fragmented,
         )
 
     def _list_supervisors(self, now: Progress) -> list[Supervisor]:
         """A search that has hit all its safety properties is not cut short, unless it is a wide one."""
-        attempt, query = self._attempt, self._context.query
+        attempt = self._attempt
+        query = self._context.query
         is_wide = query.facts.width or attempt.config.engine == "symbolic"
         visits_all = is_wide and (query.question.exhaustive or attempt.liveness or attempt.after)
-        is_limited = visits_all or attempt.properties - query.question.probes - now.decided
-        return [one for one in attempt.supervisors if is_limited or isinstance(one, Scheduler)]
+        not_hit = attempt.properties - query.question.probes - now.decided
+        if visits_all or not_hit:
+            return list(attempt.supervisors)
+        return [
+            supervisor for supervisor in attempt.supervisors if isinstance(supervisor, Scheduler)
+        ]

@@ -13,7 +13,9 @@ from dsmc.checker.plan.requests import (
     Reason,
 )
 
-_PROVING, _HUNTING, _LIVENESS = "trying a proof", "hunting for bugs", "checking liveness"
+_PROVING = "trying a proof"
+_HUNTING = "hunting for bugs"
+_LIVENESS = "checking liveness"
 _SEARCHES = {
     Reason.SATURATION: _PROVING,
     Reason.COARSE: _PROVING,

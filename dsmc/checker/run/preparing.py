@@ -1,4 +1,7 @@
-"""Prepares the reduced systems that a search plan asks for."""
+"""Prepares the reduced systems that a search plan asks for.
+
+Each reduction is imported where it is used, because the check of a small model needs none of them.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ from dsmc.engine.doubts import blame
 from dsmc.engine.growing import some_of
 from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.ir.types import Value
-from dsmc.reduce.interface import Goal
+from dsmc.reduce.interface import Goal, Reduced
 
 #: The limit of an analysis that does not run in instalments, as under `--always-reduce`.
 MAX_SOLVER_WORK = 20.0
@@ -41,51 +44,54 @@ class Preparer:
         return replace(prepared, is_partial=prepared.is_partial or allowance.is_exhausted)
 
     def _reduce(self, request: Preparation) -> Prepared:
-        is_temporal = request.reason is Reason.LIVENESS
         goal = Goal(
             undecided=self._get_names(request.properties),
             traced=self._get_names(request.properties - self._query.question.untraced),
             allowed=request.reductions,
-            temporal=is_temporal,
+            temporal=request.reason is Reason.LIVENESS,
             probes=self._get_names(self._query.question.probes),
             false_alarms=request.false_alarms,
         )
-        if request.reason is Reason.QUIESCENCE:
-            from dsmc.checker.run.quiescent import record_refusals
-            from dsmc.reduce.quiescence import restate_as_quiescence
+        match request.reason:
+            case Reason.QUIESCENCE:
+                return self._restate_liveness(goal)
+            case Reason.SLICES:
+                with blame("slices"):
+                    return Prepared((), groups=self._group_properties())
+            case Reason.SATURATION:
+                return _saturate(request.parts, goal)
+            case _:
+                return self._apply_passes(request, goal)
 
-            with blame("quiescence"):
-                restated = restate_as_quiescence(self._machine.system, goal)
-                refusals = record_refusals(self._machine.system, self._query)
-            return Prepared((restated,) if restated else (), refusals=refusals)
-        if request.reason is Reason.SLICES:
-            with blame("slices"):
-                return Prepared((), groups=self._group_properties())
-        from dsmc.reduce.passes import add_saturation, reduce_system
+    def _restate_liveness(self, goal: Goal) -> Prepared:
+        from dsmc.checker.run.quiescent import record_refusals
+        from dsmc.reduce.quiescence import restate_as_quiescence
 
-        if request.reason is Reason.SATURATION:
-            parts = tuple(add_saturation(part, goal) for part in request.parts)
-            return Prepared(() if parts == request.parts else parts)
+        with blame("quiescence"):
+            restated = restate_as_quiescence(self._machine.system, goal)
+            refusals = record_refusals(self._machine.system, self._query)
+        return Prepared((restated,) if restated else (), refusals=refusals)
+
+    def _apply_passes(self, request: Preparation, goal: Goal) -> Prepared:
+        from dsmc.reduce.passes import reduce_system
+
         system = self._machine.system
         if request.group:
             kept = tuple(system.properties[number] for number in sorted(request.group))
             system = replace(system, properties=kept)
         parts = reduce_system(system, goal)
-        if is_temporal:
+
+        if goal.temporal:
             from dsmc.backends.c.codegen.generate import supports_liveness
 
-            return Prepared(tuple(p for p in parts if p.applied and supports_liveness(p.system)))
+            usable = [part for part in parts if part.applied and supports_liveness(part.system)]
+            return Prepared(tuple(usable))
         if goal.allowed.solves:
-            from dsmc.checker.run.reduced.partial_order import add_partial_order
-
-            # It often does not pay, so even `--always-reduce` starts with one instalment.
-            work = request.work or (SOLVER_WORK if goal.allowed.pays < 1 else MAX_SOLVER_WORK)
-            with blame("partial_order"), limit_work(work) as allowance:
-                parts = tuple(add_partial_order(part, goal) for part in parts)
-            return Prepared(parts, is_partial=allowance.is_exhausted)
+            return _add_stubborn_sets(parts, goal, request.work)
         return Prepared(parts)
 
     def _group_properties(self) -> tuple[frozenset[int], ...]:
+        """Return the groups of properties whose separate slices are smaller, judging by a sample."""
         from dsmc.reduce.slice import group_properties
 
         machine = self._machine
@@ -93,9 +99,8 @@ class Preparer:
         @functools.cache
         def sample() -> list[dict[str, Value]]:
             expand = functools.partial(sample_successors, machine)
-            return list(
-                map(machine.decode, list_nearest(some_of(machine.initial), expand, _SAMPLE))
-            )
+            nearest = list_nearest(some_of(machine.initial), expand, _SAMPLE)
+            return [machine.decode(state) for state in nearest]
 
         def count_states(left_out: Sequence[str]) -> int:
             kept = [v.name for v in machine.system.variables if v.name not in left_out]
@@ -106,3 +111,21 @@ class Preparer:
 
     def _get_names(self, numbers: frozenset[int]) -> frozenset[str]:
         return frozenset(self._query.facts.names[number] for number in numbers)
+
+
+def _saturate(parts: tuple[Reduced, ...], goal: Goal) -> Prepared:
+    from dsmc.reduce.passes import add_saturation
+
+    saturated = tuple(add_saturation(part, goal) for part in parts)
+    return Prepared(() if saturated == parts else saturated)
+
+
+def _add_stubborn_sets(parts: tuple[Reduced, ...], goal: Goal, work: float | None) -> Prepared:
+    from dsmc.checker.run.reduced.partial_order import add_partial_order
+
+    if not work:
+        # It often does not pay, so even `--always-reduce` starts with one instalment.
+        work = SOLVER_WORK if goal.allowed.pays < 1 else MAX_SOLVER_WORK
+    with blame("partial_order"), limit_work(work) as allowance:
+        parts = tuple(add_partial_order(part, goal) for part in parts)
+    return Prepared(parts, is_partial=allowance.is_exhausted)

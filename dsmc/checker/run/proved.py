@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame, get_suspects
 
@@ -12,11 +12,16 @@ if TYPE_CHECKING:
     from dsmc.smt.claims import Claim, Proved
 
 
+class _Entry(NamedTuple):
+    proved: Proved
+    suspects: tuple[str, ...]
+
+
 class PendingClaims:
     """The claims that have not been audited yet, each with the switches of the analysis that made it."""
 
     def __init__(self) -> None:
-        self._entries: dict[Claim, tuple[Proved, tuple[str, ...]]] = {}
+        self._entries: dict[Claim, _Entry] = {}
         #: The prover's cache may repeat a refuted claim, and other random states might not refute it.
         self._refuted: list[Claim] = []
 
@@ -27,7 +32,7 @@ class PendingClaims:
         return collect_proved(self._enter)
 
     def _enter(self, proved: Proved) -> None:
-        self._entries.setdefault(proved.claim, (proved, get_suspects()))
+        self._entries.setdefault(proved.claim, _Entry(proved, get_suspects()))
 
     def audit(self, request: Auditing, seed: int) -> str:
         """Test the claims, if any, and describe that for the log. Raises `ReductionError` for a false one."""
@@ -36,18 +41,21 @@ class PendingClaims:
             return ""
         from dsmc.checker.audit.claims import describe_claim, refute_claims, scale_work
 
-        refuted = next(
-            (n for n, (one, _) in enumerate(entries) if one.claim in self._refuted), None
-        )
+        refuted = next((entry for entry in entries if entry.proved.claim in self._refuted), None)
         if refuted is None:
             work = scale_work(len(entries), request.transitions) * request.length
             with blame(*request.switches):
-                tested = refute_claims([proved for proved, _ in entries], work, seed)
-            if (refuted := tested.refuted) is None:
+                tested = refute_claims([entry.proved for entry in entries], work, seed)
+            if tested.refuted is None:
                 self._entries.clear()
                 return f"{len(entries):,} solver claims in {tested.trials:,} trials"
-        proved, suspects = entries[refuted]
+            refuted = entries[tested.refuted]
+
+        proved, suspects = refuted
         self._refuted.append(proved.claim)
-        self._entries = {key: one for key, one in self._entries.items() if one[1] != suspects}
+        # The plan will turn off the suspects, so their other claims no longer matter.
+        self._entries = {
+            claim: entry for claim, entry in self._entries.items() if entry.suspects != suspects
+        }
         detail = f"a random state refutes what the solver proved {describe_claim(proved.claim)}"
         raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, suspects or request.switches, detail))

@@ -1,4 +1,8 @@
-"""Decides temporal properties by a safety check of the system that `reduce.quiescence` makes."""
+"""Decides temporal properties by a safety check of the system that `reduce.quiescence` makes.
+
+Example: if every run ends, `eventually always done` holds exactly if `done` is true in each state in which
+a run can end. That needs no search for cycles, and so allows all reductions for safety.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Open, record_quiescence, record_runs, record_stop
 from dsmc.checker.plan.policy import Purpose
-from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt
 from dsmc.checker.run.lassos import find_lasso_among
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
@@ -41,10 +45,11 @@ def record_refusals(system: y.System, query: Query) -> Ledger:
         return Ledger()
     if system.within != x.TRUE:
         return record_stop(query.question.temporal, _CONSTRAINED)
-    temporal = ((n, p) for n, p in enumerate(system.properties) if isinstance(p, y.Temporal))
-    refused = (
-        n for n, prop in temporal if n in query.question.temporal and not can_restate(system, prop)
-    )
+    refused = []
+    for number in sorted(query.question.temporal):
+        prop = system.properties[number]
+        if isinstance(prop, y.Temporal) and not can_restate(system, prop):
+            refused.append(number)
     return record_stop(refused, _NOT_AT_END)
 
 
@@ -61,58 +66,73 @@ def check_quiescence(
     assert attempt.part is not None
     machine = original.for_system(attempt.part.system)
     properties = machine.system.properties
+    # The restated system has its own numbers: `numbers[own]` is that of the original.
     numbers = [query.facts.names.index(prop.name) for prop in properties]
-    restated = {n for n, prop in enumerate(properties) if isinstance(prop, y.Quiescent)}
-    probes = query.question.probes | query.question.temporal_probes
-    aside = frozenset(n for n, number in enumerate(numbers) if number in probes)
-    wanted = restated.union(n for n, number in enumerate(numbers) if number in attempt.properties)
-    # The attempt asks for C, which would keep the symbolic engine out of the race.
-    engine = query.config.engine if query.facts.width else attempt.config.engine
-    question = replace(
-        query.question,
-        wanted=frozenset(wanted - {machine.error}),
-        error=machine.error,
-        stop_at_any=frozenset({machine.error}),
-        probes=aside,
-        untraced=aside,
+    restated = {own for own, prop in enumerate(properties) if isinstance(prop, y.Quiescent)}
+    question = _restate_question(query.question, attempt, numbers, restated, machine.error)
+    found = decide(machine, _make_safety_query(query, attempt, question))
+
+    runs = found.ledger.runs
+    ledger = record_quiescence(found.ledger, machine.error, numbers)
+    reached_probes = (question.probes - restated).intersection(runs)
+    ledger += record_runs({numbers[own]: NOT_TOLD for own in reached_probes})
+    with blame(_SWITCH), overtime():  # the runs would be lost
+        for own in restated.intersection(runs) - question.probes:
+            if lasso := _find_lasso(original, numbers[own], machine, runs[own]):
+                ledger += record_runs({numbers[own]: lasso}, found.ledger.get_run_note(own))
+
+    asked = query.question.required_temporal
+    unknown = asked - ledger.decided
+    if attempt.config.engine == "symbolic":  # no other search follows, so these reasons are final
+        ledger += Ledger({numbers[own]: _explain(found, own, machine.error) for own in restated})
+
+    statistics = replace(
+        found.statistics,
+        reductions=describe([attempt.part]).chain(found.statistics.reductions),
+        applied=(_SWITCH, *found.statistics.applied),
+    )
+    if machine.error in runs:  # it has ended this search, but must not end the plan
+        statistics = replace(statistics, complete=False, stopped="")
+
+    names = ", ".join(query.facts.names[number] for number in sorted(asked - unknown))
+    note = f"{names}: decided on the states in which a run can end" if names else ""
+    outcome = Outcome(ledger, statistics, notes=found.notes, graph_note=note)
+    if unknown and not statistics.stopped:
+        return outcome.doubt(Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown))
+    return outcome
+
+
+def _restate_question(
+    question: Question, attempt: Attempt, numbers: list[int], restated: set[int], error: int
+) -> Question:
+    """Return the question about the restated system, in its own numbers."""
+
+    def renumber(originals: frozenset[int]) -> frozenset[int]:
+        return frozenset(own for own, number in enumerate(numbers) if number in originals)
+
+    probes = renumber(question.probes | question.temporal_probes)
+    return replace(
+        question,
+        wanted=(renumber(attempt.properties) | restated) - {error},
+        error=error,
+        stop_at_any=frozenset({error}),  # nothing can be proved after a range error
+        probes=probes,
+        untraced=probes,
         temporal=frozenset(),
         temporal_probes=frozenset(),
         shortest=frozenset(),
     )
-    safety = replace(
+
+
+def _make_safety_query(query: Query, attempt: Attempt, question: Question) -> Query:
+    # The attempt asks for C, which would keep the symbolic engine out of the race.
+    engine = query.config.engine if query.facts.width else attempt.config.engine
+    return replace(
         query.derive(Purpose.QUIESCENCE, *query.supervisors, *attempt.supervisors),
         question=question,
         config=replace(attempt.config, engine=engine),
         reductions=replace(query.reductions, after=0),
         facts=replace(query.facts, is_variant=True),
-    )
-    found = decide(machine, safety)
-    s, runs = found.statistics, found.ledger.runs
-    ledger = record_quiescence(found.ledger, machine.error, numbers)
-    ledger += record_runs({numbers[n]: NOT_TOLD for n in aside - restated if n in runs})
-    with blame(_SWITCH), overtime():  # the runs would be lost
-        for n in restated.intersection(runs) - aside:
-            if lasso := _find_lasso(original, numbers[n], machine, runs[n]):
-                ledger += record_runs({numbers[n]: lasso}, found.ledger.get_run_note(n))
-    asked, has_error = query.question.required_temporal, machine.error in runs
-    unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
-    if attempt.config.engine == "symbolic":  # no other search follows, so these reasons are final
-        ledger += Ledger({numbers[n]: _explain(found, n, machine.error) for n in restated})
-    names = ", ".join(query.facts.names[n] for n in sorted(asked - unknown))
-    statistics = replace(
-        s,
-        complete=s.complete and not has_error,
-        stopped=stopped,
-        reductions=describe([attempt.part]).chain(s.reductions),
-        applied=(_SWITCH, *s.applied),
-    )
-    doubt = Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown)
-    return Outcome(
-        ledger,
-        statistics,
-        notes=found.notes,
-        graph_note=names and f"{names}: decided on the states in which a run can end",
-        doubts=(doubt,) if unknown and not stopped else (),
     )
 
 
@@ -123,8 +143,9 @@ def _find_lasso(
     path, has_leaps = follow_to_end(original, sliced, run)
     if not has_leaps:
         return find_lasso_among(original, original.system.properties[number].name, set(path)).run
+    lasso = Run(tuple(path), start=len(path) - 1)  # it stutters in its last state
     with suppress(ReplayError):
-        validate(original, number, lasso := Run(tuple(path), start=len(path) - 1))
+        validate(original, number, lasso)
         return lasso
     return None
 

@@ -43,13 +43,15 @@ def search_remotely(
     search: Search, machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
 ) -> Outcome:
     """Call `search` on the node with the most free memory. It starts over if its worker dies."""
-    config, seconds_left = attempt.config, TimeLeft(query.limits.seconds)
+    config = attempt.config
+    seconds_left = TimeLeft(query.limits.seconds)
     threads = 1 if config.depth_first or config.engine == "python" else config.threads
     with connect(config.cluster, config.workers) as cluster, overtime():
         for restarts in range(_ATTEMPTS):
             try:
                 actor, share = _start_actor(cluster, threads, query.limits.memory)
                 limits = replace(query.limits.with_left(seconds_left()), memory=share.memory)
+                # The supervisors stay in this process, where `watch` consults them.
                 own = replace(query, limits=limits, supervisors=())
                 there = replace(config, cluster="", threads=cluster.count_threads(share, threads))
                 attempt = replace(attempt, config=there, supervisors=())
@@ -58,7 +60,8 @@ def search_remotely(
             except BaseException as error:
                 with Interrupts():
                     cluster.kill_actors()
-                if isinstance(error, RayTaskError) or not isinstance(error, RayError):
+                is_worker_lost = isinstance(error, RayError) and not isinstance(error, RayTaskError)
+                if not is_worker_lost:
                     raise
                 continue
             answer: tuple[Outcome, Renumbering] = unpack_reply(reply)
@@ -84,20 +87,27 @@ def _supervise(actor: Any, task: bytes, watch: Watcher) -> tuple[bytes, Stop | N
     """Return the reply to a task, and why this process stopped it. A second stop is raised."""
     fetch([actor.start.remote(task)])
     try:
-        while not isinstance(message := fetch([actor.poll.remote()])[0], bytes):
+        while not isinstance(message := _poll(actor), bytes):
             if message:
                 watch(message)
     except KeyboardInterrupt as error:
         stop = stop_of(error)
     else:
         return message, None
+
+    # Pass the stop on, and wait for what the search has found so far.
     deadline = time.monotonic() + _GRACE_SECONDS
     actor.stop.remote(stop)
     with suppress(RayError):
         while time.monotonic() < deadline:
-            if isinstance(message := fetch([actor.poll.remote()])[0], bytes):
+            if isinstance(message := _poll(actor), bytes):
                 return message, stop
     raise Stopped(stop)
+
+
+def _poll(actor: Any) -> Progress | bytes | None:
+    messages: list[Progress | bytes | None] = fetch([actor.poll.remote()])
+    return messages[0]
 
 
 # ---------------------------------------------------------------- on the worker
@@ -113,7 +123,8 @@ class Searcher:
     def start(self, task: bytes) -> None:
         """Begin a pickled `_search_task`."""
         self._messages: SimpleQueue[Progress | bytes] = SimpleQueue()
-        self._resumed, is_ready = threading.Event(), threading.Event()
+        self._resumed = threading.Event()
+        is_ready = threading.Event()
         self._last: Progress | bytes | None = None
         self._next_report = 0.0
 

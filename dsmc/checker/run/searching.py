@@ -31,8 +31,9 @@ if TYPE_CHECKING:
 
 
 class Searcher:
-    """Runs the attempts for one query. During their pauses, `announce` gets their progress, and `run`
-    the requests of their supervisors.
+    """Runs the attempts for one query.
+
+    During a pause, `announce` gets the search's progress, and `run` the requests of its supervisors.
     """
 
     def __init__(
@@ -41,8 +42,11 @@ class Searcher:
         run: Callable[[Any], Any] = lambda _: None,
         announce: Callable[[Progress], None] = lambda _: None,
     ) -> None:
-        self._context, self._announce = context, announce
-        self._runner, self._machine, self._query = context.runner, context.machine, context.query
+        self._context = context
+        self._announce = announce
+        self._runner = context.runner
+        self._machine = context.machine
+        self._query = context.query
         self.pauses = Pauses(context, run)
         #: For each property, the length up to which all runs were checked.
         self.safe_steps: dict[int, int] = {}
@@ -52,7 +56,8 @@ class Searcher:
         """Make an attempt. Its cost does not include that of its pauses."""
         began = measure_cost()
         self.pauses.begin(attempt)
-        if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
+        obstacle = find_obstacle(attempt)
+        if obstacle and not obstacle.on_worker:
             attempt = replace(attempt, config=replace(attempt.config, cluster=""))
         try:
             with catch_stop() as caught:
@@ -63,43 +68,62 @@ class Searcher:
             return self._context.log_failure(attempt.reason, measure_cost(began), error)
         if caught.reason:
             found = skip_search(caught.reason)
-        found = note_obstacle(found, obstacle) if obstacle else found
-        s, paused = found.statistics, self.pauses.paused
+        if obstacle:
+            found = note_obstacle(found, obstacle)
         self._runner.notice(*found.list_stops())
+
+        statistics = found.statistics
         if attempt.after is None:
-            self.searched_until = began.seconds + s.preparation + s.seconds
+            self.searched_until = began.seconds + statistics.preparation + statistics.seconds
             self._note_depth(attempt, found)
-        if attempt.config.depth_first and s.engine.name == "c":
+        if attempt.config.depth_first and statistics.engine.name == "c":
+            # Record the runs again, without the claim that they are the shortest.
             runs = found.ledger.runs
             others = found.ledger.select(found.ledger.entries.keys() - runs)
             found = replace(found, ledger=others + record_runs(runs))
-        s = replace(s, seconds=max(0.0, s.seconds - paused.seconds))
-        is_alarm = s.cause is Cause.FIRST_FOUND and any(
-            doubt.kind is DoubtKind.ALARM for doubt in found.doubts
-        )
-        logged = replace(s, stopped=Stop(Cause.ALARM)) if is_alarm else s
-        part = attempt.part
-        system = replace(part.system, within=part.within) if part else self._machine.system
-        whole, too_large = measure_cost(began), system if s.cause in RESUMABLE else None
+
+        seconds = max(0.0, statistics.seconds - self.pauses.paused.seconds)
+        found = replace(found, statistics=replace(statistics, seconds=seconds))
+        self._log(attempt, found, began)
+        return found
+
+    def _log(self, attempt: Attempt, found: Outcome, began: Cost) -> None:
+        statistics = found.statistics
+        too_large = None
+        if statistics.cause in RESUMABLE:  # the report explains the size of this system
+            part = attempt.part
+            too_large = replace(part.system, within=part.within) if part else self._machine.system
+
+        has_alarm = any(doubt.kind is DoubtKind.ALARM for doubt in found.doubts)
+        if has_alarm and statistics.cause is Cause.FIRST_FOUND:
+            statistics = replace(statistics, stopped=Stop(Cause.ALARM))
+
+        # The requests in the pauses have entries of their own. Transitions are not on the meter.
+        whole = measure_cost(began)
+        paused = self.pauses.paused
         cost = Cost(whole.seconds - paused.seconds, whole.work - paused.work + self.pauses.work)
         self._context.log(
-            attempt.reason, cost, found.ledger, statistics=logged, too_large=too_large
+            attempt.reason, cost, found.ledger, statistics=statistics, too_large=too_large
         )
-        return replace(found, statistics=s)
 
     def _note_depth(self, attempt: Attempt, found: Outcome) -> None:
-        claims = attempt.part and attempt.part.number_claims(self._query.facts.names)
+        """Record up to which length a search has excluded runs, in case a property stays unknown."""
         if not attempt.traces:
             return  # its levels are not the lengths of runs
-        doubts = [doubt.properties for doubt in found.doubts if doubt.kind is not DoubtKind.ALARM]
-        if None in doubts:
-            return
         hit = found.ledger.entries.keys() - found.ledger.proved  # with or without a run
-        for n in attempt.properties.difference(hit, *filter(None, doubts)):
-            if claims is None or n in claims.shortest:
-                self.safe_steps[n] = max(
-                    self.safe_steps.get(n, 0), found.statistics.complete_depth - 1
-                )
+        safe = attempt.properties - hit
+        for doubt in found.doubts:
+            if doubt.kind is DoubtKind.ALARM:
+                continue
+            if doubt.properties is None:
+                return  # it touches all properties
+            safe -= doubt.properties
+        if attempt.part:
+            safe &= attempt.part.number_claims(self._query.facts.names).shortest
+
+        steps = found.statistics.complete_depth - 1
+        for number in safe:
+            self.safe_steps[number] = max(self.safe_steps.get(number, 0), steps)
 
     def _watch(self, now: Progress) -> None:
         """Report progress, and pause the search."""
@@ -112,11 +136,13 @@ class Searcher:
             raise Abandoned
 
     def _search(self, attempt: Attempt) -> Outcome:
-        if (folder := self._context.folder) is None:
+        """Run the engine, through the checkpoint if there is one."""
+        folder = self._context.folder
+        if folder is None:
             return self._run_engine(attempt, self._watch)
-        search = (
-            self._search_again if self._context.variant in ("", Reason.QUIESCENCE.value) else None
-        )
+        # Only for these do the inputs of the check identify the system.
+        is_identified = self._context.variant in ("", Reason.QUIESCENCE.value)
+        search = self._search_again if is_identified else None
         return folder.search(
             self._machine, self._query, attempt, self._watch, self._run_engine, search
         )
@@ -129,7 +155,8 @@ class Searcher:
     def _run_engine(
         self, attempt: Attempt, watch: Watcher, saved: SavedSearch | None = None
     ) -> Outcome:
-        query, budget = self._query, attempt.budget
+        query = self._query
+        budget = attempt.budget
         limits = self._runner.restrict(query.limits)
         most = None if ends_at_milestone(attempt) else budget.states
         states = min(filter(None, (most, limits.states)), default=limits.states)
@@ -147,6 +174,8 @@ class Searcher:
             found = self._check_graph(attempt.after, limits, watch)
         else:
             found = self._search_unreduced(attempt, limits, watch)
+
+        # The engine cannot tell the plan's budget from a limit of the user's.
         if found.statistics.cause is Cause.ABANDONED and self.pauses.is_over_budget:
             return found.with_stop(Stop(Cause.STATE_BUDGET, budget.states or 0))
         if found.statistics.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
@@ -155,7 +184,8 @@ class Searcher:
 
     def _search_unreduced(self, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
         """Search the system itself, and check liveness on its states if the attempt asks for that."""
-        query, checked = self._query, TemporalResults({})
+        query = self._query
+        checked = TemporalResults({})
         goal = query.question.make_goal(
             attempt.properties, exhaustive=query.question.exhaustive or attempt.liveness
         )
@@ -199,6 +229,5 @@ class Searcher:
     def _search_on_worker(
         machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
     ) -> Outcome:
-        return Searcher(Context(RunState(query.limits, watch), machine, query))._search_again(
-            attempt
-        )
+        context = Context(RunState(query.limits, watch), machine, query)
+        return Searcher(context)._search_again(attempt)

@@ -1,6 +1,7 @@
 """Replaces the large boundary values of a hunted run by smaller ones that decide the same property.
 
-Minimisation cannot: it changes only the arguments of actions, and only to values that it samples.
+Example: a hunt overdraws an account with a payment of 1000000, although a payment of 1 is enough.
+Minimisation cannot find that: it changes only the arguments of actions, and only to values that it samples.
 """
 
 from __future__ import annotations
@@ -42,14 +43,17 @@ def shrink_choices(machine: PythonMachine, number: int, run: Run) -> Run:
         return run
     shrinker = _Shrinker(machine, number, run)
     with suppress(Spent, LimitReached), no_overtime():
-        while any(map(shrinker.try_numbers, shrinker.list_proposals())):
-            pass
+        has_shrunk = True
+        while has_shrunk:  # a success changes the run, and so the proposals
+            has_shrunk = any(map(shrinker.try_numbers, shrinker.list_proposals()))
     return shrinker.run
 
 
 class _Shrinker:
     def __init__(self, machine: PythonMachine, number: int, run: Run) -> None:
-        self._machine, self._number, self.run = machine, number, run
+        self._machine = machine
+        self._number = number
+        self.run = run
         self._left = _COMPARISONS
         steps = steps_of(machine, machine.system.properties[number], run)
         self._moves = [self._read_start(run.states[0]), *_read_steps(steps[: len(run.path) - 1])]
@@ -57,16 +61,24 @@ class _Shrinker:
     def list_proposals(self) -> Iterator[list[_Numbers]]:
         """Yield the run's numbers with one made smaller: wherever it occurs, or in one place."""
         chosen = [move.numbers for move in self._moves]
-        for step, (source, move) in enumerate(
-            zip((None, *self.run.path), self._moves, strict=False)
-        ):
+        sources = (None, *self.run.path)
+        for step, (source, move) in enumerate(zip(sources, self._moves, strict=False)):
             for place, large in enumerate(move.numbers):
-                others = self._list_alternatives(source, move) if abs(large) > 1 else ()
-                values = {n for one in others for n in one.numbers[place : place + 1]}
-                for small in sorted((n for n in values if abs(n) < abs(large)), key=abs):
-                    yield [tuple(small if n == large else n for n in one) for one in chosen]
-                    changed = (*move.numbers[:place], small, *move.numbers[place + 1 :])
-                    yield [*chosen[:step], changed, *chosen[step + 1 :]]
+                for small in self._list_smaller(source, move, place):
+                    yield [_substitute(numbers, large, small) for numbers in chosen]
+
+                    changed = list(chosen)
+                    changed[step] = (*move.numbers[:place], small, *move.numbers[place + 1 :])
+                    yield changed
+
+    def _list_smaller(self, source: State | None, move: _Move, place: int) -> list[int]:
+        """Return the values nearer to 0 that one number of a move could have, the nearest first."""
+        size = abs(move.numbers[place])
+        if size <= 1:
+            return []
+        others = self._list_alternatives(source, move)
+        values = {other.numbers[place] for other in others if place < len(other.numbers)}
+        return sorted((value for value in values if abs(value) < size), key=abs)
 
     def try_numbers(self, wanted: Sequence[_Numbers]) -> bool:
         """Take the steps that come closest to these numbers. Keep the run if it is smaller and valid."""
@@ -78,12 +90,15 @@ class _Shrinker:
             moves.append(self._find_closest(options, numbers, old.target))
         if _measure(moves) >= _measure(self._moves):
             return False
+
         run = self.run.with_path(move.target for move in moves)
         try:
             validate(self._machine, self._number, run)
         except ReplayError:
             return False
-        self.run, self._moves = run, moves
+
+        self.run = run
+        self._moves = moves
         return True
 
     def _list_alternatives(self, source: State | None, move: _Move) -> list[_Move]:
@@ -96,7 +111,7 @@ class _Shrinker:
         else:
             found = list(_read_steps(self._machine.steps_from(source, [move.action])))
         self._left -= len(found)
-        return [one for one in found if one.narrow == move.narrow]
+        return [other for other in found if other.narrow == move.narrow]
 
     def _find_closest(self, options: Sequence[_Move], numbers: _Numbers, target: State) -> _Move:
         """Narrow picks are not marked, so a tie goes to the move that ends most like the `target`."""
@@ -105,7 +120,8 @@ class _Shrinker:
         def measure_distance(move: _Move) -> int:
             return sum(abs(a - b) for a, b in zip(move.numbers, numbers, strict=False))
 
-        least, values = min(map(measure_distance, options)), decode(target).items()
+        least = min(map(measure_distance, options))
+        values = decode(target).items()
         closest = (move for move in options if measure_distance(move) == least)
         return max(closest, key=lambda move: len(decode(move.target).items() & values))
 
@@ -125,8 +141,14 @@ def _list_numbers(labels: Iterable[Label], events: Sequence[Event]) -> _Numbers:
     return _flatten(tuple(value for _, value, of in chosen if has_wide_integer(of)))
 
 
+def _substitute(numbers: _Numbers, old: int, new: int) -> _Numbers:
+    return tuple(new if number == old else number for number in numbers)
+
+
 def _flatten(value: Value) -> _Numbers:
-    return (value,) if isinstance(value, int) else tuple(n for v in value for n in _flatten(v))
+    if isinstance(value, int):
+        return (value,)
+    return tuple(number for part in value for number in _flatten(part))
 
 
 def _measure(moves: Iterable[_Move]) -> int:

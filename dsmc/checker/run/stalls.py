@@ -43,7 +43,8 @@ def find_stalls(
         facts=Facts(is_variant=True),
     )
     found = decide(machine, safety)
-    is_abandoned, ledger = found.statistics.cause is Cause.ABANDONED, Ledger()
+    is_abandoned = found.statistics.cause is Cause.ABANDONED
+    ledger = Ledger()
     for own, number in enumerate(numbers):
         if run := found.ledger.runs.get(own):
             with suppress(ReplayError), overtime():
@@ -51,6 +52,7 @@ def find_stalls(
                 validate(original, number, lasso, fair=query.question.fair)
                 ledger += record_runs({number: lasso}, found.ledger.get_run_note(own))
         if run or not is_abandoned:
+            # More work would only repeat this result.
             ledger += record_stop([number], "")
     return Outcome(ledger, found.statistics)
 

@@ -20,14 +20,17 @@ class ResumedSearch:
     """A symbolic search that keeps its states between turns. They are reported and logged as one."""
 
     def __init__(self, accounts: RunState) -> None:
-        self._accounts, self._paused = accounts, PausedSearches()
+        self._accounts = accounts
+        self._paused = PausedSearches()
         self._entry: LogEntry | None = None
 
     def resume(self, attempt: Attempt, run: Callable[[Attempt], Outcome]) -> Outcome:
         """Begin or continue the search, until it ends or its supervisors abandon it."""
         found = run(replace(attempt, config=replace(attempt.config, paused=self._paused)))
-        log, earlier = self._accounts.log, self._entry
+        log = self._accounts.log
+        earlier = self._entry
         if earlier and earlier.statistics and log[-1] is not earlier:
+            # Merge the entry of the earlier turns into that of this one.
             log[:] = [entry for entry in log if entry is not earlier]
             log[-1] = replace(
                 log[-1], seconds=log[-1].seconds + earlier.seconds, work=log[-1].work + earlier.work
@@ -50,10 +53,15 @@ class SymbolicTurns:
     """
 
     def __init__(self, plan: Steps[Outcome], run: Callable[[Any], Any], accounts: RunState) -> None:
-        self._plan, self._run, self._accounts = plan, run, accounts
+        self._plan = plan
+        self._run = run
+        self._accounts = accounts
         self._request: object = next(plan)
-        #: The work of all turns so far, and the reading of the meter at which the present one ends.
-        self._spent = self._end = 0.0
+        #: The work of all turns so far.
+        self._spent = 0.0
+        #: The reading of the meter at which the current turn ends.
+        self._end = 0.0
+        #: Whether the turn has ended within a search, whose request the next turn must repeat.
         self._is_paused = False
         self._search = ResumedSearch(accounts)
         self._found = skip_search()
@@ -61,7 +69,8 @@ class SymbolicTurns:
     def proceed(self, work: float) -> TurnResult:
         """Follow the plan until it ends, or until all turns together have done some `work`."""
         began = self._measure()
-        self._end, self._is_paused = began + work - self._spent, False
+        self._end = began + work - self._spent
+        self._is_paused = False
         try:
             while self._measure() < self._end and not self._is_paused:
                 result = self._take_request()
@@ -73,8 +82,8 @@ class SymbolicTurns:
         return TurnResult(self._found, has_ended=False)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`."""
-        yield from ()
+        """Abandon the search when the turn is over. It keeps its states."""
+        yield from ()  # a generator that makes no request
         self._is_paused = self._measure() >= self._end
         return self._is_paused
 
@@ -83,11 +92,14 @@ class SymbolicTurns:
 
     def _take_request(self) -> object:
         request = self._request
+        if isinstance(request, Announcement):
+            return None
         if not isinstance(request, Attempt):
-            return None if isinstance(request, Announcement) else self._run(request)
+            return self._run(request)
         attempt = replace(request, supervisors=(*request.supervisors, self))
         found = self._search.resume(attempt, self._run)
-        self._is_paused &= found.statistics.cause is Cause.ABANDONED
+        if found.statistics.cause is not Cause.ABANDONED:
+            self._is_paused = False  # it came to an end before it could pause
         if not self._is_paused:
             self._search.close()
         runs: Ledger = self._found.ledger + found.ledger.select(found.ledger.runs)
@@ -96,7 +108,10 @@ class SymbolicTurns:
 
     def _keep_counts(self, found: Outcome) -> Outcome:
         """Give a stopped outcome the counts of an earlier search or turn that got further."""
-        before, s = self._found.statistics, found.statistics
-        if s.stopped and s.complete_depth < before.complete_depth:
-            found = replace(found, statistics=replace(before, complete=False, stopped=s.stopped))
+        before = self._found.statistics
+        statistics = found.statistics
+        if statistics.stopped and statistics.complete_depth < before.complete_depth:
+            found = replace(
+                found, statistics=replace(before, complete=False, stopped=statistics.stopped)
+            )
         return found.add(self._found.ledger)

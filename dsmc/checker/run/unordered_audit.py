@@ -22,9 +22,12 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
     from dsmc.checker.audit.effort import scale_effort
     from dsmc.checker.audit.reductions import audit_reductions
 
-    began, none = time.perf_counter(), frozenset[str]()
+    began = time.perf_counter()
     proves = list_names(prop for prop in source.properties if isinstance(prop, PRESERVED))
-    record = Applied(("quorums",), source, ByEvents(), proves, exact=none, shortest=none)
+    # Describe the change as a reduction, so that the audit of reductions can test it.
+    record = Applied(
+        ("quorums",), source, ByEvents(), proves, exact=frozenset(), shortest=frozenset()
+    )
     try:
         with catch_stop(runner.notice) as caught:
             part = Reduced(lower(program), (record,))
@@ -35,8 +38,10 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
     if caught.reason:
         return False
     if doubt:
-        runner.warnings[warn(doubt)] = None
+        runner.add_warning(warn(doubt))
+
     outcome = f"failed: {doubt.detail}" if doubt else f"passed: {tested}"
-    name, seconds = Reason.AUDIT.value, time.perf_counter() - began
+    name = Reason.AUDIT.value
+    seconds = time.perf_counter() - began
     runner.log.append(LogEntry(name, name, LABEL, seconds, prepared=outcome))
     return not doubt

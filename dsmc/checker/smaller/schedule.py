@@ -15,7 +15,7 @@ from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger, record_runs
 from dsmc.checker.options import Options, Report, SmallerInstance, count_most_states
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import Kind, list_shares
 from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Task, Turn
 from dsmc.checker.results import Result
 from dsmc.checker.run.runner import Runner
@@ -29,8 +29,6 @@ from dsmc.ir import system as y
 if TYPE_CHECKING:
     from dsmc.checker.smaller.trials import Trials
 
-#: The least allowance after a limit.
-_FINAL_WORK = 8.0
 #: A check that stopped with fewer states and within fewer seconds was only a quick look.
 _LEAST_STATES, _LEAST_SECONDS = 1_000, 5.0
 #: The time for instances if none is left: these seconds, or this share of the limit.
@@ -55,6 +53,7 @@ class Schedule:
         self._trials: Trials | None = None
         #: The work that the instances were given. That of three nodes is extra.
         self._allowance = self._extra = 0.0
+        self._last_work = list_shares(options.reductions, is_urgent=False)[Kind.SMALLER].last.work
         self._untried = [Kind.THREE_NODES]
         self._has_ended = False
         # An exhaustive or unreduced search is left alone, as by hunts. A resumed one would repeat the
@@ -129,9 +128,9 @@ class Schedule:
             trials = self._load()
             trials.has_own_time, seconds_left = True, TimeLeft(seconds)
             if self._untried and not is_late:
-                self._check_three_nodes(_FINAL_WORK, seconds_left)
+                self._check_three_nodes(self._last_work, seconds_left)
                 runner.raise_if_stopped()
-            allowance = max(self._allowance, _FINAL_WORK) + self._extra
+            allowance = max(self._allowance, self._last_work) + self._extra
             runner.notice(trials.proceed(allowance, seconds_left, needs_one=is_late))
 
     def _seek_runs(self, names: list[str]) -> None:
@@ -140,7 +139,7 @@ class Schedule:
             self._has_ended = True
             with catch_stop(self._runner.notice):
                 self._runner.notice(
-                    self._load().seek(names, _FINAL_WORK, self._runner.seconds_left)
+                    self._load().seek(names, self._last_work, self._runner.seconds_left)
                 )
 
     def explain(self, report: Report) -> Report:

@@ -16,10 +16,9 @@ from collections.abc import Callable, Collection, Iterable
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Relation, Skipped, Source, Transferred, record_stop
-from dsmc.checker.plan.hunts import LAST_HUNTS
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Reason, Snapshot
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import LAST_HUNTS, Kind
 from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Turn, find_stop
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant

@@ -169,7 +169,8 @@ def force_pauses(*, side_checks):
     with (
         mock.patch("dsmc.engine.progress._LEAST", 2),
         pytest.MonkeyPatch.context() as patch,
-        mock.patch.multiple(schedule, _LEAST_STATES=0, _FINAL_WORK=1.5),
+        mock.patch.object(schedule, "_LEAST_STATES", 0),
+        mock.patch("dsmc.checker.plan.schedule.LAST_INSTANCES_WORK", 1.5),
     ):
         run_at_once(patch, Kind.THREE_NODES)
         if side_checks:

@@ -48,7 +48,8 @@ __all__ = [
 
 #: The limits of the first search on FIFO links, and of the one on the unordered network after it. The first
 #: leaves room for a reduced search, which decides properties that the unordered network cannot.
-STATES_IN_QUEUES, STATES_UNORDERED = 150_000, 500_000
+STATES_IN_QUEUES = 150_000
+STATES_UNORDERED = 500_000
 _UNORDERED = "checked on the unordered network, which has every run of the FIFO links"
 _LONGER = "a longer search for lassos"
 #: Audits that a program has every run of a system.
@@ -65,7 +66,7 @@ def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
     plain = replace(original, shortcut=None)
     skipped = yield from check_variant(original)
     first = yield from _take_shortcut(plain, original.shortcut, skipped, confirm)
-    if not first.ledger.open or (first.reported.stops_at_first and first.has_counterexample):
+    if not first.ledger.open or first.has_enough:
         return first
     # If the check must end, this only gives the open properties their true reason.
     last = yield from _decide_fully(plain, confirm)
@@ -77,7 +78,8 @@ def _decide_fully(original: Variant, confirm: Confirm | None) -> Plan:
         decision = yield from _decide_on_queues(original, confirm)
     else:
         decision = yield from _decide(original)
-    return blame_range_error((yield from decide_cut_off(original, decision, _decide)))
+    decision = yield from decide_cut_off(original, decision, _decide)
+    return blame_range_error(decision)
 
 
 def _take_shortcut(
@@ -94,19 +96,25 @@ def _take_shortcut(
 
 def _decide(variant: Variant, first: Decision | None = None) -> Plan:
     """Check a program unless that was done `first`, and refine and abstract it where necessary."""
-    decision = yield from refine(variant, first or (yield from check_variant(variant)))
-    if decision.evidence.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
-        return decision
-    approximate_growth = decide_periodic if has_delays(decision.evidence.system) else _abstract
-    last = yield from approximate_growth(variant, decision)
-    return (yield from _seek_lassos(variant, last)) if BRIEF_SEARCH in decision.notes else last
+    if first is None:
+        first = yield from check_variant(variant)
+    exact = yield from refine(variant, first)
+    if exact.evidence.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
+        return exact
+
+    if has_delays(exact.evidence.system):
+        decision = yield from decide_periodic(variant, exact)
+    else:
+        decision = yield from _abstract(variant, exact)
+    if BRIEF_SEARCH in exact.notes:
+        decision = yield from _seek_lassos(variant, decision)
+    return decision
 
 
 def _seek_lassos(variant: Variant, decision: Decision) -> Plan:
     """Repeat a brief liveness search in full, for the properties that no approximation has decided."""
     names = [prop.name for prop in _list_open(decision) if isinstance(prop, Temporal)]
-    has_enough = decision.reported.stops_at_first and decision.has_counterexample
-    if not names or decision.is_interrupted or has_enough:
+    if not names or decision.is_interrupted or decision.has_enough:
         return decision
     longer = replace(variant.select(names), label=_LONGER, wanted=frozenset(names), is_patient=True)
     other = yield from plan_side_check(longer)
@@ -121,28 +129,35 @@ def _abstract(original: Variant, decision: Decision) -> Plan:
 
     After one that is too large, only the under-approximation follows, and only to replace spurious runs.
     """
-    own, is_limited, is_large, has_spurious = decision.reported, False, False, False
+    own = decision.reported
+    is_limited = False  # whether the last approximation met a limit
+    is_large = False  # whether it did, or had an unbounded channel of its own
+    has_spurious = False
     for variant in approximate(original, own.evidence.system, own.unbounded):
         is_over = variant.relation is Relation.OVER_APPROXIMATION
         if decision.is_interrupted or (own.stops_at_first and decision.has_counterexample):
             break
         if (is_large and is_over) or (is_limited and not has_spurious):
             continue
+
         other = yield from _decide(variant)
         spurious = other.list_spurious(variant)
         decision = decision.adopt(other, variant.relation, spurious)
         if not decision.ledger.open:
             shortcut = Shortcut(GROWS, own.unbounded)
             return replace(decision.report_as(other), remarks=(MERGED_REMARK,), shortcut=shortcut)
+
         statistics = other.reported.evidence.statistics
-        stopped, has_spurious = statistics.stopped, has_spurious or bool(spurious)
+        stopped = statistics.stopped
+        has_spurious = has_spurious or bool(spurious)
         is_limited = statistics.cause in RESUMABLE
         is_large = is_limited or statistics.cause is Cause.UNBOUNDED_CHANNEL
         has_enough = own.stops_at_first and decision.has_counterexample
         if is_limited:
             remark = f"with {variant.label}, stopped after {statistics.states:,} states: {stopped}"
             decision = decision.remark(remark)
-        if has_enough or (is_limited and is_over):  # or else it might have decided the rest
+        if has_enough or (is_limited and is_over):
+            # Without this stop it might have decided the rest, so the channel is not to blame.
             ledger = blame_limit(decision.ledger, stopped if is_limited else FIRST_FOUND)
             notes = tuple(filter(None, (own.growth, *other.notes)))
             decision = replace(decision.report_as(other), ledger=ledger, notes=notes)
@@ -155,14 +170,18 @@ def _decide_on_queues(original: Variant, confirm: Confirm) -> Plan:
     search the FIFO links fully for the rest.
     """
     first = yield from check_variant(replace(original, states=STATES_IN_QUEUES))
-    stops = (first.evidence.statistics.stopped, *(e.note for e in first.ledger.open.values()))
+    stops = [entry.note for entry in first.ledger.open.values()]
+    stops.append(first.evidence.statistics.stopped)
     if first.is_interrupted or Cause.STATE_LIMIT not in map(cause_of, stops):
         return (yield from _decide(original, first))
+
     decision = yield from _prove_unordered(original.program, first, confirm)
     if decision is first:  # the unordered network did not help
         last = yield from _decide(original)
         return last.adopt(first.select(first.ledger.decided), Relation.REFINEMENT)
-    if not (rest := _list_open(decision)):
+
+    rest = _list_open(decision)
+    if not rest:
         return decision
     last = yield from _decide(original.select([prop.name for prop in rest]))
     return decision.adopt(last, Relation.REFINEMENT).report_as(last).remark(*last.remarks)
@@ -176,14 +195,20 @@ def _prove_unordered(program: Program, first: Decision, confirm: Confirm) -> Pla
     system = first.evidence.system
     claims = tuple(p.name for p in _list_open(first) if isinstance(p, unordered.PRESERVED))
     bags = unordered.without_order(program, system) if claims else None
-    if not (bags and confirm(system, bags := bags.select_properties(claims))):
+    if bags is None:
         return first
+
+    bags = bags.select_properties(claims)
+    if not confirm(system, bags):
+        return first
+
     relation = Relation.OVER_APPROXIMATION
     other = yield from check_variant(
         Variant(bags, unordered.LABEL, states=STATES_UNORDERED, relation=relation, only_proves=True)
     )
     if other.ledger.open or other.ledger.runs:
-        return first
+        return first  # a run may depend on an order of messages that FIFO links exclude
+
     properties = enumerate(other.evidence.system.properties)
     preserved = [number for number, prop in properties if isinstance(prop, unordered.PRESERVED)]
     decision = first.adopt(other.select(preserved), relation)

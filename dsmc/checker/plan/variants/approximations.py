@@ -10,12 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.checker.ledger import (
-    Relation,
-)
-from dsmc.checker.plan.variants.decisions import (
-    Variant,
-)
+from dsmc.checker.ledger import Relation
+from dsmc.checker.plan.variants.decisions import Variant
 from dsmc.frontend.lower.faults.copies import JOINED
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
@@ -30,8 +26,11 @@ def approximate(original: Variant, system: System, unbounded: frozenset[str]) ->
     if system.watched or find_observed_channels(system):
         return  # merging would change what guards or properties see
     program = without_losses(original.program, system)
-    if unbounded <= list_duplicable(program) or "" in list_duplicable(program):
-        return
+    duplicable = list_duplicable(program)
+    if unbounded <= duplicable or "" in duplicable:
+        return  # these messages are merged already
+
+    # Each duplicate may be answered, so the replies would pile up next.
     kinds = _add_replies(system, unbounded)
     under = Variant(
         with_copies(program, kinds, frozenset({JOINED})),
@@ -68,13 +67,16 @@ def _add_replies(system: System, kinds: frozenset[str]) -> frozenset[str]:
     size = 0
     while len(kinds) > size:
         size = len(kinds)
-        kinds = kinds.union(*(sent for received, sent in steps if received & kinds))
+        for received, sent in steps:
+            if received & kinds:
+                kinds |= sent
     return kinds
 
 
 def _list_kinds(action: Action, event: str) -> frozenset[str]:
     """Return the message kinds of an action's "send" or "receive" events."""
-    return frozenset(filter(None, (told_kind(st, event) for st in s.walk(action.body))))
+    kinds = (told_kind(statement, event) for statement in s.walk(action.body))
+    return frozenset(kind for kind in kinds if kind)
 
 
 def without_losses(program: Program, system: System) -> Program:

@@ -12,14 +12,13 @@ from collections.abc import Callable
 
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation, record_stop
+from dsmc.checker.plan import schedule
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants.decisions import Decision, Plan, Variant
 from dsmc.engine.stop import CUT_OFF, Cause, cause_of
 from dsmc.frontend.lower import lower
 from dsmc.ir.system import NoError
 
-#: The counted work of all these checks together.
-WORK = 10.0
 _NOTE = "checked without the observers of the other properties"
 
 
@@ -27,12 +26,17 @@ def decide_cut_off(
     original: Variant, decision: Decision, decide: Callable[[Variant], Plan]
 ) -> Plan:
     """After a range error, `decide` the open properties with fewer observers, where that is possible."""
-    observers, deadline = decision.evidence.system.observers, Deadline(WORK)
+    observers = decision.evidence.system.observers
     if not (observers and _has_range_error(decision)) or decision.reported.stops_at_first:
         return decision
+
+    # There is one group for each observer, and before them one for the remaining properties.
     observed = [observer.properties for observer in observers]
-    others = tuple(n for n in _list_cut_off(decision) if not any(n in own for own in observed))
+    observed_names = {name for names in observed for name in names}
+    others = tuple(name for name in _list_cut_off(decision) if name not in observed_names)
     groups = deque(dict.fromkeys((others, *observed)))
+
+    deadline = Deadline(schedule.CUT_OFF_WORK)
     while groups and not decision.is_interrupted:
         group = groups.popleft()
         names = [name for name in _list_cut_off(decision) if name in group]
@@ -43,12 +47,14 @@ def decide_cut_off(
         if system.observers and group == others and len(names) > 1:
             groups.extendleft((name,) for name in reversed(names))  # not all may need an observer
         if len(system.observers) == len(observers):
-            continue
+            continue  # the same range error would occur
+
         other = yield from _limit_work(decide(replace(variant, system=system)), deadline)
         before = decision.ledger.decided
         decision = decision.adopt(other.select(other.ledger.decided), Relation.REFINEMENT)
         properties = decision.evidence.system.properties
-        if found := [properties[n].name for n in sorted(decision.ledger.decided - before)]:
+        found = [properties[number].name for number in sorted(decision.ledger.decided - before)]
+        if found:
             decision = decision.remark(f"{', '.join(found)}: {_NOTE}")
         if other.reported.evidence.statistics.cause is Cause.ABANDONED:
             return decision.remark("--property may decide more, because it leaves out observers")
@@ -57,7 +63,8 @@ def decide_cut_off(
 
 def blame_range_error(decision: Decision) -> Decision:
     """Name a real range error, not an unbounded channel, where it has kept an abstraction from a proof."""
-    properties, entries = decision.evidence.system.properties, decision.ledger.open.items()
+    properties = decision.evidence.system.properties
+    entries = decision.ledger.open.items()
     unbounded = [n for n, entry in entries if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL]
     cut_off = [n for n in unbounded if properties[n].name in decision.cut_off]
     if not (cut_off and _has_range_error(decision)):
@@ -85,7 +92,8 @@ def _limit_work(plan: Plan, deadline: Deadline) -> Plan:
     try:
         variant = next(plan)
         while True:
-            variant = plan.send((yield replace(variant, deadline=deadline)))
+            checked = yield replace(variant, deadline=deadline)
+            variant = plan.send(checked)
     except StopIteration as end:
         decision: Decision = end.value
         return decision

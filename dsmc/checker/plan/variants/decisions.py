@@ -82,11 +82,13 @@ class Variant(Frozen):
 
     def is_spurious(self, trace: Trace, artefacts: Collection[Artefact]) -> bool:
         """Return whether a trace uses a fault that the variant may have added."""
-        loses = Artefact.IMPLICIT_LOSS in artefacts or any(s.fault == "lose" for s in trace.steps)
         if Artefact.TAKES_MERGED in artefacts:
             return True
-        is_approximate = self.relation is not Relation.REFINEMENT
-        return is_approximate and (trace.copies or (loses and self.loses_more))
+        if self.relation is Relation.REFINEMENT:
+            return False  # it adds no fault
+        has_loss_step = any(step.fault == "lose" for step in trace.steps)
+        loses = has_loss_step or Artefact.IMPLICIT_LOSS in artefacts
+        return trace.copies or (loses and self.loses_more)
 
 
 class Checked(Frozen):
@@ -134,14 +136,18 @@ class Decision(Frozen):
     ) -> Decision:
         """Fill the open entries with those of a variant that are valid for this program."""
         valid = other.ledger.transfer(relation, other.evidence, self.evidence.system, spurious)
-        is_interrupted = self.is_interrupted or other.is_interrupted
-        ledger, real = self.ledger.fill(valid), self.real | other.real
-        cut_off, properties = self.cut_off, other.evidence.system.properties
+        cut_off = self.cut_off
         if relation is not Relation.UNDER_APPROXIMATION:
-            numbers = (n for n, entry in other.ledger.open.items() if entry.note == CUT_OFF)
-            cut_off |= other.cut_off | {properties[n].name for n in numbers}
+            cut_off |= other.cut_off
+            for number, entry in other.ledger.open.items():
+                if entry.note == CUT_OFF:
+                    cut_off |= {other.evidence.system.properties[number].name}
         return replace(
-            self, ledger=ledger, is_interrupted=is_interrupted, real=real, cut_off=cut_off
+            self,
+            ledger=self.ledger.fill(valid),
+            is_interrupted=self.is_interrupted or other.is_interrupted,
+            real=self.real | other.real,
+            cut_off=cut_off,
         )
 
     def list_spurious(self, variant: Variant) -> list[int]:
@@ -151,7 +157,8 @@ class Decision(Frozen):
             entry = self.ledger.entries[number]
             source: Source = self.evidence
             if isinstance(entry, Transferred):
-                source, number = entry.source, entry.number
+                source = entry.source
+                number = entry.number
             trace = None if source in self.real else source.find_trace(number)
             return trace is not None and variant.is_spurious(trace, source.find_artefacts(number))
 
@@ -162,6 +169,11 @@ class Decision(Frozen):
         """Whether a run violates some property."""
         properties = self.evidence.system.properties
         return not all(is_witness(properties[number]) for number in self.ledger.with_run)
+
+    @property
+    def has_enough(self) -> bool:
+        """Whether one violation ends the check, and there is one."""
+        return self.reported.stops_at_first and self.has_counterexample
 
     def select(self, numbers: Collection[int]) -> Decision:
         """Keep the entries of some properties."""
@@ -181,7 +193,9 @@ Plan: TypeAlias = Generator[Variant, Checked, Decision]
 
 def blame_limit(ledger: Ledger, stopped: str) -> Ledger:
     """Name a limit as the reason for the properties that unbounded channels have left open."""
-    unbounded = {
-        n: e for n, e in ledger.open.items() if cause_of(e.note) is Cause.UNBOUNDED_CHANNEL
+    blamed = {
+        number: replace(entry, note=stopped)
+        for number, entry in ledger.open.items()
+        if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL
     }
-    return ledger.fill(Ledger({n: replace(entry, note=stopped) for n, entry in unbounded.items()}))
+    return ledger.fill(Ledger(blamed))

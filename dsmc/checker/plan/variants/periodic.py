@@ -1,5 +1,6 @@
 """Decides programs in which messages with a delay bound pile up.
 
+Example: a node sends heartbeats faster than they must be delivered, so ever more can be in flight.
 Time waits for such messages, so they cannot be duplicated freely. Their copies are capped instead (see
 `docs/design/periodic-traffic.md`).
 """
@@ -36,7 +37,8 @@ from dsmc.ir.temporal import has_next
 #: The caps on identical messages in periodic traffic, in the order in which they are tried.
 CAPS = (2, 4, 8, 16)
 #: The limits of a brief search for real runs in periodic traffic: on states, and on one bag or queue.
-STATES_UNMERGED, MOST_IN_FLIGHT = 500_000, 256
+STATES_UNMERGED = 500_000
+MOST_IN_FLIGHT = 256
 
 
 def decide_periodic(original: Variant, decision: Decision) -> Plan:
@@ -78,8 +80,10 @@ class _Periodic:
     """The decision on one program with periodic traffic, while its variants are checked."""
 
     def __init__(self, original: Variant, decision: Decision) -> None:
-        self._original, self._decision = original, decision
-        self._system, self._own = decision.evidence.system, decision.reported
+        self._original = original
+        self._decision = decision
+        self._system = decision.evidence.system
+        self._own = decision.reported
         #: The properties for which the program itself was searched again: briefly, and to the limits.
         self._searched = self._finished = frozenset[int]()
         #: The last capped program that decided a property, and one whose search could not finish.
@@ -113,7 +117,9 @@ class _Periodic:
         properties = enumerate(self._system.properties)
         numbers = frozenset(n for n, prop in properties if is_provable_with_cap(prop, is_liveness))
         for cap in CAPS:
-            untried, suspects = (numbers & self.list_open()) - self._finished, frozenset[int]()
+            untried = (numbers & self.list_open()) - self._finished
+            # The properties whose runs may be due to this cap.
+            suspects = frozenset[int]()
             while untried and not self._stopped:
                 hit, unmerged = yield from self._check_capped(untried, cap, is_liveness)
                 yield from self.search_briefly(hit)
@@ -121,6 +127,7 @@ class _Periodic:
                 suspects |= hit - unmerged
                 if not hit or any(isinstance(self._system.properties[n], NoError) for n in hit):
                     break  # a range error cuts off runs, so nothing can be proved
+                # The first hit may have ended the search before it could prove the others.
                 untried = (untried - hit) & self.list_open()
             if not suspects & self.list_open():
                 return
@@ -137,6 +144,8 @@ class _Periodic:
             only_proves=not is_liveness,
         )
         other = yield from check_variant(variant)
+
+        # `other` has its own numbers for the properties, which `matches` maps to the original's.
         merged = other.list_spurious(variant)
         discarded = frozenset(merged) if is_liveness else other.ledger.with_run
         matches = match_properties(other.evidence.system.properties, self._system.properties)
@@ -154,7 +163,8 @@ class _Periodic:
 
     def search_briefly(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
         """Search the program itself for runs, beyond the depth at which its growth was found."""
-        if not (numbers := (numbers & self.list_open()) - self._searched):
+        numbers = (numbers & self.list_open()) - self._searched
+        if not numbers:
             return
         self._searched |= numbers
         selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
@@ -165,11 +175,13 @@ class _Periodic:
             states=min(STATES_UNMERGED, selected.states or STATES_UNMERGED),
             analyses_faults=self._original.analyses_faults,
         )
-        self._adopt((yield from plan_side_check(variant)), variant.relation)
+        other = yield from plan_side_check(variant)
+        self._adopt(other, variant.relation)
 
     def search_to_limits(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
         """Give some properties the ordinary search, however many messages pile up."""
-        left, original = (numbers & self.list_open()) - self._finished, self._original
+        left = (numbers & self.list_open()) - self._finished
+        original = self._original
         if all(isinstance(self._system.properties[n], Law | Scenario) for n in left):
             return
         self._finished |= left
@@ -182,9 +194,11 @@ class _Periodic:
             deadline=original.deadline,
             ignores_piles=True,
         )
-        self._last = other = yield from plan_side_check(variant)
+        other = yield from plan_side_check(variant)
+        self._last = other
+
         matches = match_properties(other.evidence.system.properties, self._system.properties)
-        is_all = not self.list_open() - left  # only then may it skip the search for range errors
+        is_all = self.list_open() <= left  # only then may it skip the search for range errors
         asked = {n for n, same in matches.items() if is_all or same in left}
         self._adopt(other.select(asked | other.ledger.with_run), Relation.REFINEMENT)
 
@@ -206,10 +220,12 @@ class _Periodic:
             return decision.report_as(self._deciding or self._last or decision)
         if self._own.stops_at_first and decision.has_counterexample:
             return replace(decision, ledger=blame_limit(decision.ledger, FIRST_FOUND))
+
         decision = decision.report_as(self._last or decision)
         if self._last and _is_out_of_time(self._last):
             stopped = self._last.evidence.statistics.stopped
             decision = replace(decision, ledger=blame_limit(decision.ledger, stopped))
+
         # The growth that merging leaves is the one to remove.
         growth = (self._stopped and self._stopped.reported.growth) or self._own.growth
         notes = (note for note in decision.notes if note != decision.reported.growth)

@@ -32,13 +32,15 @@ _DOUBTED_PROOF = Open(
 
 def plan_side_check(variant: Variant) -> Plan:
     """Check a variant, and refine it where necessary."""
-    return (yield from refine(variant, (yield from check_variant(variant))))
+    decision = yield from check_variant(variant)
+    return (yield from refine(variant, decision))
 
 
 def check_variant(variant: Variant) -> Plan:
     """Check one variant, and withdraw the liveness proofs that may be due to merged messages."""
     checked = yield variant
-    entries, system = dict(checked.ledger.entries), checked.evidence.system
+    entries = dict(checked.ledger.entries)
+    system = checked.evidence.system
     if not variant.program.counts_merges and variant.relation is not Relation.UNDER_APPROXIMATION:
         for number in checked.ledger.proved:
             prop = system.properties[number]
@@ -53,16 +55,19 @@ def refine(variant: Variant, decision: Decision) -> Plan:
 
     Each round counts merged sends as steps, or else doubles the copies that are distinguished.
     """
-    program, system, note = variant.program, decision.evidence.system, ""
+    program = variant.program
+    system = decision.evidence.system
+    note = ""
     refined: dict[str, None] = {}
-    while doubts := {n: entry.doubt for n, entry in decision.ledger.open.items() if entry.doubt}:
+    while doubts := _list_doubts(decision):
         misses_step = DoubtKind.MERGED_STEP in doubts.values()
         if decision.is_interrupted or not (misses_step or program.alike < MOST_ALIKE):
             return decision
         if misses_step:
             assert not program.counts_merges
             events = "merged sends" if system.enough else "throws"
-            program, label = replace(program, counts_merges=True), f"{events} counted as steps"
+            program = replace(program, counts_merges=True)
+            label = f"{events} counted as steps"
         else:
             program = replace(program, alike=2 * program.alike)
             label = f"up to {program.alike} identical messages distinguished"
@@ -76,3 +81,7 @@ def refine(variant: Variant, decision: Decision) -> Plan:
         states = finer.evidence.statistics.states
         note = f"{', '.join(refined)}: checked again with {label}, {states:,} states"
     return replace(decision, notes=(*decision.notes, note)) if note else decision
+
+
+def _list_doubts(decision: Decision) -> dict[int, DoubtKind]:
+    return {number: entry.doubt for number, entry in decision.ledger.open.items() if entry.doubt}

@@ -17,7 +17,9 @@ from dsmc.engine.sampling import sample_successors, walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir import types as t
 
-_WALKS, _LONGEST = 5, 200
+#: The number of random runs, and the most states of one.
+_WALKS = 5
+_LONGEST = 200
 #: A collection of this many elements is suspicious in a model that can be searched exhaustively.
 _LARGE = 24
 
@@ -27,12 +29,14 @@ def find_filling_run(machine: PythonMachine) -> Run | None:
     system = machine.system
     watched = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
     initial = some_of(machine.initial) if watched else []
+    if not initial:
+        return None
 
     def list_moves(state: State) -> list[State]:
         successors = sample_successors(machine, state) if is_within(machine, state) else []
         return [other for other in successors if other != state]
 
-    for number in range(_WALKS if initial else 0):
+    for number in range(_WALKS):
         random = SplitMix(0, number)
         states = [random.choice(initial)]
         for state in islice(walk(states[0], list_moves, random), 1, _LONGEST):
@@ -46,5 +50,5 @@ def find_filling_run(machine: PythonMachine) -> Run | None:
 def _measure(of: t.Type, value: t.Value) -> int:
     """Return the size of the largest collection in a variable, which may have one for each node."""
     if isinstance(of, t.Map):
-        return max((_measure(of.value, one) for one in value), default=0)
+        return max((_measure(of.value, entry) for entry in value), default=0)
     return len(value) if isinstance(of, t.Seq | t.Bag) else 0

@@ -24,37 +24,31 @@ _SMALL = 3_000
 #: Stubborn sets that leave fewer states pay, whatever share of the transitions they retain.
 _TINY = 300
 #: The steps of random walks, the steps after which they restart, and the states that are sampled.
-_STEPS, _PERIOD, _SAMPLE = 3_000, 100, 100
+_STEPS = 3_000
+_PERIOD = 100
+_SAMPLE = 100
 #: Keys of stable targets cost time, and the shortest traces. They must save this share of the rest.
 _STABLE_SAVING = 0.2
 
 
 def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
     """Return the part with stubborn sets, or as it is."""
-    system, required = part.system, goal.list_required(part.system)
+    system = part.system
+    required = goal.list_required(part.system)
     is_saturated = "saturation" in list_switches(part.applied)
     if part.is_rewritten or is_saturated or system.observers or part.within != TRUE:
         return part
+
     full = PythonMachine(system)
     if goal.allowed.pays < 1 and _has_fewer_states(full, _SMALL):
         decline("partial_order", f"there are fewer than {_SMALL:,} states", NOWHERE, Remedy.NONE)
         return part
-    if (sets := find_stubborn_sets(system, required)) is None:
+
+    sets = find_stubborn_sets(system, required)
+    if sets is None:
         return part
-    machine = StubbornMachine(sets)
-    sample = [machine.evaluate_conditions(state) for state in _sample_states(full)]
 
-    def measure(variant: StubbornSets) -> float:
-        selected = list(map(variant.select, sample))
-        taken = sum((enabled & chosen).bit_count() for enabled, chosen in selected)
-        return taken / max(1, sum(enabled.bit_count() for enabled, _ in selected))
-
-    share = measure(sets.keep_lengths())
-    may_lengthen = sets.stable and not goal.allowed.keep_lengths
-    if may_lengthen and (lower := measure(sets)) <= (1 - _STABLE_SAVING) * share:
-        share = lower
-    else:
-        sets = sets.keep_lengths()
+    sets, share = _choose_sets(sets, full, keep_lengths=goal.allowed.keep_lengths)
     if share > goal.allowed.pays and not _has_fewer_states(StubbornMachine(sets), _TINY):
         decline(
             "partial_order",
@@ -63,6 +57,7 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
             Remedy.NONE,
         )
         return part
+
     record = Applied(
         ("partial_order",),
         system,
@@ -75,6 +70,27 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
         phrases=(f"partial order (about {share:.0%} of transitions explored)",),
     )
     return part.add(record, stubborn=sets)
+
+
+def _choose_sets(
+    sets: StubbornSets, full: PythonMachine, *, keep_lengths: bool
+) -> tuple[StubbornSets, float]:
+    """Return the form of the sets to use, and the share of sampled transitions that it retains."""
+    machine = StubbornMachine(sets)
+    sample = [machine.evaluate_conditions(state) for state in _sample_states(full)]
+
+    def measure_share(variant: StubbornSets) -> float:
+        selected = list(map(variant.select, sample))
+        taken = sum((enabled & chosen).bit_count() for enabled, chosen in selected)
+        total = sum(enabled.bit_count() for enabled, _ in selected)
+        return taken / max(1, total)
+
+    share = measure_share(sets.keep_lengths())
+    if sets.stable and not keep_lengths:
+        lower = measure_share(sets)
+        if lower <= (1 - _STABLE_SAVING) * share:
+            return sets, lower
+    return sets.keep_lengths(), share
 
 
 def _has_fewer_states(machine: PythonMachine, count: int) -> bool:
@@ -91,4 +107,5 @@ def _sample_states(machine: PythonMachine) -> list[State]:
 
     walks = repeat_walks(some_of(machine.initial), list_moves, SplitMix(0, 0), _PERIOD)
     found = list(dict.fromkeys(islice(walks, _STEPS)))
-    return found[:: max(1, len(found) // _SAMPLE)]
+    stride = max(1, len(found) // _SAMPLE)
+    return found[::stride]

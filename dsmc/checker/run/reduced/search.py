@@ -2,6 +2,10 @@
 
 The result is in the states and property numbers of the original system. It proves only what every
 record proves, has only validated runs, and lists the doubts that the plan must resolve.
+
+To *lift* a run is to find the corresponding run of the original; one that has none is *spurious*. A *pump*
+is a run whose last steps can repeat forever and add messages each time. An *alarm* is the hit of a monitor,
+which stands in for a guarantee about histories and may be too coarse.
 """
 
 from __future__ import annotations
@@ -76,7 +80,10 @@ class _Search:
     def __init__(
         self, original: PythonMachine, query: Query, attempt: Attempt, part: Reduced
     ) -> None:
-        self._original, self._query, self._attempt, self._part = original, query, attempt, part
+        self._original = original
+        self._query = query
+        self._attempt = attempt
+        self._part = part
         self._names = [prop.name for prop in original.system.properties]
         self._claims = part.number_claims(self._names)
         self._numbers = self._claims.numbers
@@ -89,10 +96,12 @@ class _Search:
 
     def decide_safety(self, limits: Limits, watch: Watcher) -> Outcome:
         """Search until the goal is reached or a monitor raises an alarm, and lift the runs."""
-        attempt, error = self._attempt, self._machine.error
+        attempt = self._attempt
+        error = self._machine.error
         if (doubt := self._doubt(DoubtKind.GROWTH)) and self._fills_spuriously():
             return skip_search(doubts=(doubt,))
-        alarms = frozenset(n for n in self._every if self._numbers[n] in self._claims.stop_at)
+
+        alarms = frozenset(own for own in self._every if self._numbers[own] in self._claims.stop_at)
         untraced = self._goal.untraced - alarms if attempt.traces else self._every
         goal = replace(self._goal, stop_at_any=self._goal.stop_at_any | alarms, untraced=untraced)
         watch = partial(self._report, watch, goal)
@@ -101,23 +110,30 @@ class _Search:
         else:
             symmetric = self._part.hints.symmetric
             found = search(self._machine, goal, attempt.config, limits, watch, symmetric)
-        s = found.statistics
+
+        statistics = found.statistics
         # A stopped search keeps a range error that lifts, unless it is an alarm or has no trace.
-        must_confirm = not s.stopped or error in alarms or not attempt.traces
+        must_confirm = not statistics.stopped or error in alarms or not attempt.traces
         if error in found.runs and must_confirm and (doubt := self._doubt(DoubtKind.RANGE_ERROR)):
-            return replace(skip_search(doubts=(doubt,)), statistics=s, notes=found.notes)
+            return replace(skip_search(doubts=(doubt,)), statistics=statistics, notes=found.notes)
+
         doubts: tuple[Doubt, ...] = ()
         if not alarms.isdisjoint(found.runs):
-            found, doubts = found.revoke(s.stopped or FIRST_FOUND), (Doubt(DoubtKind.ALARM),)
+            found = found.revoke(statistics.stopped or FIRST_FOUND)
+            doubts = (Doubt(DoubtKind.ALARM),)
         outcome = self._lift_runs(found, goal, *doubts)
         return outcome.doubt(*self._find_doubts(found, outcome))
 
     def decide_liveness(self, limits: Limits, watch: Watcher) -> Outcome:
-        """Temporal properties stay unknown if the search is incomplete or meets a range error, or if
-        their lassos are not confirmed. The search then proves no safety property either.
+        """Search the whole reduced graph for fair cycles, and confirm them in the original.
+
+        A temporal property stays unknown if the search is incomplete or meets a range error, or if its
+        lasso is not confirmed. The search then proves no safety property either.
         """
-        machine, part, applied = self._machine, self._part, list_switches(self._part.applied)
-        seconds_left, fair = TimeLeft(limits.seconds), self._query.question.fair
+        machine = self._machine
+        part = self._part
+        seconds_left = TimeLeft(limits.seconds)
+        fair = self._query.question.fair
         goal = Goal(self._goal.properties | {machine.error}, untraced=self._every, exhaustive=True)
         with open_space(machine, goal, self._attempt.config, limits, part.hints.symmetric) as space:
             found = explore(space, goal, limits, partial(self._report, watch, goal))
@@ -127,17 +143,25 @@ class _Search:
                     checked = self._lift_lassos(checked, limits, seconds_left)
                     save_if_stopped(space, checked)
             except KeyboardInterrupt as interrupt:
-                found, checked = record_interrupt(space, found, interrupt), TemporalResults({})
-        results = {self._numbers[n]: result for n, result in checked.found.items()}
+                found = record_interrupt(space, found, interrupt)
+                checked = TemporalResults({})
+        return self._record_liveness(found, checked)
+
+    def _record_liveness(self, found: SearchResult, checked: TemporalResults) -> Outcome:
+        """Return the outcome of a liveness search, with a doubt about what it has left unknown."""
+        part = self._part
+        applied = list_switches(part.applied)
+        results = {self._numbers[own]: result for own, result in checked.found.items()}
         for result in results.values():
             if cause_of(result.note) in LIMITS:  # reached while looking for cycles
                 found = found.revoke(result.note)
-        asked = {self._numbers[n] for n, prop in list_temporal(part.system) if prop.form}
+
+        asked = {self._numbers[own] for own, prop in list_temporal(part.system) if prop.form}
         decided = (n for n, result in results.items() if result.verdict is not Verdict.UNKNOWN)
         unknown = frozenset(asked.difference(decided))
         ledger = Ledger() if unknown else record_reduced_search(found, self._claims)
         probes = found.runs.keys() & self._goal.untraced
-        ledger += Ledger({self._numbers[n]: RunFound(NOT_TOLD) for n in probes})
+        ledger += Ledger({self._numbers[own]: RunFound(NOT_TOLD) for own in probes})
         ledger += record_temporal(results, applied, shortest=False)
         doubt = Doubt(DoubtKind.SPURIOUS_RUN, applied, properties=unknown)
         doubts = (doubt,) if unknown and not found.statistics.stopped else ()
@@ -149,7 +173,9 @@ class _Search:
         self, checked: TemporalResults, limits: Limits, seconds_left: TimeLeft
     ) -> TemporalResults:
         """Replace each lasso by one of the original system. Without one, its property is unknown."""
-        original, part, results = self._original, self._part, dict(checked.found)
+        original = self._original
+        part = self._part
+        results = dict(checked.found)
         for own, result in checked.found.items():
             if result.run is not None:
                 name = part.system.properties[own].name
@@ -161,11 +187,12 @@ class _Search:
         return replace(checked, found=results)
 
     def _fills_spuriously(self) -> bool:
+        """Return whether a random run fills a collection in a way that the original cannot."""
         name = self._names[self._original.error]
-        adds_runs = any(
-            name not in r.exact for r in self._part.applied if r.answers(DoubtKind.GROWTH)
-        )
-        run = find_filling_run(self._machine) if adds_runs else None
+        suspects = [record for record in self._part.applied if record.answers(DoubtKind.GROWTH)]
+        if all(name in record.exact for record in suspects):
+            return False  # none of them adds runs
+        run = find_filling_run(self._machine)
         return run is not None and isinstance(self._lifter.lift_path(run, name), Spurious)
 
     def _report(self, watch: Watcher, goal: Goal, now: Progress) -> None:
@@ -185,15 +212,18 @@ class _Search:
     def _renumber(self, now: Progress) -> Progress:
         if isinstance(now, SliceProgress):
             now = replace(now, milestones=tuple(map(self._renumber, now.milestones)))
-        return replace(now, decided=frozenset(self._numbers[n] for n in now.decided))
+        return replace(now, decided=frozenset(self._numbers[own] for own in now.decided))
 
     @overtime()
     def _lift_runs(self, found: SearchResult, goal: Goal, *before: Doubt) -> Outcome:
         """Record the search with its runs in the original, and a doubt for each that does not lift."""
-        asked, runs, doubts = self._attempt.properties, {}, list(before)
+        asked = self._attempt.properties
+        runs = {}
+        doubts = list(before)
         for own, run in tuple(found.runs.items()):
             number = self._numbers[own]
-            name, is_error = self._names[number], own == self._machine.error
+            name = self._names[number]
+            is_error = own == self._machine.error
             with catch_stop() as caught, limit_recording(run):
                 lifted = NOT_TOLD if own in goal.untraced else self._lifter.lift(run, name)
             if caught.reason:
@@ -205,6 +235,7 @@ class _Search:
                 # A range error hides steps, so nothing is proved.
                 doubted = asked.union(self._numbers) if is_error else frozenset({number})
                 doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=doubted))
+
         ledger = record_reduced_search(found, self._claims) + record_hits(found, runs)
         pump = found.pump and self._lift_pump(found.pump)
         return replace(summarise(found, ledger), pump=pump).doubt(*doubts)
@@ -220,19 +251,26 @@ class _Search:
         """Return the growth that the lifted run shows in the original system, if there is any."""
         name = self._names[self._original.error]
         with suppress(ReductionError):  # without a pump, the plan searches with fewer reductions
-            if not isinstance(path := self._lifter.lift_path(pump.run, name), Spurious):
+            path = self._lifter.lift_path(pump.run, name)
+            if not isinstance(path, Spurious):
                 return find_pump(self._original, path.states)
         return None
 
     def _find_doubts(self, found: SearchResult, lifted: Outcome) -> Iterator[Doubt]:
-        """Return the doubts about how a search ended."""
-        runs, is_exhausted = lifted.ledger.runs, isinstance(found.end, Exhausted)
-        is_open = not self._attempt.properties - self._query.question.probes <= runs.keys()
-        holds = {
-            DoubtKind.GROWTH: found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not lifted.pump,
-            DoubtKind.HIDDEN_STATES: is_exhausted and is_open and self._original.error in runs,
-        }
-        return filter(None, (self._doubt(kind) for kind, applies in holds.items() if applies))
+        """Yield the doubts about how a search ended."""
+        kinds = []
+        if found.statistics.cause is Cause.UNBOUNDED_CHANNEL and not lifted.pump:
+            kinds.append(DoubtKind.GROWTH)  # the original was not seen to grow
+
+        runs = lifted.ledger.runs
+        not_hit = self._attempt.properties.difference(self._query.question.probes, runs)
+        if not_hit and isinstance(found.end, Exhausted) and self._original.error in runs:
+            # The range error may cut off more states here than in the original.
+            kinds.append(DoubtKind.HIDDEN_STATES)
+
+        for kind in kinds:
+            if doubt := self._doubt(kind):
+                yield doubt
 
     def _doubt(self, kind: DoubtKind) -> Doubt | None:
         """Return a doubt about the whole result, if some reduction has a fallback for it."""
