@@ -18,7 +18,7 @@ from dsmc.checker.smaller import schedule, trial
 from dsmc.checker.smaller.dimensions import list_dimensions
 from dsmc.checker.smaller.order import FIRST_WORK, plan_trials
 from dsmc.checker.smaller.sizes import Size
-from dsmc.checker.strategies import explicit
+from dsmc.checker.strategies import searching
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.stop import time_limit
@@ -129,8 +129,8 @@ def test_instances_after_the_time_limit_decide_and_keep_the_report(spec, monkeyp
                 raise limits.LimitReached("time", 1e6)
         return found
 
-    expired, search = [], explicit._search
-    monkeypatch.setattr(explicit, "_search", search_until_the_limit)
+    expired, search = [], searching._search
+    monkeypatch.setattr(searching, "_search", search_until_the_limit)
     monkeypatch.setattr(limits, "_SLACK", 0)
     options = replace(LIMITED, limits=Limits(1_000, seconds=1e6))
     report = check(*load(spec(DIGITS + REPLAYS + DEEP)), options)
@@ -149,8 +149,8 @@ def test_a_check_that_is_abandoned_before_any_verdict_keeps_its_counts(spec, mon
             raise limits.LimitReached("time", 1)
         return found
 
-    search = explicit._search
-    monkeypatch.setattr(explicit, "_search", search_and_stop)
+    search = searching._search
+    monkeypatch.setattr(searching, "_search", search_and_stop)
     monkeypatch.setattr(explosion, "LEAST_STATES", 1_000)
     report = check(*load(spec(DIGITS + DEEP)), replace(LIMITED, hunt=hunt))
     assert (report.result("deep").word, report.statistics.states >= 1_000) == ("unknown", True)

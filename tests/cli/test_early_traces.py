@@ -12,7 +12,7 @@ from dsmc.base.limits import LimitReached
 from dsmc.checker import explaining
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.results import UNEXPLAINED
-from dsmc.checker.strategies import explicit
+from dsmc.checker.strategies import searching
 from dsmc.cli import main
 from dsmc.cli.process import progress
 from dsmc.cli.process.progress import Display
@@ -96,7 +96,7 @@ def test_a_stop_after_the_announcement_keeps_its_explanation(stop, spec, monkeyp
 
     def announce(_):
         for name in (
-            "checker.strategies.explicit.minimise",
+            "checker.strategies.explaining.minimise",
             "traces.explanation.causes.add_causes",
         ):
             monkeypatch.setattr(f"dsmc.{name}", Mock(side_effect=stop))
@@ -135,7 +135,7 @@ def test_a_stop_does_not_lose_a_cached_violation(spec, tmp_path, monkeypatch):
     job, cache = load(spec(PING))[0], Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
     check(job, cache=cache)
     monkeypatch.setattr(explaining, "record", Mock(side_effect=MemoryError))
-    monkeypatch.setattr(explicit, "_search", Mock(side_effect=AssertionError))
+    monkeypatch.setattr(searching, "_search", Mock(side_effect=AssertionError))
     assert check(job, cache=cache).result("silent").word == "violated"
 
 

@@ -159,7 +159,9 @@ class Searcher:
         budget = attempt.budget
         limits = self._runner.restrict(query.limits)
         most = None if ends_at_milestone(attempt) else budget.states
-        states = min(filter(None, (most, limits.states)), default=limits.states)
+        states = limits.states
+        if most:
+            states = min(most, states or most)
         limits = replace(limits, states=states)
         if most and (attempt.liveness or is_supervised(attempt)):
             # The search is short. With threads, the milestones within its budget would vary.

@@ -161,7 +161,8 @@ def _abstract(original: Variant, decision: Decision) -> Plan:
             ledger = blame_limit(decision.ledger, stopped if is_limited else FIRST_FOUND)
             notes = tuple(filter(None, (own.growth, *other.notes)))
             decision = replace(decision.report_as(other), ledger=ledger, notes=notes)
-        decision = decision.remark(*(remark for remark in other.remarks if remark != MERGED_REMARK))
+        remarks = [remark for remark in other.remarks if remark != MERGED_REMARK]
+        decision = decision.remark(*remarks)
     return decision
 
 

@@ -1,0 +1,55 @@
+"""Decides which findings about a variant go into the cache. `memory` reads and writes them."""
+
+from __future__ import annotations
+
+from dsmc.checker.findings import Findings
+from dsmc.checker.nested import Check
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.memory import Memory
+from dsmc.checker.subject import Subject
+from dsmc.checker.verdicts import (
+    Evidence,
+)
+from dsmc.engine.outcome import Run
+from dsmc.engine.stop import (
+    Cause,
+)
+
+
+def _is_final(runner: Runner, cut_short: str) -> bool:
+    """Return whether the findings are final. `cut_short` says why an explanation ended early, if it did."""
+    if runner.warnings:
+        return False  # the cache would lose them
+    if cut_short or runner.stopped or runner.seconds_left() == 0:
+        return False  # more time would improve the findings
+    causes = {entry.statistics.cause for entry in runner.log if entry.statistics}
+    return causes.isdisjoint({Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY})
+
+
+class VariantCache:
+    """The cache entry of one variant. If the check has no cache, it is empty and stores nothing."""
+
+    def __init__(self, check: Check, target: Subject) -> None:
+        self._memory = Memory(check.cache, target, check.options) if check.cache else None
+        #: Whether the findings lack something that another check would find. They are then never stored.
+        self.is_partial = False
+
+    def recall(self) -> Findings | None:
+        """Return the findings of an earlier check of the same system."""
+        return self._memory.recalled() if self._memory else None
+
+    def replay_previous(self) -> dict[int, Run]:
+        """Return the counterexamples of the last check that still replay, even if the spec was edited."""
+        return self._memory.still_violated() if self._memory else {}
+
+    def store(self, found: Findings, runner: Runner, cut_short: str) -> None:
+        """Store findings, unless they are partial or were derived from partial ones."""
+        if not _is_final(runner, cut_short):
+            self.is_partial = True
+        if self._memory and not self.is_partial:
+            self._memory.keep(found)
+
+    def remember_traces(self, evidence: Evidence) -> None:
+        """Save the counterexamples for `replay_previous`."""
+        if self._memory:
+            self._memory.remember(evidence.list_traces())
