@@ -282,8 +282,12 @@ class Ledger(Frozen):
 
     def with_runs(self, runs: Mapping[int, Run]) -> Ledger:
         """Replace runs by others that show the same, such as minimised ones."""
-        found = {n: replace(self.entries[n], run=run) for n, run in runs.items()}
-        return Ledger({**self.entries, **found})
+        entries = dict(self.entries)
+        for number, run in runs.items():
+            entry = entries[number]
+            assert isinstance(entry, RunFound)
+            entries[number] = replace(entry, run=run)
+        return Ledger(entries)
 
     def transfer(
         self, relation: Relation, source: Source, target: y.System, spurious: Collection[int] = ()
@@ -429,7 +433,7 @@ def record_quiescence(restated: Ledger, error: int, numbers: Sequence[int]) -> L
     None is valid if its range error, property `error`, was hit. `numbers` gives the original's number
     for each of its properties.
     """
-    proofs = {} if error in restated.runs else restated.select(restated.proved).entries
+    proofs = {} if error in restated.runs else restated.proofs
     return Ledger({numbers[n]: replace(p, reductions=("quiescence",)) for n, p in proofs.items()})
 
 

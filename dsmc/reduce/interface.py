@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from math import factorial, prod
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import DoubtKind
@@ -263,7 +263,7 @@ class Reduced(Frozen):
             stop_at=translate(self.stop_at),
         )
 
-    def add(self, record: Applied, system: y.System | None = None, **hints: object) -> Reduced:
+    def add(self, record: Applied, system: y.System | None = None, **hints: Any) -> Reduced:
         """Append a reduction, with the system that it produced and the hints that it sets."""
         system = system or self.system
         if record.within != x.TRUE:

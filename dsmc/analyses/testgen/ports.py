@@ -9,7 +9,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Collection
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.conditions import is_false
@@ -97,7 +97,7 @@ class PortMarker:
 
     def _mark_role(self, code: RoleCode) -> RoleCode:
         mark = partial(self._mark_block, code.role)
-        marked = {
+        marked: dict[str, Any] = {
             group: tuple(replace(one, body=mark(one.body)) for one in getattr(code, group))
             for group in _GROUPS
         }

@@ -238,8 +238,13 @@ class CheckFolder:
 
         `search` makes a further attempt. It is None for a variant that the inputs do not identify.
         """
+        # This copy is only hashed. Released checkpoints have keys with exactly these placeholders.
         request = replace(
-            attempt, config=None, part=None, supervisors=(), after=bool(attempt.after)
+            attempt,
+            config=None,  # type: ignore[arg-type]
+            part=None,
+            supervisors=(),
+            after=bool(attempt.after),  # type: ignore[arg-type]
         )
         entry = self._locate(machine, query, request, attempt.part)
         labels = inherited.label_properties(machine.system)
@@ -404,7 +409,7 @@ class CheckFolder:
             claims=inherited.describe_claims(query, attempt, labels),
             is_first=attempt.reason is Reason.INITIAL and not query.facts.is_variant,
             has_budget=budget is not None and (limit is None or budget < limit),
-            recognise=released and functools.partial(released.recognise, machine.system),
+            recognise=functools.partial(released.recognise, machine.system) if released else None,
         )
 
     def _locate(

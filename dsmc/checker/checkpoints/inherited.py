@@ -19,6 +19,7 @@ from dsmc.checker.checkpoints.inputs import normalise
 from dsmc.checker.findings import Outcome, summarise
 from dsmc.checker.ledger import (
     Ledger,
+    Proved,
     RunFound,
     record_search,
     record_stop,
@@ -120,7 +121,7 @@ class SavedSearch(Frozen):
         unproved = {n for n in every if self.labels[numbers[n]] not in self.claims["proves"]}
         ledger = ledger.retract(every if alarms & found.hit else unproved)
         entries = {
-            numbers[n]: replace(entry, reductions=switches) if n in ledger.proved else entry
+            numbers[n]: replace(entry, reductions=switches) if isinstance(entry, Proved) else entry
             for n, entry in ledger.entries.items()
         }
         statistics = replace(found.statistics, applied=switches)

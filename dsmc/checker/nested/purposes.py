@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.checker.options import Options
@@ -263,5 +263,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
 def choose_options(request: Request, purpose: Purpose) -> Options:
     """Return the options of a nested check."""
     cells = {name: row[purpose] for name, row in OPTIONS.items() if purpose in row}
-    values = {name: cell(request) if callable(cell) else cell for name, cell in cells.items()}
+    values: dict[str, Any] = {
+        name: cell(request) if callable(cell) else cell for name, cell in cells.items()
+    }
     return replace(request.options, **values)

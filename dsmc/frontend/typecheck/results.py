@@ -89,7 +89,9 @@ class CallHoister:
             unique = own(unique)
         result = x.Local(unique, types.resolve(scope, callee.result))
         made = procedures.call(scope, callee.name, call.arguments, self.frame, node.span)
-        self.calls += [replace(one, result=result.name).at(node.span) for one in made]
+        for statement in made:
+            assert isinstance(statement, s.CallProc)
+            self.calls.append(replace(statement, result=result.name).at(node.span))
         return result
 
     def is_continued_by(self, rest: s.Block) -> bool:

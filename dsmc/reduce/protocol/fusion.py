@@ -206,6 +206,7 @@ class Fusion:
                 (test,) = rename_locals(
                     (_take_any(here, run),), suffix, (local.name for local in route.locals)
                 )
+                assert isinstance(test, s.If)
                 code = (replace(test, orelse=code),)
             return simplify_block((*_bind(route, message, suffix), *code))
 

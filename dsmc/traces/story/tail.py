@@ -51,12 +51,18 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
         cut=cut,
     )
 
+    def renumber_messages(old: tuple[int, ...]) -> tuple[int, ...]:
+        return tuple(numbers[number] for number in old if number in numbers)
+
     def renumber(step: Step) -> Step:
-        lists = {
-            name: tuple(numbers[n] for n in getattr(step, name) if n in numbers)
-            for name in ("sent", "received", "lost", "dropped")
-        }
-        return replace(step, number=step.number - skipped, **lists)
+        return replace(
+            step,
+            number=step.number - skipped,
+            sent=renumber_messages(step.sent),
+            received=renumber_messages(step.received),
+            lost=renumber_messages(step.lost),
+            dropped=renumber_messages(step.dropped),
+        )
 
     return replace(
         _shift_citations(_shift_history(trace, skipped), skipped),

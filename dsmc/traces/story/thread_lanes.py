@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from itertools import groupby, product
+from typing import overload
 
 from dsmc.base.frozen import replace
 from dsmc.ir.show import show
@@ -63,6 +64,10 @@ class ThreadLanes:
                 tracks.append(Track(name, lane.role, node))
         self.tracks = tuple(tracks)
 
+    @overload
+    def locate(self, node: int, number: int | None) -> int: ...
+    @overload
+    def locate(self, node: None, number: int | None) -> None: ...
     def locate(self, node: int | None, number: int | None) -> int | None:
         """Return the lane on which a node, if any, takes part in a step."""
         return None if node is None else self._move(node, number)

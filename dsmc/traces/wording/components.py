@@ -31,8 +31,13 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
         return trace
     steps, messages = [], list(trace.messages)
     for step in trace.recorded:
-        fields = ("changes", "incidental", "reads", "cited")
-        step = replace(step, **{one: _move(getattr(step, one), shared, lanes) for one in fields})
+        step = replace(
+            step,
+            changes=_move(step.changes, shared, lanes),
+            incidental=_move(step.incidental, shared, lanes),
+            reads=_move(step.reads, shared, lanes),
+            cited=_move(step.cited, shared, lanes),
+        )
         for name in dict.fromkeys(one.instance for one in step.operations):
             shown = [
                 one for one in step.operations if one.instance == name and not one.is_bookkeeping

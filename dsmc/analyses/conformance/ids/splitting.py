@@ -31,15 +31,18 @@ def widen(system: System, of: t.Role | t.Symbols) -> tuple[System, t.Role | t.Sy
     def convert(type: t.Type) -> t.Type:
         return wide if type == of else type
 
+    def convert_role(role: t.Role) -> t.Role:
+        return wide if role == of and isinstance(wide, t.Role) else role
+
     events = tuple(
         replace(
             event,
             fields=tuple((name, convert(type)) for name, type in event.fields),
-            roles=tuple(map(convert, event.roles)),
+            roles=tuple(map(convert_role, event.roles)),
         )
         for event in system.events
     )
-    return replace(system, roles=tuple(map(convert, system.roles)), events=events), wide
+    return replace(system, roles=tuple(map(convert_role, system.roles)), events=events), wide
 
 
 class Split:

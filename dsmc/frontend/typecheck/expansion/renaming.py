@@ -427,7 +427,9 @@ class Renamer:
                 found = of, ast.Ident(path).at(span)
         return found
 
-    def _rewrite_path(self, path: ast.Path | ast.Dotted, accepts: Filter) -> tuple[Node, ...]:
+    def _rewrite_path(
+        self, path: ast.Path | ast.Dotted, accepts: Filter
+    ) -> tuple[ast.Ident | ast.Number, ...]:
         """Join the parts of `a.Client.1.rpc.resend` into the role, the number and the action."""
         first, *rest = path.items
         assert isinstance(first, ast.Ident)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 from itertools import chain
-from typing import Any
+from typing import Any, cast
 
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
@@ -132,7 +132,7 @@ def _convert_role(
         count = getattr(member, "threads", None)
         constant = count.ident.text if isinstance(count, ast.Name) else ""
         if constant in defaults:
-            member = replace(member, threads=None)
+            member = replace(member, threads=None)  # type: ignore[call-arg]  # it has a count
         given = next((given for callers, given in counts if calls(member, callers)), None)
         is_counted = not isinstance(member, ast.Hook) and (
             given or getattr(member, "threads", None)
@@ -145,7 +145,8 @@ def _convert_role(
             yield member
 
     members = (one for member in role.members for one in convert(member))
-    return replace(role, members=tuple(map(add_punctuality, members)))
+    converted = tuple(map(add_punctuality, members))
+    return replace(role, members=cast("tuple[ast.RoleMember, ...]", converted))
 
 
 def _blocks(code: Node) -> bool:
