@@ -2,7 +2,7 @@
 
 `runner` follows a plan, and hands each request to one module:
 
-    Attempt         `searching`, with `pauses` and `reduced`; `quiescent` for liveness as safety
+    Attempt         `searching`, with `pauses` and `reduced`; `quiescent` and `always` for liveness as safety
     Preparation     `preparing`
     Hunt            `hunting`
     Approximation   `approximating`
