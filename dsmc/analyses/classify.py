@@ -37,7 +37,8 @@ _NO_HISTORY = Diagnostic(
     "there is no history to classify",
     NOWHERE,
     "",
-    "declare a `history` and record its events, for example with `begin` and `end`",
+    "declare a `history` and record its events, for example with `begin` and `end`;"
+    " a `Database` has one if a guarantee names it",
 )
 _CONVERGENT = "convergent"
 #: The test for endless reads gets the time of one search in this many.

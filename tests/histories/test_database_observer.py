@@ -79,6 +79,19 @@ def parse_log(text):
     return tuple((client, verb, frozenset(row), True, True) for client, verb, row, *_ in entries)
 
 
+def generate_readers(rng):
+    """Return a log in which two readers span short writers, as long forks and real time need."""
+    entries = [f"{reader} read {rng.choice('xyz')}" for reader in "AB"]
+    for writer in rng.choices("CDE", k=rng.randint(2, 4)):
+        entries += [
+            f"{rng.choice(['A', 'B', writer])} read {row}" for row in "xyz" if rng.random() < 0.1
+        ]
+        entries += [f"{writer} write {rng.choice('xyz')}", f"{writer} commit"]
+    for reader in "AB":
+        entries += [f"{reader} read {rng.choice('xyz')}", f"{reader} commit"]
+    return parse_log(", ".join(entries))
+
+
 def test_every_level_and_anomaly_has_a_rule():
     declared = list_declarations(Subject.TRANSACTIONS, Family.ISOLATION, Family.ANOMALY)
     assert {one.name for one in declared if not one.is_for_recordings} == set(RULES)
@@ -87,10 +100,11 @@ def test_every_level_and_anomaly_has_a_rule():
 @pytest.mark.slow
 def test_random_histories():
     rng = Random(1)
-    counts = Counter(guarantee for _ in range(200) for guarantee in compare(generate_log(rng)))
+    logs = [generate(rng) for generate in (generate_log, generate_readers) for _ in range(200)]
+    counts = Counter(guarantee for log in logs for guarantee in compare(log))
     breakable = {name for name, rule in RULES.items() if rule.kinds & ANTI}
-    assert set(counts) >= breakable - {"long_fork"}
-    assert max(counts.values()) < 150
+    assert set(counts) == breakable
+    assert len(logs) > counts["strict_serializable"] > counts["serializable"] > counts["pl_3"]
 
 
 @pytest.mark.parametrize(("extra", "is_fork"), [("", True), ("A read x,", False)])

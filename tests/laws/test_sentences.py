@@ -102,12 +102,17 @@ SPECS = {
     "component": """import "std/database.dsm"\nuse db: Database<bool, bool> { const DISCONNECTS = 1 }
         role W { process { try { db.begin(); db.write(true, true); db.commit() } catch { skip } } }
         faults { crash W at most 1 }\ntransition p { old(W.up) or db.rows == old(db.rows) }""",
+    "database": """import "std/database.dsm"\nuse db: Database<bool, bool>\nguarantee serializable(db)
+        role A { process { db.begin(); db.read(true); db.write(true, true); db.commit() } }
+        role B { process { db.write(true, false) } }""",
     "optional": """history h: broadcast<0..1>\nguarantee reliable(h)
         role A { var got: bool; on start { h.send(1) }
         action get when not got { got := true; h.deliver(1) } }""",
 }  # fmt: skip
 #: A spec, a part of its explanation, and a false text in its place.
 EDITS = [
+    ("database", "A overwrote B's insert", "B overwrote A's update"),
+    ("database", "missed B's insert", "missed B's delete"),
     # Sentences that releases have printed:
     ("pick", "does not accept it: `on Job` (line 6) cannot complete: `pick s in free` has no value to choose",
         "has no handler or `receive` that can accept it"),
