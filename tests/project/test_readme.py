@@ -53,13 +53,20 @@ def test_the_readme_shows_a_bug_and_its_fix() -> None:
     assert "one_leader  holds" in fix
 
 
+@pytest.mark.slow
+def test_the_readme_quotes_the_class_that_cap_prints():
+    text = README.read_text(encoding="utf-8")
+    command, answer = re.search(r"`dsmc (cap \S+)` then answers `(.+?)`", text).groups()
+    assert readme.output(command).splitlines()[-1] == answer
+
+
 def test_the_readme_is_short():
     assert len(README.read_text(encoding="utf-8").split()) <= 1300
 
 
-def test_the_table_has_five_systems_and_one_of_their_pictures_is_shown():
+def test_the_table_has_six_systems_and_one_of_their_pictures_is_shown():
     shown = re.findall(r"!\[.*\]\((.*)\)", README.read_text(encoding="utf-8"))
-    assert len(SYSTEMS) == 5
+    assert len(SYSTEMS) == 6
     assert {row["picture"] for row in SYSTEMS} & set(shown)
 
 
