@@ -140,6 +140,7 @@ ALLOWED = (
     "dsmc.ir.faults",
     "dsmc.histories",
     "tests.reference",
+    "tests.support.definitions.recovery",  # a brute-force definition that imports nothing of dsmc
 )
 #: These follow the histories of dsmc's own searches.
 FORBIDDEN = "dsmc.histories.observing"
