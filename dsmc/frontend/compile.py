@@ -77,8 +77,9 @@ def unchosen(job: Job) -> Program:
     checked: Checked = check_spec(job.files, job.instance)
     if checked.program is None:
         raise Mistakes(improve_hints(checked.problems, job.files, job.instance))
+    program = checked.program if job.specialises else replace(checked.program, specialises=False)
     # The servers depend on the properties, and must not change when a check selects or adds some.
-    return locate_servers(checked.program)
+    return locate_servers(program)
 
 
 def executable(program: Program, chosen: tuple[str, ...]) -> Program:

@@ -71,6 +71,8 @@ class Job(Frozen):
     settings: Settings = ()
     #: The name of the model in its declaration.
     span: Span = NOWHERE
+    #: See `Program`.
+    specialises: bool = True
 
     @property
     def all_files(self) -> tuple[Parsed, ...]:

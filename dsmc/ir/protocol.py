@@ -427,6 +427,8 @@ class Program(Frozen):
     #: True to keep a `shared` step with its node if it refers to that in any way, even by an `emit`.
     #: Release 0.7.0 counted states in this way, and tests of code need it.
     misses_shared_steps: bool = False
+    #: False to keep the unused code of components, like the systems in checkpoints up to release 0.7.0.
+    specialises: bool = True
 
     @property
     def error_name(self) -> str:

@@ -96,6 +96,29 @@ def upgrade(monkeypatch):
     return become
 
 
+SWITCHED = """component Counter {
+  shared var is_fast: bool = false
+  shared var n: 0..99 = 0
+  hide is_fast
+  atomic proc count() { n := (n + (if is_fast then 2 else 1)) mod 100 }
+}
+use counter: Counter
+role A { action count { counter.count() } }
+reachable late { counter.n == 99 }
+"""
+
+
+@pytest.mark.parametrize("specialises", [False, True])
+def test_components_stay_as_specialised_as_their_checkpoint_began(spec, specialises):
+    path = spec(SWITCHED)
+    options = replace(OPTIONS, limits=Limits(10), checkpoint="saved", reductions=Reductions.none())
+    first = check(replace(load(path)[0], specialises=specialises), options)
+    for resumed in (run(path, 20), run(path)):
+        assert resumed.system == first.system
+        assert resumed.statistics.earlier
+        assert not has_note(resumed, "standard library")
+
+
 WIDER = ("  role Client {", "  role Client {\n    var unused: 0..5 = 0\n")
 
 

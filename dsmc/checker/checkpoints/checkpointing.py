@@ -33,7 +33,12 @@ from dsmc.checker.checkpoints.corrections import list_corrections, list_names, s
 from dsmc.checker.checkpoints.inputs import identify_inputs
 from dsmc.checker.checkpoints.journal import read_entry, read_outcome, write_entry
 from dsmc.checker.checkpoints.request_keys import hash_reductions, hash_request, hash_task
-from dsmc.checker.checkpoints.saved_library import list_texts, replace_library, write_library
+from dsmc.checker.checkpoints.saved_library import (
+    list_texts,
+    replace_library,
+    uses_library,
+    write_library,
+)
 from dsmc.checker.checkpoints.saved_work import SavedWork
 from dsmc.checker.expectations import refuse_unknown
 from dsmc.checker.findings import Outcome
@@ -88,16 +93,21 @@ class Engine(Protocol):
 
 def restore_library(job: Job, system: System, options: Options) -> Job:
     """Return a job with the library text of its checkpoint, where that gives another system and no
-    correction applies. Raises `Mistakes` for a damaged checkpoint.
+    correction applies. Its components are specialised only if those of the checkpoint were.
+
+    Raises `Mistakes` for a damaged checkpoint.
     """
-    if not (texts := list_texts(job)):
+    if not uses_library(job, system):
         return job
     try:
         work = SavedWork(_choose_folder(Path(options.checkpoint), job))
     except OSError:  # `open_folder` reports it
         return job
     library = work.find_library(identify_inputs(job, options), job, system)
-    if library is None or library.texts == texts:
+    if work.has_progress() and not (library and library.is_specialised):
+        job = replace(job, specialises=False)
+        system = compile_job(job, options.properties)
+    if library is None or library.texts == list_texts(job):
         return job
     if any(one.is_in_system for one in list_corrections(job, system, library.corrections)):
         return job
@@ -134,7 +144,8 @@ def open_folder(
         relative = os.fsencode(relate_path(job.path.resolve(), root.resolve()))
         with suppress(OSError):  # a full disk does not stop the check
             write_file(_locate_beside(path, "owner"), _OWNER + relative)
-            write_library(path, inputs, job)
+            if uses_library(job, system):
+                write_library(path, inputs, job)
         yield folder
 
 

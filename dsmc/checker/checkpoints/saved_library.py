@@ -12,6 +12,7 @@ from dsmc.checker.checkpoints.corrections import list_names
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.parser import Parsed, parse
+from dsmc.ir.system import System
 from dsmc.search.native.checkpoint.errors import report_damage
 from dsmc.search.native.checkpoint.identity import FORMAT
 from dsmc.search.native.checkpoint.manifest import (
@@ -27,6 +28,8 @@ class Library(NamedTuple):
 
     texts: Mapping[str, str]
     corrections: tuple[str, ...] = ()
+    #: Whether lowering removed the unused code of components.
+    is_specialised: bool = False
 
 
 def list_texts(job: Job) -> dict[str, str]:
@@ -34,11 +37,21 @@ def list_texts(job: Job) -> dict[str, str]:
     return {one.source.name: one.source.text for one in job.all_files if is_prelude(one.source)}
 
 
+def uses_library(job: Job, system: System) -> bool:
+    """Return whether the system of a job can depend on what a `Library` records."""
+    may_be_specialised = any(v.is_hidden and v.is_in_component for v in system.variables)
+    return may_be_specialised or bool(list_texts(job))
+
+
 def write_library(folder: Path, inputs: str, job: Job) -> None:
-    """Store the library files that a job uses, if any. Raises `OSError`."""
-    if texts := list_texts(job):
-        data = {"format": FORMAT, "corrections": list_names(), "texts": texts}
-        write_sealed(_locate(folder, inputs), data)
+    """Store the library files that a job uses. Raises `OSError`."""
+    data = {
+        "format": FORMAT,
+        "corrections": list_names(),
+        "texts": list_texts(job),
+        "specialised": job.specialises,
+    }
+    write_sealed(_locate(folder, inputs), data)
 
 
 def read_library(folder: Path, inputs: str) -> Library | None:
@@ -49,7 +62,7 @@ def read_library(folder: Path, inputs: str) -> Library | None:
     try:
         check_format(data["format"], folder)
         texts = {name: str(text) for name, text in data["texts"].items()}
-        return Library(texts, load_names(data["corrections"]))
+        return Library(texts, load_names(data["corrections"]), bool(data.get("specialised")))
     except (AttributeError, KeyError, TypeError, ValueError):
         raise report_damage(path) from None
 

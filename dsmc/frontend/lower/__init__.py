@@ -48,6 +48,7 @@ from dsmc.frontend.lower.servers import locate_servers
 from dsmc.frontend.lower.shared_steps import detach_shared_steps
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
+from dsmc.frontend.lower.specialise import specialise
 from dsmc.frontend.lower.standstill import detect_standstill
 from dsmc.frontend.lower.timers import timers
 from dsmc.frontend.lower.transactions import transactions
@@ -68,8 +69,11 @@ def refinements(program: Program) -> Program:
 
 
 def _lower_abstract(program: Program) -> System:
-    """An abstract spec only says which steps are allowed, so it needs no variables that watch for cycles."""
-    return lower(replace(program, watches_deadlines=False))
+    """An abstract spec only says which steps are allowed, so it needs no variables that watch for cycles.
+
+    The mapping can put it into any state, whereas `specialise` considers only the reachable ones.
+    """
+    return lower(replace(program, watches_deadlines=False, specialises=False))
 
 
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
@@ -79,7 +83,8 @@ PASSES: tuple[Pass, ...] = (
     detach_shared_steps, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
-    in_flight, scratch, enabled, unforce_faults, share_fairness, detect_standstill, cap_copies, limit_load,
+    in_flight, specialise,
+    scratch, enabled, unforce_faults, share_fairness, detect_standstill, cap_copies, limit_load,
     simplified, emits, refinements, count_merges,
 )  # fmt: skip
 

@@ -35,7 +35,7 @@ def simplified(program: Program) -> Program:
     initialised = s.assigned(program.init) - unread
     program = replace(program, init=(*first_values(program), *program.init))
     program = _without_constants(program, initialised)
-    actions = tuple(_action(a) for a in program.actions)
+    actions = tuple(simplify_action(a) for a in program.actions)
     return replace(
         program,
         functions=tuple(replace(f, body=simplify(f.body)) for f in program.functions),
@@ -55,7 +55,8 @@ def _property(prop: Property) -> Property:
     return map_property(prop, simplify)
 
 
-def _action(action: Action) -> Action:
+def simplify_action(action: Action) -> Action:
+    """Return an action with its constants computed and its dead code removed."""
     names = tuple((name, simplify(value)) for name, value in action.names)
     known = {name: value for name, value in names if isinstance(value, x.Lit | x.Local)}
     return replace(

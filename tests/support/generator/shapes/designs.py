@@ -186,6 +186,65 @@ role Rival {{ process {{ db.{rival} }} }}
 {guarantee}(db)"""
 
 
+def write_optional_features(either: Either) -> str:
+    """A component has hidden variables, of which its user may leave some at their initial values."""
+
+    def write_test() -> str:
+        return either(
+            "mode[key] == 1",
+            "mode[key] != 2",
+            "key in seen",
+            "seen intersect {key} != {}",
+            "(exists k in seen: mode[k] == 0)",
+            "last != none and last? in seen",
+            "last? in seen",
+            "given == none",
+            "found",
+        )
+
+    def write_effect() -> str:
+        return either(
+            f"mode[key] := {either(*'012')}",
+            "mode[key] := mode[not key]",
+            "seen += key",
+            "seen -= key",
+            "last := given",
+            "found := not found",
+            "assert not found",
+            "throw",
+            "return true",
+        )
+
+    def write_statement() -> str:
+        guarded = f"if {write_test()} {{ {write_effect()} }}"
+        return either(
+            guarded,
+            f"{guarded} else {{ {write_effect()} }}",
+            f"for round in {either('seen', 'bool')} {{ {guarded}; found := true }}",
+            f"either {{ {guarded} }} or {{ {write_effect()} }}",
+        )
+
+    call = f"answer := store.work(answer, {either('none', 'some(answer)')})"
+    return f"""component Store {{
+  shared var mode: map<bool, 0..2>
+  shared var seen: set<bool> = {either("{}", "{}", "{true}")}
+  shared var last: option<bool> = none
+  hide mode, seen, last
+  atomic proc work(key: bool, given: option<bool>): bool {{
+    var found = false
+    {"; ".join(write_statement() for _ in range(3))}
+    return found
+  }}
+}}
+use store: Store
+role Client {{
+  stable answer: bool = false
+  {either("process", "action ask")} {{ try {{ {call} }} catch {{ {either("skip", "assert answer")} }} }}
+}}
+faults {{ {either("", "restart Client at most 1")} }}
+reachable answered {{ Client.answer }}"""
+
+
 def write_server(either: Either) -> str:
     """A component has a step of its own, while its only user may fail or has yet to start."""
     fault = either("crash", "restart", "restart", "outage", "pause", "slow")
@@ -237,6 +296,7 @@ _DESIGNS = (
     write_group,
     write_component_user,
     write_database_race,
+    write_optional_features,
     write_server,
     write_observer,
 )
