@@ -43,6 +43,7 @@ class Remedy(enum.Enum):
     SIMPLE_FORMULA = "write it without `until` and `next`"
     GUARDS = "bound the runs by guards instead"
     UNORDERED = "declare the messages `unordered`, if their order does not matter"
+    NO_WAIT = "if the wait is not intended, add a way out, such as a plain `timeout`"
     FEWER_NODES = "use fewer nodes"
     OWN_MODEL = "check this fault in a smaller model of its own"
     APART = "check the invariants without it, with `-p`"

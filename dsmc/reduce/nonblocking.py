@@ -1,21 +1,40 @@
 """Proves `no deadlock` without a search, for processes that never block.
 
-The proof is over all states of the right types: each is final, or enables a step that moves a program
-counter. That is typical of a client whose every `receive` has a `timeout` arm.
+The proof is over all states of the right types. Each one must
+
+1. be final, or
+2. have a running thread at a passable control point, or a node that can resume (see `control_points`), or
+3. enable another step that moves a program counter, as when two threads await opposite conditions.
+
+That is typical of a client whose every `receive` has a `timeout` arm. A step with a range error counts
+as a move, so the result holds only if the system has no range error.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING
 
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.build import any_of, build_head, quantify, read
+from dsmc.reduce.control_points import BlockingAnalysis, ControlPoint, Start, group_by_start
+from dsmc.reduce.declined import Remedy, decline
+from dsmc.reduce.plan import Generation
+
+if TYPE_CHECKING:
+    from dsmc.smt.abstraction import Prover
 
 _REFUTABLE = (y.Invariant, y.Transition, y.Quiescent)
+#: The control point of a thread that has ended, or has not begun.
+_STOPPED = 0
 
 
-def prove_no_deadlock(system: y.System, probes: Collection[int]) -> frozenset[int]:
+def prove_no_deadlock(
+    system: y.System, probes: Collection[int], generation: Generation = Generation.CURRENT
+) -> frozenset[int]:
     """Return the numbers of the deadlock properties that hold by this argument.
 
     Nothing is proved unless another property keeps the search for range errors going.
@@ -23,37 +42,72 @@ def prove_no_deadlock(system: y.System, probes: Collection[int]) -> frozenset[in
     asked = {n: prop for n, prop in enumerate(system.properties) if n not in probes}
     if system.within != x.TRUE or not any(isinstance(p, _REFUTABLE) for p in asked.values()):
         return frozenset()
-    counters = [
-        x.Global(v.name, v.type) for v in system.variables if v.purpose is y.Purpose.COUNTER
-    ]
-    finals = {n: p.final for n, p in asked.items() if counters and isinstance(p, y.NoDeadlock)}
-    return frozenset(n for n, final in finals.items() if _never_blocks(system, counters, final))
-
-
-def _never_blocks(system: y.System, counters: list[x.Global], final: x.Expr) -> bool:
-    from dsmc.ir.build import any_of, picks, quantify
+    finals = {n: prop.final for n, prop in asked.items() if isinstance(prop, y.NoDeadlock)}
+    if not finals or not y.Purpose.COUNTER.select(system.variables):
+        return frozenset()
     from dsmc.smt.abstraction import Prover
     from dsmc.smt.interrupts import heeded
 
-    def enabled(action: y.Action) -> x.Expr:
-        return quantify(x.Quantifier.EXISTS, action.params, action.guard)
-
-    def moves(action: y.Action) -> bool:
-        block = (*picks(action.params), s.Require(action.guard), *action.body)
-        return prover.proves_after(x.TRUE, [block], moved)
-
-    names = {counter.name for counter in counters}
-    steps = [a for a in system.actions if names & s.assigned(a.body) and _always_completes(a)]
-    moved = any_of(x.negation(x.equal(counter, x.before(counter))) for counter in counters)
+    steps = group_by_start(system)
     with heeded():
         prover = Prover(system)
-        return prover.proves(any_of((final, *map(enabled, steps)))) and all(map(moves, steps))
+        if generation is Generation.CURRENT:
+            analysis = BlockingAnalysis(system, prover)
+            passable = [start for start in steps if analysis.is_passable(start, steps[start])]
+            occupied = [start.is_occupied for start in passable]
+            can_pass = any_of((*occupied, analysis.build_can_resume()))
+        else:
+            # An old checkpoint resumes only in the system of its release, which lacked the second case.
+            passable, can_pass = [], x.FALSE
+
+        covered = {action.name for start in passable for action in steps[start]}
+        others = [action for action in system.actions if action.name not in covered]
+        proved = frozenset(
+            number
+            for number, final in finals.items()
+            if _moves_unless(any_of((final, can_pass)), others, system, prover)
+        )
+
+    if len(proved) < len(finals) and generation is Generation.CURRENT:
+        _decline_waits(steps, passable)
+    return proved
 
 
-def _always_completes(action: y.Action) -> bool:
+def _moves_unless(
+    condition: x.Expr, actions: Sequence[y.Action], system: y.System, prover: Prover
+) -> bool:
+    """Return whether one of the actions can move a program counter wherever a condition is false."""
+    counters = y.Purpose.COUNTER.select(system.variables)
+    steps = [a for a in actions if counters.keys() & s.assigned(a.body) and _needs_only_guard(a)]
+    enabled = [quantify(x.Quantifier.EXISTS, step.params, step.guard) for step in steps]
+    if not prover.proves(any_of((condition, *enabled))):
+        return False
+
+    values = map(read, counters.values())
+    moved = any_of(x.negation(x.equal(value, x.before(value))) for value in values)
+    blocks = ((*build_head(step), *step.body) for step in steps)
+    return all(prover.proves_after(x.TRUE, [block], moved) for block in blocks)
+
+
+def _needs_only_guard(action: y.Action) -> bool:
     """Is it a step other than a fault or a delivery, which nothing but its guard can disable?"""
     may_block = any(
         isinstance(st, s.Pick | s.Require | s.While) or st == s.Choose(())
         for st in s.walk(action.body)
     )
     return action.origin.kind.is_own and not action.names and not may_block
+
+
+def _decline_waits(steps: Mapping[Start, Sequence[y.Action]], passable: Sequence[Start]) -> None:
+    """Name the line of each control point that is not passable."""
+    passed = {start.point for start in passable}
+    origins: dict[ControlPoint, y.Origin] = {}
+    for start, actions in steps.items():
+        if start.point not in passed and start.point.number != _STOPPED:
+            origins.setdefault(start.point, actions[0].origin)
+
+    if not origins:
+        decline("nonblocking", "a node may be unable to start or to resume", NOWHERE, Remedy.NONE)
+    for origin in sorted(origins.values(), key=lambda origin: origin.span.line):
+        reason = f"a thread of {origin.role} may have to wait here"
+        decline("nonblocking", reason, origin.span, Remedy.NO_WAIT)

@@ -98,7 +98,8 @@ def _add_monitors(part: Reduced, goal: Goal) -> Reduced:
 def _prove_no_deadlock(part: Reduced, goal: Goal) -> Reduced:
     source, every = part.system, part.names
     probes = [n for n, prop in enumerate(source.properties) if prop.name in goal.probes]
-    settled = list_names(source.properties[n] for n in prove_no_deadlock(source, probes))
+    proved = prove_no_deadlock(source, probes, goal.allowed.generation)
+    settled = list_names(source.properties[n] for n in proved)
     if not settled:
         return part
     from dsmc.reduce.errors import excludes_range_errors

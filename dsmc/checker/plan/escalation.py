@@ -26,7 +26,10 @@ from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Reduced, uses_switch
 
-_NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
+_NEVER_BLOCKS = (
+    "no_deadlock: proved without a search, because some process can move"
+    " unless all have ended or `final` holds"
+)
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
 

@@ -17,6 +17,7 @@ from dsmc.base.source import Span
 from dsmc.checker.configuration import format_flags, write_overrides
 from dsmc.checker.options import Explosion, Report
 from dsmc.checker.review.advice.durations import advise_on_durations
+from dsmc.checker.review.advice.refusals import advise_on_refusals
 from dsmc.checker.review.advice.timeouts import advise_on_timeouts, find_bounds
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.machine import State
@@ -91,7 +92,7 @@ class _Sampler:
 
 
 def _advise(report: Report) -> Iterator[str]:
-    """Yield the remedies. Those whose gain was measured are ranked by it."""
+    """Yield the remedies. Those that keep the instance come first, as a smaller one may lack the bug."""
     system = report.system
     unknown = [r.prop for r in report.results if r.verdict is Verdict.UNKNOWN]
     timeouts, constants = list[str](), report.unmeasured
@@ -102,14 +103,8 @@ def _advise(report: Report) -> Iterator[str]:
             bounds = find_bounds(report.job)
             constants = tuple(name for name in constants if name in bounds)
     yield from timeouts
-    yield from _advise_lowering(report, constants)
-    decided = next((one for one in report.smaller if one.is_decided), None)
-    if decided:
-        yield f"start from a decided instance, and raise one value at a time: {decided.flags}"
+    yield from advise_on_refusals(report)
     yield from advise_on_symmetry(report.job, system)
-    if not decided:
-        remedy = "fewer operations" if _is_symbolic(report) else "smaller ranges"
-        yield f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
     if single := _find_less_restricted(system, unknown):
         yield f"check {single} alone, which allows more reductions: -p {single}"
     temporal = next((p for p in unknown if isinstance(p, y.Temporal)), None)
@@ -117,6 +112,15 @@ def _advise(report: Report) -> Iterator[str]:
         yield f"check liveness alone, so that it does not wait for safety: -p {temporal.name}"
     if report.statistics.cause in (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY):
         yield "save memory with --store fingerprint"
+
+    yield from _advise_lowering(report, constants)
+    decided = next((one for one in report.smaller if one.is_decided), None)
+    if decided:
+        yield f"start from a decided instance, and raise one value at a time: {decided.flags}"
+    if not decided:
+        remedy = "fewer operations" if _is_symbolic(report) else "smaller ranges"
+        yield f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
+
     declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
     # Proofs and random runs take single ticks.
     if not all(isinstance(p, y.APART) for p in declared) and measure_longest_wait(system) <= NARROW:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Options, Report
 from dsmc.engine.outcome import Verdict
@@ -13,6 +15,8 @@ from dsmc.reduce.delays.step import add_long_delays, list_refusals
 from dsmc.reduce.plan import SWITCHES
 
 _DELAY_STEP = "delay step"
+#: These remedies check a smaller model, or fewer properties.
+_OTHER_CHECKS = (Remedy.SHORT_DURATIONS, Remedy.FEWER_NODES, Remedy.OWN_MODEL, Remedy.APART)
 
 
 def list_declined(report: Report) -> list[Declined]:
@@ -23,23 +27,39 @@ def list_declined(report: Report) -> list[Declined]:
 
 def explain_refusals(report: Report) -> list[str]:
     """Return a note for each remedy that could help, with the first line that needs it."""
+    partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
+    return [
+        f"not reduced{' fully' * (one.switch in partial)} by {SWITCHES[one.switch].title}: {one.describe()}"
+        for one in _rank_refusals(report)
+    ]
+
+
+def advise_on_refusals(report: Report) -> Iterator[str]:
+    """Yield the edits that would allow a reduction, and keep the nodes and constants as they are."""
+    for declined in _rank_refusals(report):
+        if declined.remedy not in _OTHER_CHECKS:
+            place = f", see {declined.file}:{declined.line}" if declined.file else ""
+            yield f"to reduce by {SWITCHES[declined.switch].title}{place}: {declined.remedy.value}"
+
+
+def _rank_refusals(report: Report) -> list[Declined]:
+    """Return the first refusal for each remedy that could help."""
     declined = list_declined(report)
     if not report.is_limited:  # the symbolic engine has no other way to decide liveness
         is_refused = any(cause_of(one.note) is Cause.UNSUPPORTED for one in report.results)
         declined = [one for one in declined if is_refused and one.switch == "quiescence"]
     first = {one.remedy: one for one in reversed(declined) if _could_matter(one, report)}
-    ranked = (first[remedy] for remedy in Remedy if remedy in first)
-    partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
-    return [
-        f"not reduced{' fully' * (one.switch in partial)} by {SWITCHES[one.switch].title}: {one.describe()}"
-        for one in ranked
-    ]
+    return [first[remedy] for remedy in Remedy if remedy in first]
 
 
 def _could_matter(declined: Declined, report: Report) -> bool:
     unknown = {type(one.prop) for one in report.results if one.verdict is Verdict.UNKNOWN}
     if declined.switch == "quiescence":
         return y.Temporal in unknown
+    if declined.remedy is Remedy.NO_WAIT:
+        # Most waits are intended. One is worth a note only if a property has ruled out a reduction.
+        remedies = {other.remedy for other in list_declined(report)}
+        return y.NoDeadlock in unknown and Remedy.APART in remedies
     if declined.remedy is Remedy.APART:
         return y.Invariant in unknown
     return declined.remedy is not Remedy.NONE

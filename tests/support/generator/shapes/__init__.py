@@ -35,6 +35,7 @@ from tests.support.generator.shapes import (
     throws,
     timing,
     transactions,
+    waits,
 )
 
 
@@ -167,6 +168,10 @@ SHAPES = {
     ),
     "endless calls": Shape(
         remote.write_endless_calls, 2, ("lose", "duplicate", "restart"), solver=0.2, additions=0.6
+    ),
+    "waits": Shape(waits.write_waits, 3, ("lose", "restart", "pause"), _SAFETY, additions=0.5),
+    "persistent calls": Shape(
+        waits.write_persistent_calls, 2, ("lose", "lose", "restart"), _LOOSE, additions=0.5
     ),
     "alarms": Shape(schedules.write_alarms, 1, ("restart", "pause"), additions=0.3),
     "pollers": Shape(schedules.write_pollers, 1, ("delay", "drift", "restart"), (("ending",),)),
