@@ -10,14 +10,11 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
-from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.build import me
-from dsmc.ir.names import SELF
 from dsmc.reduce.protocol.echoes import hoist_receipts
-from dsmc.reduce.protocol.formulas import rewrite
 from dsmc.reduce.protocol.network import Network, Step
+from dsmc.reduce.protocol.unrouted import expose_receiver
 
 
 class CallChannels(NamedTuple):
@@ -44,7 +41,10 @@ class Instant:
         system = replace(whole.system, actions=actions, watched=watched)
         system = hoist_receipts(system, system.channels)
         network = Network(system)
-        steps = [_expose_receiver(system, step) for step in network.steps]
+        steps = [
+            expose_receiver(system, step) if _is_unrouted_receive(step) else step
+            for step in network.steps
+        ]
         self.network = network.with_steps(system, steps)
 
     def _drop_renumbering(self, name: str, block: s.Block) -> Iterator[s.Statement]:
@@ -69,19 +69,6 @@ def match_renumbering(code: s.Block) -> str | None:
     return None
 
 
-def _expose_receiver(system: y.System, step: Step) -> Step:
-    """Show the node and the control point of a `receive` from a channel that has no routes.
-
-    The message stays a parameter, so the step is neither a mover nor a later part of a transaction.
-    """
-    action = step.action
-    if step.route or not step.params or action.origin.construct is not y.Construct.RECEIVE:
-        return step
-    node = me(next(role for role in system.roles if role.name == action.origin.role))
-    receiver = dict(action.names).get(SELF, node)
-    if not isinstance(receiver, x.Lit):
-        action = y.map_action(action, lambda e: rewrite(e, {receiver: node}))
-    params = [param for param in action.params if param.name != SELF]
-    names = (s.Let(name, value) for name, value in action.names if name != SELF)
-    body = (*names, *action.body)
-    return Step(step.action, (node,), (*params[1:], params[0]), action.guard, body)
+def _is_unrouted_receive(step: Step) -> bool:
+    is_receive = step.action.origin.construct is y.Construct.RECEIVE
+    return is_receive and bool(step.params) and not step.route

@@ -33,6 +33,7 @@ from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.protocol.tallies import Tally, find_tallies, wait_for_locks
 from dsmc.reduce.protocol.transitions import Transitions, overtake_queued
 from dsmc.reduce.protocol.unread import drop_unread_collections
+from dsmc.reduce.protocol.unrouted import attribute_receipts
 from dsmc.reduce.rounds.closure import prove_closure
 from dsmc.reduce.rounds.forget import Blank, blank_fields, find_blanks
 from dsmc.reduce.rounds.order import Order
@@ -189,8 +190,10 @@ class Rewriter:
     def _find_movers(self, taken: set[str], generation: Generation) -> list[Process]:
         """Return the processes that have movers. The rules for a punctual one replace the general ones."""
         operations = None if self._is_narrow else self._operations
-        found = list(find_processes(self._network, taken, operations, generation))
-        if generation is Generation.CURRENT:
+        is_current = generation is Generation.CURRENT
+        network = attribute_receipts(self._network) if is_current else self._network
+        found = list(find_processes(network, taken, operations, generation))
+        if is_current:
             found += find_punctual_processes(self._network, taken, self._operations)
         return list({process.counter.name: process for process in found}.values())
 

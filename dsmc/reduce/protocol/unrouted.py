@@ -1,0 +1,67 @@
+"""Lets a process keep its local steps although it receives from a channel that has no routes.
+
+Example: `call_until_answered` retries once its messages have left the network. That guard reads two
+channels, so `Network` finds no routes in them, and a receipt looks like foreign code that moves the
+caller's program counter. No step of the caller would then be private.
+
+Here such a receipt is attributed to its thread. The channel stays an ordinary shared variable, so no
+step that sends on it, receives from it or reads it is a mover.
+"""
+
+from __future__ import annotations
+
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.build import me
+from dsmc.ir.names import SELF
+from dsmc.reduce.declined import Remedy, decline
+from dsmc.reduce.protocol.formulas import has_mark, rewrite
+from dsmc.reduce.protocol.network import Network, Step
+
+
+def attribute_receipts(network: Network) -> Network:
+    """Return a network in which the receipts of threads show their control points, even without a route."""
+    system = network.system
+    unrouted = set(system.channels) - {route.channel.name for route in network.routes}
+    counters = y.Purpose.COUNTER.select(system.variables)
+
+    def is_unrouted_receipt(step: Step) -> bool:
+        if step.route or step.writes.isdisjoint(counters) or not has_mark(step.body, "receive"):
+            return False
+        return any(network.reads(param.domain, param.where) & unrouted for param in step.params)
+
+    _decline_inspected(network)
+    steps = [
+        expose_receiver(system, step) if is_unrouted_receipt(step) else step
+        for step in network.steps
+    ]
+    return network.with_steps(system, steps)
+
+
+def expose_receiver(system: y.System, step: Step) -> Step:
+    """Show the node and the control point of a receipt from a channel that has no routes.
+
+    The message stays a parameter, so the step is neither a mover nor a later part of a transaction.
+    """
+    action = step.action
+    node = me(next(role for role in system.roles if role.name == action.origin.role))
+    receiver = dict(action.names).get(SELF, node)
+    if not isinstance(receiver, x.Lit):
+        action = y.map_action(action, lambda e: rewrite(e, {receiver: node}))
+    params = [param for param in action.params if param.name != SELF]
+    names = (s.Let(name, value) for name, value in action.names if name != SELF)
+    body = (*names, *action.body)
+    return Step(step.action, (node,), (*params[1:], params[0]), action.guard, body)
+
+
+def _decline_inspected(network: Network) -> None:
+    """Name the guards that read a bag of messages. A delivery from a queue reads its channel anyway."""
+    system = network.system
+    bags = {name for name in system.channels if isinstance(system.variable(name).type, t.Bag)}
+    for action in system.actions:
+        origin = action.origin
+        if origin.role and origin.kind.is_own and network.reads(action.guard) & bags:
+            reason = "a guard reads messages in flight, so their sends and receipts are not moved"
+            decline("local_steps", reason, origin.span, Remedy.NONE)
