@@ -38,6 +38,9 @@ if TYPE_CHECKING:
     from dsmc.smt.abstraction import Prover
 
 _MAX_FEATURES = 10
+#: The most expression nodes in a guessed condition. Many steps get a copy of it, which every later analysis
+#: and back end must translate. The conditions for Raft, Paxos and PBFT have fewer than 100.
+_MAX_NODES = 2_000
 
 
 def find_dead(
@@ -173,8 +176,17 @@ def strengthen_until_stable(
         steps = (step for step in network.writers(*predicates) if step not in ignored)
         region = prover.stable_region(goal, predicates, blocks(steps))
         if region is not None or not features:
-            return any_of(express(cube, predicates) for cube in sorted(region or (), key=len))
+            condition = any_of(express(cube, predicates) for cube in sorted(region or (), key=len))
+            if sum(1 for _ in x.walk(condition)) <= _MAX_NODES:
+                return condition
+            _decline_large(network, route)
         features = features[: len(features) * 2 // 3]
+
+
+def _decline_large(network: Network, route: Route) -> None:
+    if steps := network.deliveries(route):
+        reason = f"the full test of whether `{route.kind}` can still have an effect is too large"
+        decline("dead_messages", reason, steps[0].action.origin.span, Remedy.NONE)
 
 
 def _does_not_block(network: Network, route: Route) -> x.Expr:
