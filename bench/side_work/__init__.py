@@ -18,6 +18,8 @@ from bench.ladder.cases import PRODUCTION, SHIPPED, Case
 from dsmc import Limits, Options, Report, Verdict, check, load
 from dsmc.checker.plan.schedule import Kind, Share, list_shares
 from dsmc.engine.stop import Cause
+from dsmc.frontend.lower import PASSES
+from dsmc.frontend.lower.specialise import specialise
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
 _BENCH = Path(__file__).parents[1]
@@ -61,6 +63,7 @@ _PAXOS = Case(
     SHIPPED / "multi_paxos.dsm",
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
+_SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
 MECHANISMS = (
     Mechanism(
         "lookahead",
@@ -133,6 +136,21 @@ MECHANISMS = (
         {"dsmc.reduce.protocol.rewrite.find_punctual_processes": lambda *_: ()},
         Case("timed_calls", _BENCH / "side_work/timed_calls.dsm", body="expect all hold"),
         states=2_000_000,
+    ),
+    Mechanism(
+        "specialised components",
+        {"dsmc.frontend.lower.PASSES": tuple(each for each in PASSES if each is not specialise)},
+        _SETTLEMENT,
+        states=10_000,
+    ),
+    Mechanism(
+        "shared lowering",
+        {
+            "dsmc.frontend.lower.sharing._is_same": lambda *_: False,
+            "dsmc.checker.review.warnings._find_lowered": lambda *_: None,
+        },
+        _SETTLEMENT,
+        states=10_000,
     ),
     Mechanism(
         "liveness shortcuts",

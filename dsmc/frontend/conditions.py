@@ -35,7 +35,7 @@ _LARGEST_COLLECTION = 64
 
 def evaluate_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | None:
     """Return the value of an expression, unless it can vary or is a range error."""
-    if reads_state(e) or not x.find_usage(e).free <= known.keys():
+    if _can_vary(e, known):
         return None
     if DECIDE in functions:
         functions = {name: function for name, function in functions.items() if name != DECIDE}
@@ -45,8 +45,14 @@ def evaluate_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | 
         return None
 
 
+def _can_vary(e: x.Expr, known: Known) -> bool:
+    return not x.find_usage(e).free <= known.keys() or reads_state(e)
+
+
 def fold_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | None:
     """Like `evaluate_constant`, for callers that can leave a costly expression to the search."""
+    if _can_vary(e, known):  # most do, and a budget takes time to set up
+        return None
     with suppress(BudgetError), count_inner_steps(_FOLDING_STEPS):
         return evaluate_constant(e, functions, known)
     return None
@@ -149,7 +155,9 @@ def fold_condition(condition: x.Expr, functions: Functions, known: Known) -> x.E
 
     if isinstance(simplify(condition), x.Lit):
         return condition
-    folded = simplify(fold_tests(condition))
+    folded = fold_tests(condition)
+    if folded is not condition:
+        folded = simplify(folded)
     return replace(folded).at(condition.span) if isinstance(folded, x.Lit) else condition
 
 

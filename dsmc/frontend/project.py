@@ -18,7 +18,7 @@ from dsmc.base.source import COMMAND_LINE, NOWHERE, Source, Span
 from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.prelude.library import suggest_example
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import Parsed, list_files, parse
+from dsmc.frontend.syntax.parser import Parsed, list_files, parse, parse_once
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.models import Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec
@@ -336,7 +336,7 @@ def _prelude(name: str) -> Parsed:
 @functools.lru_cache(maxsize=256)
 def _parsed(name: str, text: str) -> Parsed:
     """A text that many models share is parsed once."""
-    return parse(Source(name, text))
+    return parse_once(Source(name, text))
 
 
 # ---------------------------------------------------------------- the command line

@@ -54,10 +54,12 @@ def _generate(
     check: Check | None = None,
     variants: Iterable[System] = (),
     on_undecided: Callable[[str], None] = lambda _: None,
+    lowered: System | None = None,
 ) -> Iterator[Diagnostic]:
     """The cheap ones come first. The `check` is given if the results are of the job's own program.
 
-    `on_undecided` receives a note on each warning that was neither confirmed nor refuted.
+    `on_undecided` receives a note on each warning that was neither confirmed nor refuted. `lowered` is the
+    system of the job with all its properties, if that is at hand.
     """
     from dsmc.checker.review.hazards.examination import (
         examine_lassos,
@@ -77,7 +79,7 @@ def _generate(
             yield from warn_of_availability(check, program, results)
         yield from examine_lassos(program, results, searches if check else None)
         yield from examine_program(
-            program, results if check else (), searches, check.cache if check else None
+            program, results if check else (), searches, check.cache if check else None, lowered
         )
         for system in variants:
             yield from examine_variant(program, system)
@@ -127,6 +129,12 @@ def _recover_configuration(report: Report, limits: Limits) -> Configuration:
         return read_configuration(report.job)
 
 
+def _find_lowered(report: Report, options: Options) -> System | None:
+    """Return the system of a report, if it is the ordinary one of the job with all its properties."""
+    is_ordinary = options.strategy == "states" and not options.properties
+    return report.system if report.is_compiled and is_ordinary else None
+
+
 @phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
@@ -134,6 +142,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     is_relied_on = relies_on_all_runs(report.results)
     runner = Runner(Limits())  # the time and memory limits are enforced below
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
+    lowered = _find_lowered(report, options)
     with catch_stop() as caught:
         if not report.interrupted:
             with use_allowance(), enforce_limits(options.limits):
@@ -142,7 +151,13 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                     waits = examine_waits(check, is_relied_on=is_relied_on)
                     undecided: list[str] = []
                     found.extend(
-                        _generate(report.job, report.results, check, on_undecided=undecided.append)
+                        _generate(
+                            report.job,
+                            report.results,
+                            check,
+                            on_undecided=undecided.append,
+                            lowered=lowered,
+                        )
                     )
                     if is_relied_on:  # these warnings only qualify a proof
                         report = replace(report, notes=(*report.notes, *undecided))

@@ -81,6 +81,8 @@ def _final(prop: Property, stopped: list[x.Expr]) -> Property:
 
 def _at_labels(program: Program, labels: dict[LabelTest, x.Expr]) -> Program:
     """Say what `p.at(label)` is: the program counter is at one of the label's points."""
+    if not program.label_tests:
+        return program
     points = {test.variable: labels.get(test, x.FALSE) for test in program.label_tests}
 
     def expression(e: x.Expr) -> x.Expr:
@@ -374,7 +376,9 @@ class _Lowered:
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         origin = self._origin(point, edge)
         if self._is_urgent(number, edge):
-            origin = replace(origin, pace=self._spinning.get((number, edge), self._pace))
+            # Hashing an edge visits all its code.
+            pace = self._spinning.get((number, edge), self._pace) if self._spinning else self._pace
+            origin = replace(origin, pace=pace)
         fairness = Fairness.WEAK if origin.kind.is_work else Fairness.NONE
         params = self._params()
         step = Step(

@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeVar
 
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import cache_on_node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.conditions import fold_conditions, fold_guard, is_false
 from dsmc.frontend.lower.enabled import is_fault
+from dsmc.frontend.lower.sharing import find_shared
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
@@ -68,13 +69,14 @@ class _Inliner:
             args = {name: arg for name, arg in args.items() if reads_state(arg)}
         lets = tuple(s.Let(name, arg) for name, arg in args.items())
         lets = tuple(let if i else let.at(call.span) for i, let in enumerate(lets))
-        body, scope, result = self.inline(body, interrupts), f"proc{suffix}", RESULT + suffix
+        scope, result = f"proc{suffix}", RESULT + suffix
         if proc.is_atomic:
-            (whole,) = body
+            (whole,) = self.inline(redirect_returns(body, scope))
             assert isinstance(whole, s.Atomic)
-            step = s.Atomic((*lets, s.Scoped(scope, redirect_returns(whole.body, scope))))
+            step = s.Atomic((*lets, s.Scoped(scope, whole.body)))
             kept = (s.Let(call.result, x.Local(result, proc.result)),) if call.result else ()
             return (step.at(call.span), *kept)
+        body = self.inline(body, interrupts)
         if call.result:
             body = s.rename_in(body, {result: call.result})
         if proc.is_hook and any(isinstance(st, s.Throw) for st in s.walk(body)):
@@ -196,7 +198,60 @@ def atomic(block: s.Block, catch: Catcher) -> s.Block:
 
 def procs(program: Program, *, keeps_interrupts: bool = False) -> Program:
     """Inline all procedures, and evaluate the conditions that depend only on constants."""
-    program = inline_procs(program, keeps_interrupts=keeps_interrupts)
+    shared = find_shared(_extract_code(program))
+    inlined = _inline_with_interrupts(shared) if keeps_interrupts else _inline(shared)
+
+    codes = []
+    for written, code in zip(program.codes, inlined.codes, strict=True):
+        pairs = zip(written.processes, code.processes, strict=True)
+        processes = tuple(replace(new, is_punctual=old.is_punctual) for old, new in pairs)
+        codes.append(replace(code, processes=processes))
+    return replace(
+        program,
+        codes=tuple(codes),
+        procs=(),
+        starts=inlined.starts,
+        actions=inlined.actions,
+        init=inlined.init,
+    )
+
+
+def _extract_code(program: Program) -> Program:
+    """Return a program with only what inlining reads, so that more callers can share the result."""
+    codes = tuple(
+        replace(code, processes=tuple(replace(p, is_punctual=None) for p in code.processes))
+        for code in program.codes
+    )
+    return Program(
+        name="",
+        roles=(),
+        messages=(),
+        variables=(),
+        properties=(),
+        codes=codes,
+        procs=program.procs,
+        faults=tuple(fault for fault in program.faults if fault.name == MUTATE),
+        functions=program.functions,
+        starts=program.starts,
+        actions=program.actions,
+        init=program.init,
+        steps=program.steps,
+        instances=program.instances,
+        folds_conditions=program.folds_conditions,
+    )
+
+
+@cache_on_node
+def _inline(program: Program) -> Program:
+    return _fold_all_conditions(inline_procs(program))
+
+
+@cache_on_node
+def _inline_with_interrupts(program: Program) -> Program:
+    return _fold_all_conditions(inline_procs(program, keeps_interrupts=True))
+
+
+def _fold_all_conditions(program: Program) -> Program:
     if not program.folds_conditions:
         return program
     functions = {function.name: function for function in program.functions}

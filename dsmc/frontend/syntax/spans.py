@@ -14,7 +14,7 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.layout import Layout
-from dsmc.frontend.syntax.parser import parse, tokenize
+from dsmc.frontend.syntax.parser import parse_once, tokenize
 
 #: The number of files whose syntax is kept.
 _CACHED_FILES = 32
@@ -98,7 +98,7 @@ def _list_starting(span: Span) -> list[Node]:
 
 @lru_cache(maxsize=_CACHED_FILES)
 def _list_nodes(source: Source) -> list[Node]:
-    nodes = (node for node in _walk(parse(source).file) if node.span.source is source)
+    nodes = (node for node in _walk(parse_once(source).file) if node.span.source is source)
     return sorted(nodes, key=_get_start)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 from array import array
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -24,6 +25,7 @@ class Memory:
 
     def __init__(self) -> None:
         self._tables: list[array[int]] = []
+        self._encode = functools.cache(code)  # states have most of their values in common
 
     def write_table(self, numbers: Iterable[int]) -> int:
         """Return the address of some words. Negative numbers are in two's complement."""
@@ -37,7 +39,9 @@ class Memory:
 
     def write_state(self, layout: Layout, values: Mapping[str, Value]) -> list[int]:
         """Return the words of a state, given the value of each variable."""
-        packed = sum(code(at.type, values[name]) << at.offset for name, at in layout.packed.items())
+        packed = sum(
+            self._encode(at.type, values[name]) << at.offset for name, at in layout.packed.items()
+        )
         boxes = (
             self._list_words(of, encode(of, values[name])) for name, of in layout.boxed.items()
         )

@@ -224,11 +224,15 @@ class HandleSpace(StateSpace):
         """Return for each concrete state the keys of the stored ones that have its shape."""
         memory, variables = Memory(), self._rewritten.system.variables
 
+        defaults = {variable.name: t.default(variable.type) for variable in variables}
+        types = {variable.name: variable.type for variable in variables}
+
+        @cache  # the states come from runs, and a step changes few variables
+        def erase_handles(name: str, value: Value) -> Value:
+            return _map_handles(types[name], value, lambda _: 0)
+
         def erase(values: dict[str, Value]) -> dict[str, Value]:
-            return {
-                v.name: _map_handles(v.type, values.get(v.name, t.default(v.type)), lambda _: 0)
-                for v in variables
-            }
+            return {name: erase_handles(name, values.get(name, defaults[name])) for name in types}
 
         if not (states and self.counts().states):
             return [[] for _ in states]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.base.frozen import Frozen, Node, cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import conj
@@ -173,19 +173,12 @@ class Graph:
         """The names whose values before a step matter."""
         target = self.points[edge.target]
         kept = [value for name, value in edge.sets if name in target.live]
-        code = (*edge.body, *(emit for one in edge.exits for emit in one.emits))
-        read = {n for e in (edge.guard, *kept, *s.all_exprs(code)) for n in x.free_names(e)}
-        made = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
-        if edge.receive is not None:
-            pattern = edge.receive
-            read |= {name for e in pattern.expressions for name in x.free_names(e)}
-            made |= set(s.pattern_binds(pattern))
+        names = _collect_locals(edge)
+        read = names.read.union(*map(x.free_names, kept))
         carried = set(target.live - target.fresh - {name for name, _ in edge.sets})
         for one in edge.exits:
             carried |= self.points[one.point].live - self.points[one.point].fresh
-        # An `atomic` block updates a stored local in place, and perhaps only on some paths.
-        updated = {st.name for st in s.walk(edge.body) if isinstance(st, s.SetLocal)}
-        return (read - made) | carried | updated
+        return (read - names.bound) | carried | names.updated
 
     def names(self) -> list[str]:
         """A name for each point: its label, or its line."""
@@ -199,6 +192,27 @@ class Graph:
         titles = [written(p.labels[0]) if p.labels else f"line {p.line}" for p in self.points]
         titles[DONE] = "stopped"
         return titles
+
+
+class _Locals(Frozen):
+    """The locals in the guard, the pattern and the code of a step."""
+
+    read: set[str]
+    bound: set[str]
+    #: An `atomic` block updates a stored local in place, and perhaps only on some paths.
+    updated: set[str]
+
+
+@cache_on_node
+def _collect_locals(edge: Edge) -> _Locals:
+    code = (*edge.body, *(emit for one in edge.exits for emit in one.emits))
+    read = {n for e in (edge.guard, *s.all_exprs(code)) for n in x.free_names(e)}
+    bound = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
+    if edge.receive is not None:
+        read |= {name for e in edge.receive.expressions for name in x.free_names(e)}
+        bound |= set(s.pattern_binds(edge.receive))
+    updated = {st.name for st in s.walk(edge.body) if isinstance(st, s.SetLocal)}
+    return _Locals(read, bound, updated)
 
 
 def _composed(first: Edge, end: Edge) -> Edge:
