@@ -17,6 +17,7 @@ from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
 from dsmc.base.frozen import replace
 from dsmc.checker.api import MOST_ALIKE
 from dsmc.frontend.compile import compile_program
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -192,9 +193,7 @@ class Guards:
     ) -> None:
         kept = [part for e in tested for part in x.conjuncts(e)]
         for part in (part for e in written for part in x.conjuncts(e) if part not in kept):
-            condition = SkippedCondition(
-                role, name, " ".join(part.span.text.split()) or text.expr(part)
-            )
+            condition = SkippedCondition(role, name, join_lines(part.span) or text.expr(part))
             if condition not in self.skipped:
                 self.skipped.append(condition)
 
