@@ -65,6 +65,13 @@ class Vocabulary:
         ]
         #: The names of the actions, timeouts and labels.
         self.actions = list(dict.fromkeys(filter(None, map(name_step, system.actions))))
+        #: Releases up to 0.7.0 called the code when a pause or partition ended, so tests may name these.
+        self._recoveries = [
+            action.origin.text
+            for action in system.actions
+            if action.origin.kind is y.Kind.RECOVERY
+            and action.origin.construct is y.Construct.OTHER
+        ]
         self.instances = {instance.name for instance in program.instances}
         ports = [(one.role, one.port) for one in probes.values() if one.port and one.port.name]
         #: The roles with code, each with the standard components whose operations it makes.
@@ -82,7 +89,7 @@ class Vocabulary:
 
     def check_steps(self, names: Iterable[str]) -> None:
         """Raise `AdapterError` unless each name is that of a step, with or without its role."""
-        steps = [*(hook.value for hook in _HOOKS), *self.messages, *self.actions]
+        steps = [*(hook.value for hook in _HOOKS), *self.messages, *self.actions, *self._recoveries]
         steps += (one.routine.name if one.routine else one.label for one in self.probes.values())
         qualified = (f"{role}.{step}" for role in self._all_roles for step in steps)
         check_names("step", names, [*steps, *qualified])
@@ -133,6 +140,8 @@ def name_step(action: y.Action) -> str:
         return Op.START.value
     if origin.kind is y.Kind.STEP:
         return origin.labels[-1] if origin.labels else ""
+    if origin.kind is y.Kind.RECOVERY:
+        return ""  # the end of a pause or partition is not declared in the spec
     if origin.fault or origin.receives or origin.construct is not y.Construct.OTHER:
         return ""
     return written(action.name).removeprefix(f"{origin.role}.")
