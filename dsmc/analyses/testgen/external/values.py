@@ -20,6 +20,8 @@ from dsmc.ir.show import show
 #: The largest integer up to which a JavaScript number is exact.
 _SAFE = (1 << 53) - 1
 _DECIMAL = re.compile(r"0|-?[1-9][0-9]{0,99}")
+#: A member of an integer enum of the code, such as "not_found=404". The spec's type selects one side.
+_NAMED_NUMBER = re.compile(rf"(?P<name>[^=]+)=(?P<number>{_DECIMAL.pattern})")
 _QUOTED_LENGTH = 300
 #: How many lines at each end of an error are shown.
 _ERROR_LINES = 20
@@ -69,6 +71,7 @@ def normalise(of: t.Type, data: Any, path: str) -> Any:
 
     A number or a length beyond the type's range is accepted, and then differs from the spec's value.
     """
+    data = _resolve_named_number(of, data)
     match of:
         case t.Bool():
             return expect(data, bool, path)
@@ -181,6 +184,15 @@ def _report_form(path: str, form: str, data: Any) -> BadValue:
     return BadValue(f"`{path}` must be {form}, not {quote(data)}")
 
 
+def _resolve_named_number(of: t.Type, data: Any) -> Any:
+    """Return the number of a `_NAMED_NUMBER` if the type is a range, and otherwise its name."""
+    found = _NAMED_NUMBER.fullmatch(data) if isinstance(data, str) else None
+    if found is None:
+        return data
+    wanted = t.parts(of)[0] if isinstance(of, t.Option) else of
+    return int(found["number"]) if isinstance(wanted, t.Int) else found["name"]
+
+
 def _is_large(of: t.Int) -> bool:
     return max(-of.low, of.high) > _SAFE
 
@@ -210,13 +222,27 @@ def _write_key(key: Any) -> str:
     return key if isinstance(key, str) else json.dumps(key)
 
 
+def _read_entries(of: t.Map, data: Any, names: Collection[str], path: str) -> dict[str, Any]:
+    """Return a map that is written as an object, with each key in its canonical form."""
+    given = expect(data, dict, path)
+    keys = [str(_resolve_named_number(of.key, key)) for key in given]
+    _reject_repeats(sorted(keys), path)
+    return expect_keys(dict(zip(keys, given.values(), strict=True)), names, path)
+
+
 def _normalise_map(of: t.Map, data: Any, path: str) -> Any:
     content, keys = _find_content_type(of), [encode(of.key, key) for key in t.values(of.key)]
     if isinstance(of.key, t.SCALARS):
         names = dict.fromkeys(map(_write_key, keys))
-        given = expect_keys(data, names, path)
+        given = _read_entries(of, data, names, path)
         present = [name for name in names if name in given or not t.is_partial(of)]
         return normalise_fields(dict.fromkeys(present, content), given, path)
+
+    # A program cannot tell that a map needs pairs if it is empty, or if its keys are only optional.
+    if isinstance(data, dict) and (not data or isinstance(of.key, t.Option)):
+        key_by_name = {_write_key(key): key for key in keys}
+        entries = _read_entries(of, data, key_by_name, path)
+        data = [[key_by_name[name], value] for name, value in entries.items()]
     pairs = _sort(normalise(t.Seq(t.Tuple((of.key, content))), data, path))
     found = _sort(key for key, _ in pairs)
     _reject_repeats(found, path)
