@@ -9,7 +9,7 @@ import enum
 from collections.abc import Collection, Container, Hashable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, Protocol
 
-from dsmc.analyses.testgen.operations import Outcome, Script
+from dsmc.analyses.testgen.operations import Operation, Outcome, Script
 from dsmc.base.aliases import forward
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -29,6 +29,10 @@ __getattr__ = forward(
 
 class AdapterError(ValueError):
     """The test is set up wrongly, so it says nothing about the code."""
+
+
+class RunAbandoned(AdapterError):
+    """The adapter has learnt that it must run the code in another way. The run is taken again."""
 
 
 class SpecNode(NamedTuple):
@@ -68,6 +72,13 @@ class Effect(NamedTuple):
     fields: Mapping[str, Any]
 
 
+class Stage(NamedTuple):
+    """The effects of a handler from the end of one operation that waits to the end of the next."""
+
+    operation: Operation
+    effects: Sequence[Effect]
+
+
 class Call(NamedTuple):
     """The part of a step that one node performs. Values are encoded by the adapter."""
 
@@ -102,6 +113,8 @@ class Call(NamedTuple):
     script: Script | None = None
     #: The same for a call that waits and for those that resume it.
     handler: Hashable = None
+    #: The run ends while the handler waits, so no call will resume it.
+    is_final: bool = False
 
 
 class Reading(NamedTuple):
@@ -141,6 +154,9 @@ class Adapter(Protocol):
 
     def perform(self, call: Call) -> Any:
         """Run the code. Return its result if the call `returns` one."""
+
+    def list_stages(self) -> Sequence[Stage]:
+        """Return the stages that have ended in the last call, if the adapter sees the order inside one."""
 
     def duplicate(self, message: Effect) -> None:
         """Note that the network has copied a message."""

@@ -25,6 +25,7 @@ from dsmc.analyses.testgen.adapter import (
     Effect,
     Op,
     SpecNode,
+    Stage,
 )
 from dsmc.analyses.testgen.comparison import compare_effects, compare_variable
 from dsmc.analyses.testgen.division import Division, find_op
@@ -73,6 +74,8 @@ class Cluster:
         self._behind: set[SpecNode] = set()
         #: The events of earlier steps that the code has performed in the current one.
         self._earlier: list[Event] = []
+        #: The stages of the routines in the current step, each with its events in the spec.
+        self._stages: list[tuple[Stage, Sequence[Event]]] = []
         self._initial: dict[str, t.Value] = {}
         self._before: State | None = None
         #: How many `messages`, `events`, `variables`, `results`, `operations` and `refusals` have agreed.
@@ -119,12 +122,14 @@ class Cluster:
             self._call_part(part)
         self._compare(compared, step.target)
 
-    def catch_up(self, state: State, node: SpecNode | None = None) -> None:
+    def catch_up(
+        self, state: State, node: SpecNode | None = None, *, is_final: bool = False
+    ) -> None:
         """Between steps, compare all routines that wait, or those that precede a node's next call."""
         self._begin_step(state)
         for activation in self.tracker.running:
             if node is None or self._precedes(activation, node):
-                self._call_until_paused(activation)
+                self._call_until_paused(activation, is_final=is_final)
         if self._called:
             self._compare((), state)
 
@@ -144,6 +149,7 @@ class Cluster:
     def _begin_step(self, before: State, events: Sequence[Event] = ()) -> None:
         self._before, self._active = before, set(self._running)
         self._called, self._behind, self._earlier = set(), set(), []
+        self._stages = []
         self._adapter.begin_step(self._list_choices(events))
 
     def _create_nodes(self, state: State) -> None:
@@ -313,6 +319,7 @@ class Cluster:
             self._count("results", call.node)
         else:
             self._send(call)
+        self._note_stages(activation, activation.performed)
 
     def _build_call(self, activation: Activation, stop: int) -> Call:
         """Return the call that takes the code through the first `stop` events of an activation."""
@@ -341,14 +348,23 @@ class Cluster:
         transcript = self._read_operations(node, activation.events[:stop])
         return self._add_script(call._replace(timeouts=timeouts), transcript, made, acknowledgement)
 
-    def _call_until_paused(self, activation: Activation) -> None:
+    def _call_until_paused(self, activation: Activation, *, is_final: bool = False) -> None:
         """Take the code to the operation in which the spec's activation last began to wait."""
         if activation.is_ahead:
-            call = self._build_call(activation, activation.paused)
-            self._earlier += activation.events[activation.performed : activation.paused]
+            call = self._build_call(activation, activation.paused)._replace(is_final=is_final)
+            first = activation.performed
+            self._earlier += activation.events[first : activation.paused]
             activation.performed = activation.paused
             self._send(call)
+            self._note_stages(activation, first)
             self._behind.add(call.node)
+
+    def _note_stages(self, activation: Activation, first: int) -> None:
+        """Keep the stages of the last call, which began at the event `first` of an activation."""
+        for stage in self._adapter.list_stages():
+            end = stage.operation.position
+            self._stages.append((stage, activation.events[first:end]))
+            first = end
 
     def _make_way(self, node: SpecNode, later: Activation | None = None) -> None:
         """Perform what must come before the next code of a node, which may be that of `later`."""
@@ -427,6 +443,7 @@ class Cluster:
 
     def _compare(self, events: Sequence[Event], state: State) -> None:
         self._compare_effects(self._list_effects([*self._earlier, *events]))
+        self._compare_order()
         ahead = (one for one in self.tracker.running if one.is_ahead)
         busy = self._behind | {self._names.nodes[one.node] for one in (*self.tracker.busy, *ahead)}
         values: dict[str, t.Value] = {}
@@ -452,6 +469,15 @@ class Cluster:
             raise
         for effect in actual:
             self._count("messages" if effect.to else "events", nodes[effect.node])
+
+    def _compare_order(self) -> None:
+        """Require each message and event between the same operations as in the spec."""
+        for stage, events in self._stages:
+            expected = self._list_effects(events)
+            try:
+                compare_effects(stage.effects, expected, self._names.networks, self._adapter.show)
+            except Mismatch as error:
+                raise Mismatch(f"before {stage.operation.name} has ended\n{error}") from None
 
     def _count(self, what: str, node: SpecNode, name: str = "") -> None:
         self.compared[what] += 1

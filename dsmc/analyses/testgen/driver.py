@@ -7,7 +7,6 @@ from contextlib import closing, suppress
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
-from warnings import warn
 
 from dsmc.analyses.testgen.adapter import AdapterError
 from dsmc.analyses.testgen.length import MOST_STEPS
@@ -100,19 +99,16 @@ def check_code(
     saved = read_runs(Path(replay), [job.name])[job.name] if replay else None
     plan = Plan(runs, MOST_STEPS if depth is None else depth, seed)
     lines = _select_faults(job, faults)
-    tester = Tester(job, lines, plan, roles, ignore, finishes_work=depth is None)
+    tester = Tester(job, lines, plan, roles, ignore, finishes_work=depth is None, saved=saved)
     with open_event_loop() as wait:
         members = roles, steps or {}, state or {}
         with closing(ObjectAdapter(tester.names, *members, wait, compare, unguarded)) as adapter:
-            tester.run(adapter, Effort(min_runs, minimise_runs), saved)
+            tester.run(adapter, Effort(min_runs, minimise_runs))
     if tester.failure:
         error = tester.failure.error
         raise _report_failure(tester, job, out, save) from (
             None if isinstance(error, Mismatch) else error
         )
-    if tester.is_thread_bound:
-        reason = "a method fails if it runs in a thread of its own"
-        warn(f"the order of operations and outputs was not compared: {reason}", stacklevel=3)
     if not tester.calls:
         raise AdapterError("nothing was tested: no run has a step that calls the code")
     uncovered = tuple(f"{point.span}: {point.name}" for point in tester.list_uncovered())

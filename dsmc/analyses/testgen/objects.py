@@ -30,20 +30,21 @@ from dsmc.analyses.testgen.adapter import (
     Effect,
     Op,
     Reading,
+    RunAbandoned,
     SpecNode,
+    Stage,
 )
 from dsmc.analyses.testgen.mismatches import Mismatch, OperationMismatch
-from dsmc.analyses.testgen.operations import Outcome, Script, render_arguments
+from dsmc.analyses.testgen.operations import Operation, Outcome, Script, render_arguments
 from dsmc.analyses.testgen.steps import EITHER
-from dsmc.analyses.testgen.stubs import Abandoned, Errors, Stub, Task, name_arguments
-from dsmc.analyses.testgen.vocabulary import Vocabulary, check_names, find_role
+from dsmc.analyses.testgen.stubs import Abandoned, Errors, Stub, name_arguments
+from dsmc.analyses.testgen.tasks import LoopRunner, Task, ThreadRunner, Wait
+from dsmc.analyses.testgen.vocabulary import TOP_LEVEL, Vocabulary, check_names, find_role
 from dsmc.ir import types as t
 from dsmc.traces.record.values import HashableDict, decode_value
 
 #: The name of a method or attribute, or a function whose first argument is the object.
 Member: TypeAlias = str | Callable[..., Any]
-#: Runs a coroutine, and returns its result.
-Wait: TypeAlias = Callable[[Coroutine[Any, Any, Any]], object]
 #: The turns of the event loop that an `async` operation takes. A parallel one begins in these.
 _TURNS = 5
 #: What a method may raise. A `TaskGroup` wraps `Abandoned` in a group.
@@ -116,17 +117,14 @@ class ObjectAdapter:
         self._task: Task | None = None
         #: The `async` operation in progress.
         self._pending = ""
-        self._forces_threads = False
+        #: The spec's counterpart of the operation in progress, if it has one.
+        self._operation: Operation | None = None
+        #: The stages that have ended in the current call, and the effects since the last one.
+        self._stages: list[Stage] = []
+        self._stage_effects: list[Effect] = []
+        #: Whether `async` methods stop in a stub that is not `async`, which would block the shared loop.
+        self._needs_own_loops = False
         self.begin_run()
-
-    @contextmanager
-    def force_threads(self) -> Iterator[None]:
-        """In the block, run each method that could wait in a thread of its own, even if it does not."""
-        self._forces_threads = True
-        try:
-            yield
-        finally:
-            self._forces_threads = False
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
         """Return the value as ordinary Python data."""
@@ -151,12 +149,15 @@ class ObjectAdapter:
         self._objects: dict[SpecNode, Any] = {}
         self._effects: list[Effect] = []
         self._mismatch: Mismatch | None = None
+        self._is_run_abandoned = False
+        #: Whether the current method could not stop, so that whatever it still does is ignored.
+        self._is_unwinding = False
 
     def close(self) -> None:
         """End the methods that still wait. A crash must not, since it runs no `finally` block."""
         self._script = None
-        for task in (one for one in self._tasks.values() if one.is_waiting):
-            with suppress(*_FAILURES):
+        for task in (one for one in self._tasks.values() if one.is_stopped):
+            with suppress(asyncio.CancelledError, *_FAILURES):
                 task.resume(None)
         self._tasks = {}
 
@@ -173,13 +174,17 @@ class ObjectAdapter:
         )
         if call.script and call.script.pauses:
             self._choices = []
+        self._stages, self._stage_effects = [], []
         try:
             result = self._run(call)
         except _FAILURES:
-            if not isinstance(self._mismatch, OperationMismatch):
+            if not (self._is_unwinding or isinstance(self._mismatch, OperationMismatch)):
                 raise
         finally:
             self._choices, self._script, self._pending = choices, None, ""
+            self._is_unwinding = False
+        if self._is_run_abandoned:
+            raise RunAbandoned
         if isinstance(self._mismatch, OperationMismatch):
             raise self._mismatch
         return None if call.returns is None else _normalise(result)
@@ -200,21 +205,32 @@ class ObjectAdapter:
         name = call.name or op.value
         if method := self._find_method(op, node, name):
             self.calls += not op.is_lifecycle
-            if call.script and call.script.pauses:
-                self._task = Task(partial(self._invoke, method, call, asyncio.run))
-                self._task.choices += call.choices
-                self._tasks[call.handler] = self._task
-            elif call.handler and self._forces_threads:
-                self._task = Task(partial(self._invoke, method, call, asyncio.run))
-            result = self._task.start() if self._task else self._invoke(method, call, self._wait)
+            result = self._begin_method(_bind_arguments(method, call), call)
         elif not call.is_optional:
             raise _report_missing(node, name, _list_method_names(op, name)[0])
         if op is Op.CRASH:
             del self._objects[node]
         return result
 
-    def _invoke(self, method: Callable[..., Any], call: Call, wait: Wait) -> Any:
-        result = _call_method(method, call)
+    def _begin_method(self, method: Callable[[], Any], call: Call) -> Any:
+        """Run a method to its end, or to the operation in which the call stops."""
+        if not (call.script and call.script.pauses):
+            return self._invoke(method, self._wait)
+
+        self._task = Task(lambda coroutine: self._wait(self._complete(coroutine)))
+        self._task.choices += call.choices
+        self._tasks[call.handler] = self._task
+        if self._needs_own_loops:
+            return self._task.start(partial(self._invoke, method, asyncio.run), in_thread=True)
+
+        # Some objects work only in the test's thread, so a method that is never resumed is unwound there.
+        # Its node's state is no longer compared, but its `finally` blocks could change shared variables.
+        can_unwind = call.is_final and TOP_LEVEL not in self._roles
+        needs_thread = not (can_unwind or inspect.iscoroutinefunction(method))
+        return self._task.start(method, in_thread=needs_thread)
+
+    def _invoke(self, method: Callable[[], Any], wait: Wait) -> Any:
+        result = method()
         return wait(self._complete(result)) if inspect.iscoroutine(result) else result
 
     async def _complete(self, method: Coroutine[Any, Any, Any]) -> Any:
@@ -225,6 +241,10 @@ class ObjectAdapter:
             await asyncio.sleep(0)
             while self._pending:  # noqa: ASYNC110 - it takes a few turns, and no time
                 await asyncio.sleep(0)
+
+    def list_stages(self) -> Sequence[Stage]:
+        """Return what the last method has recorded before each operation that waits."""
+        return self._stages
 
     def duplicate(self, message: Effect) -> None:
         """Do nothing: a message of an object has only the fields that the spec keeps."""
@@ -250,7 +270,7 @@ class ObjectAdapter:
     ) -> None:
         """Note a message or an event of the code."""
         declared = (self.names.messages if to else self.names.events).get(name)
-        if name in self.names.ignore or (declared is None and not to):
+        if self._is_unwinding or name in self.names.ignore or (declared is None and not to):
             return
         if declared is not None:
             if len(values) > len(declared):
@@ -259,7 +279,9 @@ class ObjectAdapter:
             fields = {field: given[field] for field in declared if field in given}
         if to not in (known := self.names.node_by_name):
             to = next((one for one in known if one.lower() == to.lower()), to)
-        self._effects.append(Effect(node.name, to, name, _normalise(fields)))
+        effect = Effect(node.name, to, name, _normalise(fields))
+        self._effects.append(effect)
+        self._stage_effects.append(effect)
 
     def check_stub(self, instance: str) -> None:
         """Raise `AdapterError` unless the code can have a stub for an instance."""
@@ -270,7 +292,9 @@ class ObjectAdapter:
 
     def operate(self, name: str, values: Sequence[Any], named: Mapping[str, Any]) -> Outcome:
         """Compare an operation of the code, and return its outcome once the spec has one."""
-        return self._end_operation(self._begin_operation(name, values, named))
+        outcome = self._begin_operation(name, values, named)
+        self._end_operation()
+        return outcome or self._block()
 
     async def operate_async(
         self, name: str, values: Sequence[Any], named: Mapping[str, Any]
@@ -282,14 +306,25 @@ class ObjectAdapter:
                 await asyncio.sleep(0)
         finally:
             self._pending = ""
-        return self._end_operation(outcome)
+        self._end_operation()
+
+        runner = self._task.runner if self._task else None
+        if outcome is None and isinstance(runner, LoopRunner) and runner.is_current_loop:
+            return await runner.stop()
+        return outcome or self._block()
 
     def _begin_operation(
         self, name: str, values: Sequence[Any], named: Mapping[str, Any]
     ) -> Outcome | None:
-        if self._script is None or isinstance(self._mismatch, OperationMismatch):
+        if (
+            self._script is None
+            or self._is_unwinding
+            or isinstance(self._mismatch, OperationMismatch)
+        ):
             raise Abandoned
         given = ", ".join(filter(None, (*map(repr, values), render_arguments(named, repr))))
+        expected = next(iter(self._script.remaining), None)
+        self._operation = expected if expected and expected.name == name else None
         try:
             if self._pending:
                 raise self._script.report_hasty(self._pending, name)
@@ -300,17 +335,30 @@ class ObjectAdapter:
             self._mismatch = error
             raise Abandoned from None
 
-    def _end_operation(self, outcome: Outcome | None) -> Outcome:
+    def _end_operation(self) -> None:
         if isinstance(self._mismatch, OperationMismatch):
             raise Abandoned
-        if outcome is None and self._task:
-            outcome = self._task.wait()
+        if self._operation and self._operation.waits:
+            self._stages.append(Stage(self._operation, self._stage_effects))
+            self._stage_effects = []
+
+    def _block(self) -> Outcome:
+        """Block the method's thread until the spec has an outcome for its operation."""
+        runner = self._task.runner if self._task else None
+        if isinstance(runner, LoopRunner):
+            self._needs_own_loops = self._is_run_abandoned = True
+        if not isinstance(runner, ThreadRunner):
+            self._is_unwinding = True
+            raise Abandoned
+        outcome = runner.stop()
         if outcome is None:
             raise Abandoned
         return outcome
 
     def take_choice(self, name: str) -> Any:
         """Return the next choice of a name in the current method or step."""
+        if self._is_unwinding:
+            raise Abandoned
         for choices in (self._task.choices if self._task else [], self._choices):
             for number, choice in enumerate(choices):
                 if choice["name"] == name:
@@ -341,12 +389,12 @@ class ObjectAdapter:
         return None
 
 
-def _call_method(method: Callable[..., Any], call: Call) -> Any:
-    """Call a method. Parameters beyond the arguments get the sender or the locals of their names."""
+def _bind_arguments(method: Callable[..., Any], call: Call) -> Callable[[], Any]:
+    """Give a method its arguments. Further parameters get the sender or the locals of their names."""
     arguments = call.arguments.values()
     scope = {"sender": call.sender} if call.sender else call.scope
     further = list(inspect.signature(method).parameters)[len(arguments) :] if scope else ()
-    return method(*arguments, **{name: scope[name] for name in further if name in scope})
+    return partial(method, *arguments, **{name: scope[name] for name in further if name in scope})
 
 
 @contextmanager

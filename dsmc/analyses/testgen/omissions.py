@@ -18,11 +18,15 @@ class Omissions(NamedTuple):
     guards: tuple[str, ...] = ()
     #: What was skipped in the other guards.
     conditions: tuple[SkippedCondition, ...] = ()
+    #: The roles whose messages and events may have come between other operations than in the spec.
+    order: tuple[str, ...] = ()
 
     def describe(self) -> list[str]:
         """Return a phrase for each of them, except the conditions."""
         cancellations = (f"the cancellations of {one}" for one in self.cancellations)
-        return [*self.components, *cancellations, *(f"the guard of {one}" for one in self.guards)]
+        order = (f"the order of operations and outputs of {role}" for role in self.order)
+        guards = (f"the guard of {name}" for name in self.guards)
+        return [*self.components, *order, *cancellations, *guards]
 
 
 def list_omissions(

@@ -35,6 +35,9 @@ class Operation(NamedTuple):
     outcome: Outcome | None = None
     #: The databases in which its thread has a transaction when it begins.
     transactions: frozenset[str] = frozenset()
+    #: Whether a handler can stop in it, and how many events of its thread precede it.
+    waits: bool = False
+    position: int = 0
 
 
 class Transcript(NamedTuple):
@@ -54,7 +57,7 @@ def read_operations(
     operations: list[Operation] = []
     transactions: frozenset[str] = frozenset()
     current: Port | None = None
-    for event in events:
+    for position, event in enumerate(events):
         probe = probes.get(event.text)
         if not (probe and (port := probe.port)):
             continue
@@ -66,7 +69,15 @@ def read_operations(
                 dict(zip(probe.names, v, strict=True)) for v in (values, event.types[1:])
             )
             operations.append(
-                Operation(port.name, arguments, types, port.optional, None, transactions)
+                Operation(
+                    port.name,
+                    arguments,
+                    types,
+                    port.optional,
+                    transactions=transactions,
+                    waits=port.waits,
+                    position=position,
+                )
             )
             current = port
         elif current and port.group == current.group:
@@ -80,7 +91,7 @@ def read_operations(
             elif port.component == DATABASE and verb == "begin":
                 transactions |= {port.group}
             if port.phase is Phase.REPEATS:
-                operations.append(last)
+                operations.append(last._replace(position=position))
             else:
                 current = None
     return Transcript(operations, transactions)
@@ -117,9 +128,14 @@ class Script:
         #: The number of the spec's operations that the code has made.
         self._first = self._made = made
 
+    @property
+    def remaining(self) -> Sequence[Operation]:
+        """The operations that the code has yet to make."""
+        return self._operations[self._made :]
+
     def list_outcomes(self) -> list[Outcome]:
         """Return the outcomes of the operations that the code has yet to make."""
-        return [one.outcome for one in self._operations[self._made :] if one.outcome]
+        return [one.outcome for one in self.remaining if one.outcome]
 
     def take(
         self, name: str, read_arguments: Callable[[Operation], Mapping[str, Any]], given: str

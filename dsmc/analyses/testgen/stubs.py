@@ -1,12 +1,9 @@
-"""The stubs of components for Python objects, and the threads in which their methods wait."""
+"""The stubs of components for Python objects."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextvars import copy_context
 from inspect import iscoroutinefunction
-from queue import SimpleQueue
-from threading import Thread
 from typing import Any, TypeAlias
 
 from dsmc.analyses.testgen.operations import Operation, Outcome
@@ -61,44 +58,3 @@ def name_arguments(
         free = [name for name in free if name not in operation.optional]
     free += (f"argument {n + 1}" for n in range(len(free), len(values)))
     return {**dict(zip(free, values, strict=False)), **named}
-
-
-class Task:
-    """A method in a thread of its own, so that it can wait while others run. Only one runs at a time."""
-
-    def __init__(self, method: Callable[[], Any]) -> None:
-        self._outcomes: SimpleQueue[Outcome | None] = SimpleQueue()
-        self._stops: SimpleQueue[tuple[Any, BaseException | None]] = SimpleQueue()
-        self._thread = Thread(target=copy_context().run, args=(self._run, method), daemon=True)
-        self.is_waiting = False
-        #: The choices that the spec made before the method's last wait, and that it has not asked for.
-        self.choices: list[Mapping[str, Any]] = []
-
-    def start(self) -> Any:
-        """Run the method until it waits or ends. Return its result, or raise its exception."""
-        self._thread.start()
-        return self._join()
-
-    def resume(self, outcome: Outcome | None) -> Any:
-        """Like `start`, for a method that waits. Without an outcome, its operation raises `Abandoned`."""
-        self.is_waiting = False
-        self._outcomes.put(outcome)
-        return self._join()
-
-    def wait(self) -> Outcome | None:
-        """In the method's thread: hand control back to the test, and return the outcome of `resume`."""
-        self.is_waiting = True
-        self._stops.put((None, None))
-        return self._outcomes.get()
-
-    def _run(self, method: Callable[[], Any]) -> None:
-        try:
-            self._stops.put((method(), None))
-        except BaseException as error:  # noqa: BLE001 - the test's thread raises it
-            self._stops.put((None, error))
-
-    def _join(self) -> Any:
-        result, error = self._stops.get()
-        if error:
-            raise error
-        return result

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
+import enum
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Tracker
-from dsmc.analyses.testgen.adapter import GUARDS, Adapter, AdapterError
+from dsmc.analyses.testgen.adapter import GUARDS, Adapter, AdapterError, RunAbandoned
 from dsmc.analyses.testgen.choose import PassingRun, Walker
 from dsmc.analyses.testgen.cluster import Cluster
 from dsmc.analyses.testgen.guards import Guards
-from dsmc.analyses.testgen.mismatches import Mismatch
-from dsmc.analyses.testgen.objects import ObjectAdapter
+from dsmc.analyses.testgen.mismatches import CodeFailure, Mismatch
 from dsmc.analyses.testgen.offers import Offers
 from dsmc.analyses.testgen.omissions import Omissions, list_omissions
 from dsmc.analyses.testgen.probes import Prober, Routine
@@ -20,6 +20,7 @@ from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_run
 from dsmc.analyses.testgen.steps import INTERNAL_CHOICE
 from dsmc.analyses.testgen.vocabulary import Vocabulary
 from dsmc.backends.python.machine import Event
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.base.plurals import many
@@ -50,6 +51,14 @@ class Effort(NamedTuple):
     minimise_runs: int = 300
 
 
+class Stops(enum.Enum):
+    """The operations in which a replay stops a handler, and compares what it has done so far."""
+
+    NEEDED = enum.auto()  # only those during which its node does something else, or crashes
+    FINAL = enum.auto()  # also the one in which it waits when the run ends
+    ALL = enum.auto()
+
+
 class Failure(NamedTuple):
     """A run that ends with the step in which the code fails."""
 
@@ -59,8 +68,19 @@ class Failure(NamedTuple):
     running: int
     #: Why correct code could fail in this way too, if it could.
     doubt: str
-    #: Whether the code was stopped in every operation that waits.
-    is_stepwise: bool = False
+    stops: Stops
+
+    @property
+    def is_exception(self) -> bool:
+        """Whether the code has failed by itself, and not in a comparison."""
+        return isinstance(self.error, CodeFailure) or not isinstance(self.error, Mismatch)
+
+    def can_replace(self, longer: Failure) -> bool:
+        """Can this failure of a shortened run be reported instead of the original one?"""
+        if self.doubt or self.running > longer.running:
+            return False
+        # A shortened run may end inside a handler, and code that cannot stop there raises an exception.
+        return longer.is_exception or not self.is_exception
 
     def is_like(self, other: Failure | None) -> bool:
         """Does another attempt fail in the same step and way? The text of an exception may vary."""
@@ -70,15 +90,26 @@ class Failure(NamedTuple):
         return type(other.error) is type(self.error) and is_same_text
 
 
+class Replay(NamedTuple):
+    """The result of taking the code through one run."""
+
+    run: PassingRun
+    cluster: Cluster
+    stops: Stops
+    calls: int
+    failure: Failure | None
+
+
 class _Passed(NamedTuple):
     run: PassingRun
-    is_stepwise: bool
+    stops: Stops
 
 
 class Tester:
     """The test of some roles of a spec. Its attributes say how far it got, also after an exception.
 
-    Raises `Mistakes` for a bad spec, and `AdapterError` for names that the spec lacks.
+    With a `saved` run, it takes that one alone. Raises `Mistakes` for a bad spec or one without that run,
+    and `AdapterError` for names that the spec lacks.
     """
 
     def __init__(
@@ -90,12 +121,25 @@ class Tester:
         ignore: Collection[str],
         *,
         finishes_work: bool = False,
+        saved: SavedRun | None = None,
     ) -> None:
         program = _keep_faults(job, faults)
         prober = Prober(program, roles)
         self._walker = Walker(prober.program, plan, finishes_work=finishes_work)
+        self._saved: PassingRun | None = None
+        if saved:
+            try:
+                self._saved = find_run(self._walker.cued, saved)
+            except Mistakes as error:
+                # Earlier releases made fewer choices, as in a crash. Their runs are still valid.
+                program = replace(program, keeps_earlier_states=True)
+                self._walker = Walker(replace(prober.program, keeps_earlier_states=True), plan)
+                try:
+                    self._saved = find_run(self._walker.cued, saved)
+                except Mistakes:
+                    raise error from None
+
         self._machine = self._walker.machine
-        self._is_replay = False
         self._driven, self._cancelling = NOTHING_DRIVEN, prober.cancelling
         self._guards: Guards | None = None
         self.system = self._machine.system
@@ -107,8 +151,6 @@ class Tester:
         self._unfinished: set[Routine] = set()
         #: The number of the step that the code is in; 0 while the nodes are created.
         self.step = 0
-        #: Whether the code fails in any thread but the test's, so that no run is stepwise.
-        self.is_thread_bound = False
         #: The shortest failing run so far.
         self.failure: Failure | None = None
         #: Whether it failed in the same way when it was repeated; None until that is known.
@@ -120,33 +162,30 @@ class Tester:
         self,
         adapter: Adapter,
         effort: Effort,
-        saved: SavedRun | None = None,
         watch: Callable[[], object] = lambda: None,
     ) -> None:
         """Replay runs, or only the saved one, until one fails. Then confirm and minimise that one.
 
         `watch` is called before each replay. Raises `AdapterError`, also if the only failures are those
-        that correct code could have too, and `Mistakes` if the spec does not have the saved run.
+        that correct code could have too.
         """
         if any(probe.routine or probe.port for probe in self.names.probes.values()):
             self._driven = Cluster(self._machine, self.names, adapter).select_driven()
         if GUARDS in adapter.compares:
             self._guards = Guards(self.names, adapter.unguarded)
-        self._adapter, self._watch, self._is_replay = adapter, watch, saved is not None
-        generated = self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
-        runs = [(self._restore(saved), True)] if saved else generated
+        self._adapter, self._watch = adapter, watch
         doubt, passed = "", list[_Passed]()
         first_with: dict[str, _Passed] = {}  # by the name of an action in the run
-        for number, (run, is_new) in enumerate(runs):
-            cluster, failure = self._test(run, is_new=is_new)
+        for number, replay in enumerate(self._replay_all(effort)):
+            run, cluster, failure = replay.run, replay.cluster, replay.failure
             if failure is None:
-                latest = _Passed(run, self._is_stepwise(is_new=is_new))
+                latest = _Passed(run, replay.stops)
                 passed[1:] = [latest]  # the first one stays
                 for step in run.steps:
                     first_with.setdefault(step.action.name, latest)
                 self.runs += 1
                 self.cut_off += number in self._walker.cut_off
-                self.calls = adapter.calls
+                self.calls += replay.calls
                 self.compared += cluster.compared
                 self._tested |= cluster.tested
                 self._unfinished.update(one.routine for one in cluster.tracker.running)
@@ -159,7 +198,7 @@ class Tester:
                 similar = first_with.get(steps[-1].action.name) if steps else None
                 if similar and similar not in passed:
                     passed.append(similar)
-                self._investigate(failure, passed, 0 if saved else effort.minimise_runs)
+                self._investigate(failure, passed, 0 if self._saved else effort.minimise_runs)
                 return
         if doubt:
             raise AdapterError(f"the code cannot be compared with the spec: {doubt}")
@@ -187,7 +226,7 @@ class Tester:
 
     def list_uncovered(self) -> tuple[Point, ...]:
         """Return the code and the faults of the spec that no run has covered. A replay aims at none."""
-        points = () if self._is_replay else self._walker.list_uncovered()
+        points = () if self._saved else self._walker.list_uncovered()
         return tuple(one for one in points if one.span.source.name)
 
     def explain_failure(self) -> Trace:
@@ -211,36 +250,22 @@ class Tester:
             reasons=(*reason.split("\n"), *filter(None, [self._warning])),
         )
 
-    def _restore(self, saved: SavedRun) -> PassingRun:
-        run = find_run(self._walker.cued, saved)
-        self._machine.admit([run.first])
-        return run
+    def _list_runs(self, effort: Effort) -> Iterable[tuple[PassingRun, bool]]:
+        """Return the runs of the test, and whether each covers something that no earlier one has."""
+        if self._saved:
+            self._machine.admit([self._saved.first])
+            return [(self._saved, True)]
+        return self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
 
-    def _test(self, run: PassingRun, *, is_new: bool) -> tuple[Cluster, Failure | None]:
-        """Replay a run. A saved one may have failed stepwise or not, so it is replayed in both ways."""
-        is_stepwise, calls = self._is_stepwise(is_new=is_new), self._adapter.calls
-        cluster, failure = self._replay(run, is_stepwise=is_stepwise)
-        if is_stepwise and failure and self._fails_only_in_threads(run):
-            self.is_thread_bound = True
-        elif failure or not (is_stepwise and self._is_replay):
-            return cluster, failure
-        self._adapter.calls = calls
-        return self._replay(run, is_stepwise=False)
+    def _replay_all(self, effort: Effort) -> Iterator[Replay]:
+        for run, _ in self._list_runs(effort):
+            yield self._replay(run, Stops.FINAL)
 
-    def _is_stepwise(self, *, is_new: bool) -> bool:
-        return is_new and self._driven.can_wait and not self.is_thread_bound
-
-    def _fails_only_in_threads(self, run: PassingRun) -> bool:
-        """A Python method that is stopped runs in another thread, in which some objects refuse to work."""
-        if not isinstance(self._adapter, ObjectAdapter):
-            return False
-        with self._adapter.force_threads():
-            _, failure = self._replay(run, is_stepwise=False)
-        return failure is not None and self._replay(run, is_stepwise=False)[1] is None
-
-    def _replay(self, run: PassingRun, *, is_stepwise: bool) -> tuple[Cluster, Failure | None]:
-        """Take the code through a run. If it `is_stepwise`, stop and compare at each operation that waits."""
+    def _replay(self, run: PassingRun, stops: Stops) -> Replay:
+        """Take the code through a run."""
         self._watch()
+        earlier_calls = self._adapter.calls
+        failure = None
         cluster = Cluster(self._machine, self.names, self._adapter, self._driven)
         state, self.step = run.first, 0
         offers = Offers(cluster, self._guards, self._machine, self.names, self._adapter)
@@ -251,17 +276,18 @@ class Tester:
                 self.step += 1
                 offers.perform(state, step)
                 state = step.target
-                if is_stepwise and any(one.is_ahead for one in cluster.tracker.running):
+                if stops is Stops.ALL and any(one.is_ahead for one in cluster.tracker.running):
                     cluster.catch_up(state)
-            cluster.catch_up(state)
+            if stops is not Stops.NEEDED:
+                cluster.catch_up(state, is_final=True)
+        except RunAbandoned:
+            return self._replay(run, stops)
         except AdapterError:
             raise
         except Exception as error:  # noqa: BLE001 - whatever the code under test raises
             failed = PassingRun(run.first, run.steps[: self.step])
-            return cluster, Failure(
-                failed, error, len(cluster.tracker.busy), cluster.doubt, is_stepwise
-            )
-        return cluster, None
+            failure = Failure(failed, error, len(cluster.tracker.busy), cluster.doubt, stops)
+        return Replay(run, cluster, stops, self._adapter.calls - earlier_calls, failure)
 
     def _investigate(self, failure: Failure, passed: Sequence[_Passed], budget: int) -> None:
         """Confirm a failure, and minimise it if it depends on nothing but its own run."""
@@ -276,11 +302,11 @@ class Tester:
                 self.failure, self.stopped = failure, "a shorter run failed only once"
 
     def _is_repeatable(self, failure: Failure) -> bool:
-        return failure.is_like(self._replay(failure.run, is_stepwise=failure.is_stepwise)[1])
+        return failure.is_like(self._replay(failure.run, failure.stops).failure)
 
     def _fails_again(self, passed: _Passed) -> bool:
         self._machine.admit([passed.run.first])  # each run samples other initial states
-        return self._replay(passed.run, is_stepwise=passed.is_stepwise)[1] is not None
+        return self._replay(passed.run, passed.stops).failure is not None
 
     def _minimise(self, failure: Failure, budget: int) -> Failure:
         """Remove ever fewer steps at a time, until the failure needs each one or the budget is spent."""
@@ -296,8 +322,8 @@ class Tester:
                 spent += 1
                 tracker = Tracker(self._machine, self.names.probes, self._driven)
                 shorter = self._walker.omit_steps(failure.run, range(start, start + size), tracker)
-                found = self._replay(shorter, is_stepwise=failure.is_stepwise)[1]
-                if found and not found.doubt and found.running <= failure.running:
+                found = self._replay(shorter, failure.stops).failure
+                if found and found.can_replace(failure):
                     self.failure = failure = found
             if size == 1 and len(failure.run.steps) == length:
                 return failure

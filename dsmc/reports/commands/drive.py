@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from dsmc.analyses.testgen.external.api import DriveReport
-from dsmc.analyses.testgen.external.protocol import VERSION
+from dsmc.analyses.testgen.external.protocol import RESUME_HELP, VERSION
 from dsmc.base.escaping import show_controls
 from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE
@@ -36,6 +36,9 @@ _COMPARED = {
     "operations": "operation",
     "refusals": "refusal",
 }
+_BLOCKING_NOTE = (
+    "the program cannot stop in an operation; see `dsmc manual services blocking-programs`"
+)
 
 
 def build_document(report: DriveReport) -> Document:
@@ -56,6 +59,10 @@ def build_document(report: DriveReport) -> Document:
         notes.append(f"compared: {', '.join(counts)}")
     if target.ignore:
         notes.append(f"not compared: {', '.join(target.ignore)}")
+    if report.omissions.order:
+        notes.append(_BLOCKING_NOTE)
+    if report.trace and report.may_lack_resume:
+        notes.append(RESUME_HELP)
     if not report.trace:
         if report.needs_more_runs:
             notes.append("recent runs still covered something new, so more `--runs` may find more")
@@ -74,6 +81,13 @@ def build_document(report: DriveReport) -> Document:
 
 def build_data(report: DriveReport) -> dict[str, Any]:
     """Return the JSON report, as docs/design/formats.md describes it."""
+    not_compared = {
+        "components": list(report.omissions.components),
+        "cancellations": list(report.omissions.cancellations),
+        "guards": list(report.omissions.guards),
+    }
+    if report.omissions.order:
+        not_compared["order"] = list(report.omissions.order)
     return {
         "format": FORMAT,
         "file": str(report.job.path),
@@ -99,11 +113,7 @@ def build_data(report: DriveReport) -> dict[str, Any]:
             for one in report.uncovered
         ],
         "untested": list(report.untested),
-        "not_compared": {
-            "components": list(report.omissions.components),
-            "cancellations": list(report.omissions.cancellations),
-            "guards": list(report.omissions.guards),
-        },
+        "not_compared": not_compared,
         "skipped_conditions": [one._asdict() for one in report.omissions.conditions],
         "seconds": report.seconds,
         "trace": report.trace and trace_data(report.trace),

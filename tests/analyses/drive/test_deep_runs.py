@@ -112,7 +112,7 @@ def test_code_that_is_bound_to_its_thread_is_not_blamed(check):
         store(db)
         self.node.emit("placed")
 
-    with closing(sqlite3.connect(":memory:")) as connection, pytest.warns(match="the order of"):
+    with closing(sqlite3.connect(":memory:")) as connection:
         assert check(ANNOUNCE, {"process": process}, runs=5).runs == 5
 
 

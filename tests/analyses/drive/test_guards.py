@@ -211,3 +211,18 @@ def step(r):
     assert "conforms\n" in drive(text, code, "--depth", 3).stdout
     overdrawn = drive(text, code.replace("<= balance", "<= balance + 1"), "--depth", 3)
     assert "the spec refuses spend(cents=5001) at spec" in overdrawn.stdout
+
+
+def test_a_skipped_condition_is_named_without_its_comment(drive):
+    text = """role A { var n: 0..2 = 0; var is_open: bool = true
+  action add when is_open and (n < # keeps the model finite
+    2) { n += 1; is_open := false } }"""
+    code = """
+HELLO = {"compare": ["guards"]}
+def step(r):
+    return {"state": {"n": int(r["op"] == "action")}}
+"""
+    (report,) = json.loads(drive(text, code, "--json").stdout)
+    assert [condition["text"].strip("()") for condition in report["skipped_conditions"]] == [
+        "n < 2"
+    ]

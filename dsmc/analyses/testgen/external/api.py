@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Mapping
+from contextlib import closing
 from typing import NamedTuple
 
 from dsmc.analyses.testgen.adapter import AdapterError
 from dsmc.analyses.testgen.external import values
-from dsmc.analyses.testgen.external.process import Process, ProgramError
+from dsmc.analyses.testgen.external.process import ProgramError
 from dsmc.analyses.testgen.external.protocol import ProgramAdapter, Timeouts
 from dsmc.analyses.testgen.external.support import check_faults, check_processes, check_start_blocks
+from dsmc.analyses.testgen.external.tester import ProgramTester
 from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.omissions import Omissions
 from dsmc.analyses.testgen.saved import SavedRun
@@ -86,11 +87,14 @@ class DriveReport(Frozen):
     #: How many of the runs ended while the spec had work left.
     cut_off: int = 0
     needs_more_runs: bool = False
+    #: Whether the mismatch may only mean that the program does not handle `resume`.
+    may_lack_resume: bool = False
 
     @property
     def lacks_coverage(self) -> bool:
         """Whether the program conforms, but in runs that cover less than is required."""
-        has_gaps = bool(self.uncovered or self.untested or self.omissions.components)
+        omissions = self.omissions
+        has_gaps = bool(self.uncovered or self.untested or omissions.components or omissions.order)
         return self.demands.requires_coverage and has_gaps and self.verdict is Verdict.HOLDS
 
     @property
@@ -149,15 +153,22 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
         tester.list_omissions(),
         tester.cut_off,
         tester.needs_more_runs,
+        tester.may_lack_resume,
     )
 
 
-def _prepare_tester(job: Job, target: Target, plan: Plan, demands: Demands) -> Tester:
+def _prepare_tester(job: Job, target: Target, plan: Plan, demands: Demands) -> ProgramTester:
     faults = list_faults(job)
     check_faults(faults)
     try:
-        tester = Tester(
-            job, faults, plan, target.roles, target.ignore, finishes_work=demands.finishes_work
+        tester = ProgramTester(
+            job,
+            faults,
+            plan,
+            target.roles,
+            target.ignore,
+            finishes_work=demands.finishes_work,
+            saved=demands.saved,
         )
     except AdapterError as error:
         raise _reject_setup(error) from None
@@ -171,7 +182,7 @@ def _reject_setup(error: AdapterError) -> Mistakes:
 
 
 def _test_program(
-    job: Job, tester: Tester, target: Target, demands: Demands, watch: Watcher
+    job: Job, tester: ProgramTester, target: Target, demands: Demands, watch: Watcher
 ) -> str:
     """Run the test. Return the error that cut minimisation short, if any, since the mismatch stands."""
 
@@ -182,26 +193,23 @@ def _test_program(
         watch(Progress(0, 0, 0, 0, 0, note))
 
     constants = check_spec(job.files, job.instance).constants
-    process = Process(target.command)
     place: str | None = ""  # None while the tester knows it
-    adapter = ProgramAdapter(tester.names, process, target.timeouts)
+    adapter = ProgramAdapter(tester.names, target.command, target.timeouts)
     try:
-        with process:
+        with closing(adapter):
+            adapter.process.open()
             place = "at `hello`"
             encoded = {name: values.encode(one.type, one.value) for name, one in constants}
             adapter.greet(tester.system.title, encoded)
             place = None
-            tester.run(adapter, demands.effort, demands.saved, show_progress)
+            tester.run(adapter, demands.effort, show_progress)
             if not tester.failure:
                 place, adapter.request = "after the last run", {}
-                process.finish()
+                adapter.process.finish()
     except ProgramError as error:
         if tester.failure:
             return show_controls(f"{error.code}: {error}")
-        if place is None:
-            step = f"in step {tester.step}" if tester.step else "at the start"
-            place = f"{step} of run {tester.runs + 1}"
-        raise Mistakes((_describe_error(error, place, adapter.request, process),)) from None
+        raise Mistakes((adapter.abort(error, tester.place if place is None else place),)) from None
     except AdapterError as error:
         raise _reject_setup(error) from None
     return ""
@@ -219,19 +227,3 @@ def _require_comparisons(tester: Tester) -> None:
     else:
         return
     raise Mistakes((Diagnostic("D795", message, NOWHERE, help=help),))
-
-
-def _describe_error(
-    error: ProgramError, place: str, request: Mapping[str, object], process: Process
-) -> Diagnostic:
-    lines = [f"{place}, {error}" if place else str(error)]
-    if request:
-        lines.append(f"  request: {values.shorten(json.dumps(request))}")
-    if error.output:
-        output = error.output.decode(errors="backslashreplace").rstrip("\r\n")
-        lines.append(f"  output:  {values.shorten(output)}")
-    if errors := process.list_error_lines():
-        lines.append("  its standard error ends with:")
-        lines += (f"  | {values.shorten(line)}" for line in errors)
-    text = "\n".join(show_controls(line.replace("\n", " ")) for line in lines)
-    return Diagnostic(error.code, text, NOWHERE, help=error.help)

@@ -17,7 +17,7 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
-from typing import IO, Self
+from typing import IO
 
 import psutil
 
@@ -46,7 +46,7 @@ class ProgramError(AdapterError):
 
 
 class Process:
-    """A running program. Leaving its `with` block ends it, and the processes that it has started."""
+    """A running program. `close` ends it, and the processes that it has started."""
 
     def __init__(self, command: Sequence[str]) -> None:
         self._command = command
@@ -58,7 +58,7 @@ class Process:
         self._descendants: set[psutil.Process] = set()
         self._cleanup = ExitStack()
 
-    def __enter__(self) -> Self:
+    def open(self) -> None:
         """Start the program. Raises `ProgramError`."""
         with ExitStack() as stack:
             try:
@@ -75,9 +75,9 @@ class Process:
                 thread.start()
                 self._threads.append(thread)
             self._cleanup = stack.pop_all()
-        return self
 
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
+        """End the program, if it is running."""
         self._cleanup.close()
 
     def exchange(self, request: bytes, seconds: float) -> bytes:
@@ -111,7 +111,7 @@ class Process:
                 self._descendants.update(psutil.Process(self._child.pid).children(recursive=True))
 
     def list_error_lines(self) -> list[str]:
-        """Return the last lines of standard error. They are complete after the `with` block."""
+        """Return the last lines of standard error. They are complete after `close`."""
         text = self._tail.decode(errors="backslashreplace").replace("\r\n", "\n").rstrip()
         return text.split("\n")[-_TAIL_LINES:] if text else []
 

@@ -18,23 +18,31 @@ from dsmc.analyses.testgen.adapter import (
     Op,
     Reading,
     SpecNode,
+    Stage,
 )
 from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.payloads import Payloads
 from dsmc.analyses.testgen.external.process import Process, ProgramError
+from dsmc.analyses.testgen.external.stops import SplitCall, shows_progress
 from dsmc.analyses.testgen.external.values import BadValue, expect, expect_keys, expect_name, quote
 from dsmc.analyses.testgen.mismatches import CodeFailure
 from dsmc.analyses.testgen.operations import Operation, Outcome, Script, render_arguments
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL, Vocabulary, find_type
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.escaping import show_controls
+from dsmc.base.source import NOWHERE
 from dsmc.ir import types as t
 
 VERSION = 1
 _ANSWER_KEYS = ("id", "sent", "events", "state", "disk", "error")
-_HELLO_KEYS = ("id", "protocol", "implements", "compare", "unguarded", "error")
+_HELLO_KEYS = ("id", "protocol", "implements", "compare", "unguarded", "can_stop", "error")
 #: Python takes quadratic time to read a number.
 _MOST_DIGITS = 4000
 _LOG_HELP = "standard output is for answers only; write logs to standard error"
+RESUME_HELP = (
+    "a request lacked the outcome of an operation, so the handler had to wait for `resume`;"
+    " see `dsmc manual services overlapping-handlers-and-crashes`"
+)
 
 
 class Timeouts(NamedTuple):
@@ -47,8 +55,10 @@ class Timeouts(NamedTuple):
 class ProgramAdapter:
     """An `Adapter` that speaks the protocol of docs/drive.md. Its methods raise `ProgramError`."""
 
-    def __init__(self, names: Vocabulary, process: Process, timeouts: Timeouts) -> None:
-        self._names, self._process, self._timeouts = names, process, timeouts
+    def __init__(self, names: Vocabulary, command: Sequence[str], timeouts: Timeouts) -> None:
+        self._names, self._command, self._timeouts = names, command, timeouts
+        self.process = Process(command)
+        self._hello: dict[str, Any] = {}
         self._variables = {role: names.list_variables(role) for role in names.roles}
         self.calls = 0
         #: The latest request, for error messages.
@@ -57,6 +67,11 @@ class ProgramAdapter:
         self._claimed: set[str] = set()
         self.compares: Collection[str] = set()
         self.unguarded: Collection[str] = set()
+        #: Whether a handler can stop in an operation; None until the program has said or shown it.
+        self.can_stop: bool | None = None
+        self._has_stopped_in_run = False
+        #: The calls that the current trial has split, if there is one.
+        self._trial: list[SplitCall] | None = None
         #: The `id` of the request with which each handler of this run began.
         self._handlers: dict[Hashable, int] = {}
         self._disks: dict[SpecNode, Any] = {}
@@ -65,10 +80,15 @@ class ProgramAdapter:
         self._effects: list[Effect] = []
         self._readings: dict[SpecNode, list[Reading]] = {}
 
+    @property
+    def is_stop_in_doubt(self) -> bool:
+        """Whether this run has withheld an outcome from a program that may be unable to wait for it."""
+        return self._has_stopped_in_run and not self.can_stop
+
     def greet(self, spec: str, constants: Mapping[str, Any]) -> None:
         """Describe the model to the program, and agree on the version of the protocol."""
         roles = dict.fromkeys(node.role for node in self._names.nodes if node.role != TOP_LEVEL)
-        request = {
+        self._hello = {
             "op": "hello",
             "protocol": VERSION,
             "spec": spec,
@@ -76,7 +96,7 @@ class ProgramAdapter:
             "nodes": {role: self._names.list_nodes(role) for role in roles},
             "constants": constants,
         }
-        with self._ask(request, self._timeouts.start) as answer:
+        with self._ask(self._hello, self._timeouts.start) as answer:
             if answer.get("error"):
                 raise BadValue(f"the program refuses the test: {quote(answer['error'])}")
             if expect(answer.get("protocol"), int, "protocol") != VERSION:
@@ -89,7 +109,46 @@ class ProgramAdapter:
             self.compares = {
                 expect_name(name, (OPERATIONS, GUARDS), f"compare[{n}]") for n, name in asked
             }
-        self._process.note_descendants()
+            if answer.get("can_stop") is not None:
+                self.can_stop = expect(answer["can_stop"], bool, "can_stop")
+        self.process.note_descendants()
+
+    def restart(self) -> None:
+        """Start the program again after a `ProgramError`, and repeat the greeting."""
+        self.close()
+        self.process, self.request = Process(self._command), {}
+        self.process.open()
+        self._exchange(self._hello, self._timeouts.start)
+        self.process.note_descendants()
+
+    def close(self) -> None:
+        """End the program."""
+        self.process.close()
+
+    def abort(self, error: ProgramError, place: str) -> Diagnostic:
+        """End the program, and describe its error with the last request and its standard error."""
+        self.close()
+        lines = [f"{place}, {error}" if place else str(error)]
+        if self.request:
+            lines.append(f"  request: {values.shorten(json.dumps(self.request))}")
+        if error.output:
+            output = error.output.decode(errors="backslashreplace").rstrip("\r\n")
+            lines.append(f"  output:  {values.shorten(output)}")
+        if errors := self.process.list_error_lines():
+            lines.append("  its standard error ends with:")
+            lines += (f"  | {values.shorten(line)}" for line in errors)
+        text = "\n".join(show_controls(line.replace("\n", " ")) for line in lines)
+        help = error.help or (RESUME_HELP if self.is_stop_in_doubt else "")
+        return Diagnostic(error.code, text, NOWHERE, help=help)
+
+    @contextmanager
+    def split_calls(self) -> Iterator[list[SplitCall]]:
+        """Make a trial in the block, as `stops.py` describes it. The list collects its calls."""
+        self._trial = []
+        try:
+            yield self._trial
+        finally:
+            self._trial = None
 
     def encode(self, of: t.Type, value: t.Value) -> Any:
         """Return the value as JSON data."""
@@ -111,6 +170,7 @@ class ProgramAdapter:
     def begin_run(self) -> None:
         """Send `reset`."""
         self._disks, self._handlers, self._payloads = {}, {}, Payloads()
+        self._has_stopped_in_run = False
         with self._ask({"op": "reset"}, self._timeouts.step) as answer:
             expect_keys(answer, ("id", "error"), "")
             if answer.get("error"):
@@ -129,22 +189,24 @@ class ProgramAdapter:
         script = call.script
         further = ("operations", "result") if script else ("result",) * (call.op is Op.CALLBACK)
         self.calls += not call.op.is_lifecycle
+        self._has_stopped_in_run |= bool(script and script.pauses)
         if call.op is not Op.RESUME:
             self._handlers[call.handler] = self.request["id"] + 1
         elif script and script.awaited:
             call = call._replace(outcomes=[script.awaited, *call.outcomes])
         while True:
-            with self._ask(self._build_request(call), self._timeouts.step) as answer:
+            with self._ask_call(call) as answer:
                 expect_keys(answer, (*_ANSWER_KEYS, *further), "")
                 unused = call.outcomes[call.op is Op.RESUME :]
                 awaited = script and self._take_operations(script, unused, answer.get("operations"))
                 self._record_answer(call, answer)
                 if not (script and awaited):
                     return self._read_result(call, answer)
-            outcomes = [awaited, *script.list_outcomes()]
-            call = call._replace(
-                op=Op.RESUME, outcomes=outcomes, received=(), timeouts=0, choices=()
-            )
+            call = _build_resume(call, [awaited, *script.list_outcomes()])
+
+    def list_stages(self) -> Sequence[Stage]:
+        """Return none, because an answer lists its operations and its effects separately."""
+        return ()
 
     def duplicate(self, message: Effect) -> None:
         """Copy the message's payload."""
@@ -243,15 +305,40 @@ class ProgramAdapter:
         return keys if payload is None else keys | {"payload": payload}
 
     @contextmanager
+    def _ask_call(self, call: Call) -> Iterator[dict[str, Any]]:
+        """Like `_ask`. A trial splits the call at its first operation that waits."""
+        seconds = self._timeouts.step
+        given = None if self._trial is None else _find_first_stop(call)
+        if self._trial is None or given is None:
+            with self._ask(self._build_request(call), seconds) as answer:
+                yield answer
+            return
+
+        split = SplitCall([outcome.name for outcome in call.outcomes], given)
+        self._trial.append(split)
+        beginning = call._replace(outcomes=call.outcomes[:given])
+        with self._ask(self._build_request(beginning), seconds) as answer:
+            split.first = answer
+        rest = _build_resume(call, call.outcomes[given:])
+        with self._ask(self._build_request(rest), seconds) as answer:
+            split.second = answer
+            yield split.join_answers()
+
+    def _exchange(self, request: dict[str, Any], seconds: float) -> bytes:
+        self.request = {"id": self.request.get("id", 0) + 1, **request}
+        return self.process.exchange(f"{json.dumps(self.request)}\n".encode(), seconds)
+
+    @contextmanager
     def _ask(self, request: dict[str, Any], seconds: float) -> Iterator[dict[str, Any]]:
         """Send a request, and yield the answer. A `BadValue` in the block becomes a `ProgramError`."""
-        number = self.request.get("id", 0) + 1
-        self.request = {"id": number, **request}
-        line = self._process.exchange(f"{json.dumps(self.request)}\n".encode(), seconds)
+        line = self._exchange(request, seconds)
+        number = self.request["id"]
         answer = _parse_answer(line)
         if type(answer.get("id")) is not int or answer["id"] != number:
             help = f"answer each request once, with its `id`; {_LOG_HELP}"
             raise ProgramError("D794", f"the answer does not have the `id` {number}", help, line)
+        if self.can_stop is None and request["op"] == Op.RESUME.value and shows_progress(answer):
+            self.can_stop = True
         try:
             yield answer
         except BadValue as error:
@@ -281,6 +368,18 @@ class ProgramAdapter:
             Reading(node, own[name], values.normalise(find_type(own[name]), data, f"state.{name}"))
             for name, data in expect_keys(state, own, "state").items()
         ]
+
+
+def _find_first_stop(call: Call) -> int | None:
+    """Return how many operations of a whole handler precede the first one that waits, if it has one."""
+    if not (call.handler and call.script) or call.script.pauses or call.op is Op.RESUME:
+        return None
+    return next((n for n, operation in enumerate(call.script.remaining) if operation.waits), None)
+
+
+def _build_resume(call: Call, outcomes: Sequence[Outcome]) -> Call:
+    """Return the call that continues another one at once, and brings nothing but outcomes."""
+    return call._replace(op=Op.RESUME, outcomes=outcomes, received=(), timeouts=0, choices=())
 
 
 def _encode_outcome(outcome: Outcome) -> dict[str, Any]:
