@@ -25,6 +25,7 @@ from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import Rewrite, derive
+from dsmc.ir.protocol import Program
 
 
 class Comparison(NamedTuple):
@@ -43,23 +44,28 @@ class _Release(NamedTuple):
     rewrite: Rewrite
 
 
+def _omit_later_checks(program: Program) -> Program:
+    """Leave out the checks whose state no release up to 0.7.0 had."""
+    return replace(program, watches_deadlines=False, matches_responses=False)
+
+
 #: The newest first.
 _RELEASES = (
     _Release(
         "0.7.0",
-        "missed some `shared` steps and cycles of deadlines",
-        lambda program: replace(program, misses_shared_steps=True, watches_deadlines=False),
+        "missed some `shared` steps, cycles of deadlines and unanswered requests",
+        lambda program: replace(_omit_later_checks(program), misses_shared_steps=True),
     ),
     _Release(
         "0.6.0",
         "missed some behaviours of this spec",
-        lambda program: replace(program, watches_deadlines=False, keeps_earlier_states=True),
+        lambda program: replace(_omit_later_checks(program), keeps_earlier_states=True),
     ),
     _Release(
         "0.4.0",
         "took a step to test a constant condition",
         lambda program: replace(
-            program, watches_deadlines=False, keeps_earlier_states=True, folds_conditions=False
+            _omit_later_checks(program), keeps_earlier_states=True, folds_conditions=False
         ),
     ),
 )

@@ -422,6 +422,8 @@ class Program(Frozen):
     recorders: frozenset[Recorder] = frozenset()
     #: False to look for no cycles of deadlines, which gives the states and steps of release 0.7.0.
     watches_deadlines: bool = True
+    #: False to let `available` take the end of any operation as a response, as release 0.7.0 did.
+    matches_responses: bool = True
     #: The nodes that `partition servers` separates, once they have been inferred.
     server_split: ServerSplit | None = None
     #: True to keep a `shared` step with its node if it refers to that in any way, even by an `emit`.

@@ -405,3 +405,37 @@ def test_quorum_clients(spec, request_, is_quorum):
     roles = f"role A {{ {client} }}\nrole B[2] {{ on Get {{ reply Got }} }}"
     program = program_of(*load(spec(f"{MESSAGES}history h: register<0..1>\n{roles}")))
     assert bool(find_topology(program, ["h"]).quorum_clients) == is_quorum
+
+
+STRAY = """history reg: register<0..1> = 0
+role A { process { begin reg.write(1); end reg.write; begin reg.read; end reg.write } }
+guarantee available(reg)
+"""
+
+
+@pytest.mark.parametrize("other", ["", "guarantee linearizable(reg)"])
+def test_the_end_of_another_operation_is_no_response(spec, other):
+    result = check(*load(spec(STRAY + other))).result("available")
+    assert result.trace.diagnosis.sentence == "Unavailability: A's read is never answered."
+
+
+def test_a_violation_of_consistency_does_not_let_a_request_hide_another(spec):
+    overlap = "begin reg.read; end reg.read -> 0; begin reg.read; begin reg.write(0)"
+    text = STRAY.replace("begin reg.read", overlap) + "guarantee linearizable(reg)"
+    assert check(*load(spec(text))).result("available").word == "violated"
+
+
+@pytest.mark.parametrize("rest", ["", "; end reg.read -> 1"])
+def test_the_interpreter_ignores_a_stray_end_too(rest):
+    with open_text(STRAY.replace(" } }", rest + " } }")) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
+
+
+def test_a_count_that_ignores_the_pending_method_stays_met(spec):
+    text = """history reg: register<0..1> = 0
+role A { on start { either { begin reg.read } or { begin reg.write(1) } } }
+guarantee available(reg)
+model m { expect available violated; expect states 2 }
+"""
+    assert not check(*load(spec(text))).surprises

@@ -345,6 +345,10 @@ def _watches_deadlines(_: Job, system: System) -> bool:
     return any(is_time_passes(prop) and prop.doc != STANDSTILL for prop in system.properties)
 
 
+def _matches_responses(_: Job, system: System) -> bool:
+    return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -529,6 +533,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "deadline-cycle",
         "deadlines that enable each other could stop time unnoticed",
         _watches_deadlines,
+    ),
+    Correction(
+        "stray-response",
+        "`available` took the end of another operation as a response",
+        _matches_responses,
     ),
 )
 

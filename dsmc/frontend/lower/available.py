@@ -45,6 +45,12 @@ class Availability:
         self._cut = next((v for v in program.variables if v.name == CUT), None)
         name, flags = f"{promise.history}.{promise.property}", clients.each(t.BOOL)
         self._open = internal(f"{name}.open", flags)
+        #: The method of each client's pending operation, so that the end of another does not answer it.
+        self._pending = None
+        self._methods = sorted({event.method for event in clients.events if event.kind != "does"})
+        self._method_number = t.Int(0, len(self._methods))  # 0 if nothing is pending
+        if len(self._methods) > 1 and program.matches_responses:
+            self._pending = internal(f"{name}.pending", clients.each(self._method_number))
         #: A request was refused while the client was entitled to a response.
         self._denied = None
         if any(map(self._may_refuse, clients.events)):
@@ -65,7 +71,7 @@ class Availability:
     @property
     def variables(self) -> tuple[Variable, ...]:
         """The variables to add to the program."""
-        every = (self._open, self._denied, self._turn, self._met, self._undelivered)
+        every = (self._open, self._pending, self._denied, self._turn, self._met, self._undelivered)
         return tuple(v for v in every if v is not None)
 
     # ------------------------------------------------------------ events
@@ -81,18 +87,15 @@ class Availability:
         if self._undelivered is not None:
             return self._track_broadcast(self._undelivered, event, node)
         if event.kind == "crash":
-            return (self._close_all(node),)
+            return (self._close_all(node), *self._forget_methods(node))
         if self._subject is Subject.REPLICAS:
             return self._track_update(event, node)
         place = (node, x.Convert(thread, self._threads))
         if is_invocation(event):
-            return (*self._reject_overlap(event, place), assign(self._open, x.TRUE, *place))
-        if not is_completion(event):
-            return ()
-        changed = (*self._record_refusal(event, place), assign(self._open, x.FALSE, *place))
-        if self._turn is None or event not in self._renewing:
-            return changed
-        return (*changed, _flip(self._turn, *place))
+            return (*self._reject_overlap(event, place), *self._open_request(event, place))
+        if is_completion(event):
+            return (*self._record_refusal(event, place), *self._close_request(event, place))
+        return ()
 
     def note_send(self, send: s.Send | s.Broadcast) -> s.Block:
         """Return the statements that precede a send, which may be synchronous and answered at once."""
@@ -114,6 +117,32 @@ class Availability:
             to = x.Convert(to, t.Set(self._node))
         known = read(self._met, node)
         return (assign(self._met, apply(Op.UNION, known, to, type=known.type), node),)
+
+    def _open_request(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
+        opening = assign(self._open, x.TRUE, *place)
+        if self._pending is None:
+            return (opening,)
+        # An observer that has seen a violation no longer rejects an overlap. The first request stays.
+        is_idle = x.negation(read(self._open, *place))
+        return s.If(is_idle, (assign(self._pending, self._encode_method(event), *place),)), opening
+
+    def _close_request(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
+        closing: list[s.Statement] = [assign(self._open, x.FALSE, *place)]
+        if self._turn is not None and event in self._renewing:
+            closing.append(_flip(self._turn, *place))
+        if self._pending is None:
+            return tuple(closing)
+        closing.append(assign(self._pending, default(self._method_number), *place))
+        is_response = apply(Op.EQ, read(self._pending, *place), self._encode_method(event))
+        return (s.If(is_response, tuple(closing)),)
+
+    def _encode_method(self, event: s.Event) -> x.Expr:
+        return lit(self._methods.index(event.method) + 1, self._method_number)
+
+    def _forget_methods(self, node: x.Expr) -> s.Block:
+        if self._pending is None:
+            return ()
+        return (assign(self._pending, default(t.Map(self._threads, self._method_number)), node),)
 
     def _track_update(self, event: s.Event, node: x.Expr) -> s.Block:
         """An update answers the requests of its own node, and those of all nodes that are no replicas."""

@@ -67,7 +67,7 @@ class Recording:
             self.methods.append(method)
             self._calls.append(Term(Form.CASE, method, tuple(map(Item, args))))
             self.bars.append(Bar(lane, _describe(one), number, None))
-        elif client in self._open:
+        elif client in self._open and self.methods[self._open[client]] == method:
             one = self.operations[self._open.pop(client)]
             if event.kind == "end":
                 one = replace(one, result=what.value, status=Status.OK, returned=self._time)
