@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.base.diagnostics import did_you_mean
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
@@ -64,6 +65,8 @@ def member(scope: Scope, e: ast.Member, env: Env, hint: Type | None) -> x.Expr:
         help = f"it is a method: `{e.span.text}({'' if e.name.text == 'reverse' else '…'})`"
     if isinstance(of.type, t.Message):
         help = "use `match` to read the fields of a variant or a message"
+    if not help and not did_you_mean(e.name.text, known):
+        help = next((hint for bag, hint in env.quorum_bags if of.type in (bag, bag.of)), "")
     scope.unknown(
         e.name.text, e.name.span, what, known, few=isinstance(of.type, t.Record), help=help
     )

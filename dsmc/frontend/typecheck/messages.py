@@ -353,7 +353,21 @@ def quorum(
     if bound is not None:
         names.check_unused(scope, bound, env)
         env = env.bind(bound.text, x.Local(name, of))
+        hint = f"`{bound.text}` holds no messages: {_describe_element(found)}"
+        env = replace(env, quorum_bags=((of, hint), *env.quorum_bags))
     return Collected(wanted, found, element, name, of), replace(env, names=agreed | env.names)
+
+
+def _describe_element(found: Matched) -> str:
+    """Say what a quorum keeps of each message."""
+    spellings = {local: name for name, local in found.env.names.items()}
+    match [spellings.get(local, "_") for local in found.bound]:
+        case []:
+            return "each element is a sender; to collect a field, give it a new name in the pattern"
+        case [name]:
+            return f"each element is itself a value of `{name}`"
+        case several:
+            return f"each element is a tuple `({', '.join(several)})`, so write `.0` for `{several[0]}`"
 
 
 def _agree(

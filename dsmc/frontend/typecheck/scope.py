@@ -45,6 +45,8 @@ class Env(Frozen):
     temporal: bool = False
     #: The names among `names` that were declared with `var`.
     mutable: frozenset[str] = frozenset()
+    #: For each enclosing quorum with `as`, innermost first: its bag's type, and a hint on the elements.
+    quorum_bags: tuple[tuple[t.Bag, str], ...] = ()
 
     def bind(self, name: str, value: x.Expr) -> Env:
         """The environment with one more local name."""
