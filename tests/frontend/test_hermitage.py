@@ -51,5 +51,7 @@ def test_anomalies_and_answers_are_those_of_postgresql(schedule, level):
     guarantee = GUARANTEES.get(schedule.name) or GUARANTEES[schedule.anomaly]
     for violated in violations:
         assert (guarantee in violated) == is_allowed
+        if schedule.name == "G2":  # write skew through a scan
+            assert ("write_skew" in violated) == is_allowed
         assert "serializable" in violated or not is_allowed
         assert PROVIDED[level] not in violated

@@ -56,7 +56,27 @@ def record(run, method, call, context):
 def check_log(log, guarantee):
     """Return whether a level holds, or an anomaly is absent, after each commit."""
     ends = [end for end, entry in enumerate(log, 1) if entry[1] in COMMITS]
+    if guarantee == "write_skew":
+        return not _has_write_skew(_list_committed(log))
     return all(_holds(build_history(log[:end]), guarantee) for end in ends)
+
+
+def _has_write_skew(committed):
+    """Each of two transactions missed the other's change of a different row, in a read or a search."""
+
+    def is_change(method, row, reader, writer):
+        if row not in committed[writer].writes:
+            return False
+        existed, exists = committed[writer].writes[row]
+        return method == "read" or (existed != exists and writer != reader)
+
+    missed = set()
+    for reader, own in committed.items():
+        for method, row, as_of in own.reads:
+            later = [t for t in committed if t >= as_of and is_change(method, row, reader, t)]
+            if later and later[0] != reader:
+                missed.add((reader, later[0], row))
+    return any((a, b) == (d, c) and row != other for a, b, row in missed for c, d, other in missed)
 
 
 @cache

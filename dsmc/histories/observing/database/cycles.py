@@ -112,7 +112,7 @@ class _Phantom(Rule):
 
 
 class _WriteSkew(Rule):
-    """Two anti-dependencies on different rows."""
+    """Two anti-dependencies on different rows, of reads or of searches."""
 
     def join(self, first: Edges, second: Edges) -> Edges | None:
         path = first + second
@@ -210,7 +210,7 @@ RULES: dict[str, Rule] = {
     "non_repeatable_read": _NonRepeatableRead(_ITEMS),
     "lost_update": _LostUpdate(frozenset({Kind.SAME_READ, Kind.RW, Kind.WW})),
     "read_skew": _SingleAntiDependency(_ITEMS),
-    "write_skew": _WriteSkew(frozenset({Kind.RW})),
+    "write_skew": _WriteSkew(ANTI),
     "long_fork": _LongFork(_ITEMS),
     "g2_item": _AnyCycle(_ITEMS),
     "phantom": _Phantom(_DATA),
