@@ -45,6 +45,11 @@ _FOLLOWER = (
     "  process { tx.begin; tx.read(0, row.0); if row.1 { tx.commit } else "
 )
 _DATABASE = 'import "std/database.dsm"\nuse db: Database<0..0, bool>\n'
+_DEPENDENT_WRITE = "  db.write(0, row == none); db.commit()\n} }\nguarantee serializable(db)"
+_AUDITED_READ = (
+    "role R { process { db.begin(); db.read(0); audit.write(0, true); db.commit() } }\n"
+    "guarantee serializable(db)"
+)
 _FLAG = "component Flag<T> { var value: T }\n"
 _BOUNDED = "const limit = 1\ncomponent Bounded { var n: 0..1 = limit }\n"
 _GREETER = "component Greeter { callback hello(); on start { hello() } }\n"
@@ -1434,7 +1439,8 @@ CODES: dict[str, Page] = {
         "a partition cuts a client off from every server",
         "A plain `partition` may leave a client without any server. No design can answer that client,"
         " so this violation of `available` does not show that the design is CP. The fault"
-        " `partition servers` separates only the servers, as `dsmc cap` does.",
+        " `partition servers` separates only the servers, as `dsmc cap` does. That needs two"
+        " servers: with one, it is a plain partition.",
         _ANY_REPLICA + "\nfaults { partition at most 1 }",
         _ANY_REPLICA + "\nfaults { partition servers at most 1 }",
     ),
@@ -1453,6 +1459,22 @@ CODES: dict[str, Page] = {
         " only in `init`.",
         _DATABASE + "role R { process { db.read(0); db.rows[0] := true } }\nno lost_update(db)",
         _DATABASE + "role R { process { db.read(0); db.write(0, true) } }\nno lost_update(db)",
+    ),
+    "D871": Page(
+        "a write depends on a read outside its transaction",
+        "Isolation protects only what one transaction does. A read before `begin`, or in an earlier"
+        " transaction, is separate from the write, so every guarantee may hold although an update is"
+        " lost. Read inside the transaction, or write with `update_if`.",
+        _DATABASE + "role R { process {\n  let row = db.read(0); db.begin()\n" + _DEPENDENT_WRITE,
+        _DATABASE + "role R { process {\n  db.begin(); let row = db.read(0)\n" + _DEPENDENT_WRITE,
+    ),
+    "D872": Page(
+        "a statement of another database inside a transaction",
+        "Each `use` of `Database` is a separate database, unless `with` joins it to another. A statement"
+        " of a separate one commits at once, and the history of the open transaction does not have it."
+        " If the databases are meant to be separate, give the statement its own `begin` and `commit`.",
+        _DATABASE + "use audit: Database<0..0, bool>\n" + _AUDITED_READ,
+        _DATABASE + "use audit: Database<0..0, bool> with db\n" + _AUDITED_READ,
     ),
 }
 

@@ -86,6 +86,7 @@ class Transactions:
         self.late: dict[int, s.Event] = {}
         self._effects: dict[int, Effect] = {}
         self._expecting: dict[int, tuple[s.Mark, bool]] = {}
+        self._facts_before: dict[int, _Facts] = {}
         self._jumps: dict[int, _Facts] = defaultdict(frozenset)
         self._functions = {function.name: function for function in program.functions}
         self._ghosts = {v.name for v in program.variables if v.storage is Storage.GHOST}
@@ -114,10 +115,19 @@ class Transactions:
         """Return each `transaction.expect()` that can run only outside a transaction."""
         return [mark for mark, may_be_open in self._expecting.values() if not may_be_open]
 
+    def is_reached(self, statement: s.Statement) -> bool:
+        """Return whether a statement of the analysed body can run."""
+        return id(statement) in self._facts_before
+
+    def may_be_open_at(self, statement: s.Statement) -> bool:
+        """Return whether a statement of the analysed body can run inside a transaction."""
+        return _may_be_open(self._facts_before.get(id(statement), frozenset()))
+
     def _run(self, block: s.Block, facts: _Facts, context: _Context) -> _Facts:
         for statement in block:
             if not facts:
                 break
+            self._facts_before[id(statement)] = facts
             if s.find_commit_mark(statement):
                 facts = self._note_block(statement, facts)
                 continue
