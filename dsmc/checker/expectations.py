@@ -133,6 +133,7 @@ def list_unmentioned(job: Job, results: tuple[Result, ...]) -> list[Result]:
         if result.verdict is Verdict.VIOLATED
         and result.name not in covered
         and not _expected_to_hold(job, result)
+        and result.follows_from not in covered
     ]
 
 

@@ -59,6 +59,8 @@ class Result(Frozen):
     vacuity_doubt: str = ""
     #: For a guarantee that has clauses, their results, the most serious first.
     clauses: tuple[ClauseResult, ...] = ()
+    #: The name of another property, if this one is violated only because that one is.
+    follows_from: str = ""
 
     @property
     def vacuous(self) -> Vacuous:

@@ -6,6 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.checker import api
+from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
@@ -139,6 +140,14 @@ def test_a_duplicate_does_not_hide_a_lost_message(check):
     result = check(text.replace(duplicate, f"{duplicate}; h.send(1)"), "exactly_once_at_rest")
     assert list_verdicts(result) == {"uniform": "violated"}
     assert result.shown.diagnosis.name == "lost message"
+
+
+@pytest.mark.parametrize(("more", "uncovered"), [("", []), ("h.send(1)", ["exactly_once_at_rest"])])
+def test_an_expected_violation_covers_its_consequence(spec, more, uncovered):
+    body = f"h.send(0); h.deliver(0); h.deliver(0); {more}"
+    text = write_process("broadcast<0..1>", body, "exactly_once(h)")
+    (job,) = api.load(spec(text + "\nmodel m { expect exactly_once violated }"))
+    assert [result.name for result in list_unmentioned(job, api.check(job).results)] == uncovered
 
 
 def test_the_clauses_of_read_committed(check):

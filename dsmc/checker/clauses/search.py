@@ -65,6 +65,8 @@ def _complete_result(check: Check, system: System, whole: Result) -> Result:
         whole = replace(
             whole, note=whole.note or f"only because {observer.promise.property} is violated"
         )
+        if whole.name != observer.promise.property:
+            whole = replace(whole, follows_from=observer.promise.property)
     return replace(whole, clauses=clauses, hint=suggest_atomicity(observer.promise, clauses))
 
 

@@ -377,9 +377,11 @@ def _explain_accepted_violations(report: Report | Simulation | Proof) -> Iterato
     unmentioned = {result.name for result in list_unmentioned(job, report.results)}
     for result in report.results if job.expectations else ():
         if is_counterexample(job, result) and result.name not in failing:
-            reason = (
-                "but no `expect` line covers it" if result.name in unmentioned else "as expected"
-            )
+            reason = "as expected"
+            if result.name in unmentioned:
+                reason = "but no `expect` line covers it"
+            elif result.follows_from:
+                reason = f"as expected if {result.follows_from} is"
             yield f"{result.name} is {result.word}, {reason}"
 
 
