@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Options, Overrides, load
 from dsmc.analyses.cap import cap
-from dsmc.reports.commands.cap import as_data
+from dsmc.reports.commands.cap import as_data, build_document
 from tests.support.common import ROOT
 
 pytestmark = pytest.mark.slow
@@ -77,7 +77,10 @@ def test_the_timeouts_are_named(classify, case):
     data = classify(text, faults)
     waiting = data["waiting_clients"]
     assert (data["class"], waiting["class"]) == (as_written, if_waiting)
-    assert data["summary"].endswith(f"if they wait, the class is {if_waiting}")
+    if as_written == if_waiting:
+        assert data["summary"].endswith("waiting would not change the class")
+    else:
+        assert data["summary"].endswith(f"if they wait, the class is {if_waiting}")
 
     marked = [n for n, line in enumerate(text.splitlines(), 1) if line.endswith("# gives up")]
     assert sorted(timeout["line"] for timeout in waiting["timeouts"]) == marked
@@ -86,3 +89,22 @@ def test_the_timeouts_are_named(classify, case):
 def test_a_timeout_is_not_blamed_if_no_response_would_come(classify):
     data = classify(THREAD.replace("if n == 1 { reply Ok(1) }; ", ""), None)
     assert data["waiting_clients"] is None
+
+
+def test_a_partition_after_the_refusal_is_no_explanation(spec):
+    text = """message Get
+message Got
+history h: register<0..1> = 0
+role Site[3] { on Get { reply Got } }
+role User {
+  var waits: bool = false
+  on start { waits := true; begin h.read; broadcast Get to Site }
+  on Got when waits { waits := false; end h.read -> 0 }
+  timeout give_up when waits { waits := false; refused h.read }
+}"""
+    table = cap(*load(spec(text)), Options())
+    (partitioned,) = (row.during.trace for row in table.rows if row.availability)
+    assert any(step.cut for step in partitioned.steps)
+    assert not any("partition" in reason for reason in partitioned.reasons)
+    (shown,) = build_document(table).traces
+    assert not any(step.cut for step in shown.steps)

@@ -105,3 +105,18 @@ def test_the_warnings_of_available(spec, acks, faults, word, codes):
     report = check(*load(spec(STORE), Overrides((f"ACKS={acks}",), faults=faults)))
     assert report.result("available").word == word
     assert [warning.code for warning in report.warnings] == codes
+
+
+@pytest.mark.parametrize(
+    ("faults", "code"), [(None, "D861"), ("partition servers at most 1", "D862")]
+)
+def test_no_partition_leaves_a_client_its_only_server(spec, faults, code):
+    text = """message Get
+message Got
+history h: register<0..1> = 0
+role Site { on Get { reply Got } }
+role User { on start { begin h.read; send Get to Site }; on Got { end h.read -> 0 } }
+guarantee available(h)"""
+    (warning,) = check(*load(spec(text), Overrides(faults=faults))).warnings
+    assert warning.code == code
+    assert "only one server" in warning.help

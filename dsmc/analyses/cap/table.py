@@ -14,7 +14,8 @@ from dsmc.checker.cap.classes import Class, Classification, Row, combine_verdict
 from dsmc.checker.cap.partitions import Faults, Partitions, Scope
 from dsmc.checker.cap.pins import compare_class
 from dsmc.checker.expectations import find_expected_class
-from dsmc.checker.results import Surprise, Vacuous
+from dsmc.checker.results import Result, Surprise, Vacuous
+from dsmc.checker.review.availability import find_failed_request
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.pitfalls import warn_of_guarantees
@@ -87,6 +88,20 @@ class Table(Frozen):
                 found.append(Kept(row.requirement.promise, row.partitioned.faults))
         return found
 
+    def select_shown(self, row: Row) -> Result:
+        """Return the result whose counterexample explains a row.
+
+        A partition after a request has failed shortens the run, because fewer messages must arrive.
+        It is no cause, so the run without a partition is shown instead.
+        """
+        trace = row.during.trace
+        if not (row.availability and trace and row.without.trace):
+            return row.during
+        request = find_failed_request(trace, self.partitions.topology)
+        later_steps = trace.steps[request.ended + 1 :]
+        is_late = request.find_cut(trace) is None and any(step.cut for step in later_steps)
+        return row.without if is_late else row.during
+
     def list_warnings(self) -> tuple[Diagnostic, ...]:
         """Return the warnings about the guarantees that hold, which the spec need not declare."""
         holding = self.classification.list_holding()
@@ -123,7 +138,9 @@ class Table(Frozen):
         names = ", ".join(kept.promise.property for kept in self.keeps)
         if names:
             text += f"; it keeps {names}"
-        if self.waiting and self.waiting.cap_class:
+        if self.waiting and self.waiting.cap_class is self.cap_class:
+            text += "; clients give up at a timeout, but waiting would not change the class"
+        elif self.waiting and self.waiting.cap_class:
             found = self.waiting.cap_class.value
             text += f"; clients give up at a timeout, and if they wait, the class is {found}"
         return text

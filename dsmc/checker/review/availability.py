@@ -20,9 +20,7 @@ from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.types import Role
 from dsmc.traces.model import Trace
-from dsmc.traces.record.data import CULPRIT
-
-_HELP = "use the fault `partition servers at most 1`, which leaves each client a server, or run `dsmc cap`"
+from dsmc.traces.record.data import CULPRIT, Cut
 
 
 class FailedRequest(Frozen):
@@ -33,6 +31,11 @@ class FailedRequest(Frozen):
     #: The numbers of the first and the last step in which the client may wait.
     begun: int
     ended: int
+
+    def find_cut(self, trace: Trace) -> Cut | None:
+        """Return the last change of the links before the request fails."""
+        cuts = [step.cut for step in trace.steps[: self.ended + 1] if step.cut is not None]
+        return cuts[-1] if cuts else None
 
 
 def warn_of_availability(
@@ -50,7 +53,8 @@ def warn_of_availability(
             continue
         if result.verdict is Verdict.HOLDS and has_links and not is_partition_tried:
             message = f"{result.name} holds, but no partition was tried"
-            yield Diagnostic("D861", message, promise.span, "this model has no partition", _HELP)
+            help = _suggest_fault(find_topology(program, [promise.history]), promise)
+            yield Diagnostic("D861", message, promise.span, "this model has no partition", help)
         elif result.shown and not promise.words:  # `majority` and `sticky` excuse such a client
             yield from _warn_of_isolated_client(program, promise, result.shown)
 
@@ -69,19 +73,14 @@ def _warn_of_isolated_client(
 ) -> Iterator[Diagnostic]:
     topology = find_topology(program, [promise.history])
     servers = _list_lanes(trace, topology.servers)
-    if len(servers) == 1 and program.server_split:
-        return  # the model asks for the cut of `cap`, and this is it
-
     request = find_failed_request(trace, topology)
-    cuts = [step.cut for step in trace.steps[: request.ended + 1] if step.cut is not None]
-    if not cuts:
+    cut = request.find_cut(trace)
+    if cut is None:
         return
 
     # A response needs the link in both directions.
-    broken_links = {frozenset(pair) for pair in cuts[-1].pairs}
-    help = _HELP
-    if len(servers) == 1:
-        help = f"to excuse such a client, write `guarantee available({promise.history}, sticky)`"
+    broken_links = {frozenset(pair) for pair in cut.pairs}
+    help = _suggest_fault(topology, promise)
     for client in request.clients:
         if all(frozenset((client, server)) in broken_links for server in servers):
             name = trace.lanes[client].name
@@ -90,6 +89,15 @@ def _warn_of_isolated_client(
                 "D862", message, promise.span, "no server can answer this client", help
             )
             return
+
+
+def _suggest_fault(topology: Topology, promise: Promise) -> str:
+    if len(list_nodes(topology.servers)) == 1:
+        return (
+            "with only one server, even `partition servers` cuts a client off; add a server, or excuse"
+            f" such a client with `guarantee available({promise.history}, sticky)`"
+        )
+    return "use the fault `partition servers at most 1`, which leaves each client a server, or run `dsmc cap`"
 
 
 def _list_lanes(trace: Trace, roles: Iterable[Role]) -> tuple[int, ...]:

@@ -47,7 +47,7 @@ def cap(jobs: Sequence[Job], options: Options, out: Path | None, as_json: bool) 
 
 def _write_traces(pictures: Pictures, table: Table) -> list[str]:
     """Write a counterexample to each property that is violated during a partition."""
-    results = tuple(row.during for row in table.rows)
+    results = tuple(map(table.select_shown, table.rows))
     return update_traces(pictures, replace(table.reports[-1], results=results))
 
 

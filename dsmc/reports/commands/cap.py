@@ -37,7 +37,7 @@ def build_document(table: cap.Table) -> Document:
         title(table.reports[-1]),
         Table(("", *head), rows),
         notes=notes,
-        traces=[row.during.trace for row in table.rows if row.during.trace],
+        traces=[result.trace for result in map(table.select_shown, table.rows) if result.trace],
         conclusion=f"{table.summary}\n",
         summary=Cell(table.summary),
         page_table=Table(("property", *head), rows),

@@ -19,7 +19,12 @@ from dsmc.traces.record.events import DOES, Story, list_entries
 from dsmc.traces.record.operations import Recording, list_transactions
 from dsmc.traces.wording.diagnosis.of_database import diagnose_database
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
-from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request, list_refusals
+from dsmc.traces.wording.diagnosis.of_liveness import (
+    diagnose_liveness,
+    find_request,
+    is_refused_before_partition,
+    list_refusals,
+)
 from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
 from dsmc.traces.wording.diagnosis.of_recovery import diagnose_recovery
 from dsmc.traces.wording.diagnosis.of_transactions import diagnose_transactions
@@ -62,6 +67,9 @@ def diagnose(
             request = find_request(subject, claims)
             # The formula of `convergent` is about its own flags, and not about the run.
             reasons = trace.reasons[0 if request else len(describe_claims(claims)) :]
+            if request and is_refused_before_partition(trace, subject, request):
+                # What the partition blocks shows only that the rest of the run is fair.
+                reasons = tuple(describe_claims(claims))
             trace = replace(trace, reasons=(*reasons, *list_refusals(trace, subject, entries)))
             return diagnose_liveness(trace, Recording(history, story), request)
     recordings = [Recording(history, story) for history in histories.values()]

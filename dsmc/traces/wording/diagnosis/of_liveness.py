@@ -27,6 +27,8 @@ class Request(NamedTuple):
 
     client: Name
     since: int
+    node: int
+    thread: int
 
 
 def find_request(subject: str, claims: Sequence[Claim]) -> Request | None:
@@ -41,8 +43,16 @@ def find_request(subject: str, claims: Sequence[Claim]) -> Request | None:
                     case x.Apply(
                         Op.GET, (x.Apply(Op.GET, (x.Global(name), x.Lit() as node)), x.Lit(thread))
                     ) if name == f"{subject}.open":
-                        return Request(name_client(show(node.type, node.value), thread), claim.time)
+                        client = name_client(show(node.type, node.value), thread)
+                        return Request(client, claim.time, node.value, thread)
     return None
+
+
+def is_refused_before_partition(trace: TraceData, subject: str, request: Request) -> bool:
+    """Return whether a run has a partition, but the request had failed before the first one."""
+    first = next((step.number for step in trace.steps if step.cut is not None), 0)
+    denied = trace.states[first].get(f"{subject}.denied")
+    return bool(first and denied and denied[request.node][request.thread])
 
 
 def list_refusals(trace: TraceData, subject: str, entries: Sequence[Entry]) -> Iterator[str]:
