@@ -218,5 +218,5 @@ def _describe_unjoined(access: _Access, other: str) -> Diagnostic:
         f"this statement is no part of the open transaction of `{other}`",
         access.place,
         f"`{access.table}` is in another database, so no guarantee relates the two",
-        f"if they are tables of one database, declare one `with` the other: `use {access.table}: … with {other}`",
+        f"to join them, declare one table `with` the other, as in `use {access.table}: … with {other}`",
     )
