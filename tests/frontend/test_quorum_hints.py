@@ -10,7 +10,7 @@ from dsmc.base.diagnostics import Mistakes
     ("fields", "value", "help"),
     [
         ("n, v", "max(a.v for a in answers)", "itself a value of `v`"),
-        ("n, v", "max(answers.v)", "itself a value of `v`"),
+        ("n, v", "answers.v", "itself a value of `v`"),
         ("i, v", "max(a.v for a in answers)", "a tuple `(i, v)`"),
         ("n, _", "max(a.v for a in answers)", "a sender"),
     ],
