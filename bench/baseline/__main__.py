@@ -1,7 +1,8 @@
 """`python -m bench.baseline`: fail if a model loses a verdict, or needs 1.5 times its recorded work.
 
 Work is counted, so the outcome does not depend on the machine or its load. It shows a change of the
-schedule or of a reduction, but not slower code.
+schedule or of a reduction, but not slower code. Each line also names the attempts that decided the
+properties, and their share of the time. The rest went to translation and to other attempts.
 """
 
 from __future__ import annotations
@@ -30,9 +31,11 @@ def main() -> None:
         if recorded and recorded.work is None and not (args.record or args.only.pattern):
             print(f"{case.name}: skipped, because it was recorded as unfinished")
             continue
-        now = written[case.name] = measure_row(case, args.limit)
+        now, share = measure_row(case, args.limit)
+        written[case.name] = now
         before = recorded.work if recorded else None
-        print(f"{case.name}: {before} -> {now.work}  {now.technique}", flush=True)
+        timing = "" if share is None else f" ({share:.0%} of the time)"
+        print(f"{case.name}: {before} -> {now.work}  {now.technique}{timing}", flush=True)
         if args.record:
             write_records(args.output, written)
         if recorded and (regression := find_regression(recorded, now)):

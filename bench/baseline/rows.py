@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import multiprocessing
 import re
+import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures.process import BrokenProcessPool, ProcessPoolExecutor
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 from bench.baseline.records import Record
 from bench.invariants.__main__ import LARGE, SHIPPED
@@ -18,9 +20,22 @@ from bench.wide.__main__ import FILES, MODELS
 from dsmc import Options, Report, Result, Verdict, check, load
 from dsmc.analyses.prove import prove
 from dsmc.base.work import measure_work
+from dsmc.checker.nested.purposes import LABELS
+from dsmc.checker.results import LogEntry
 
 #: The rows of `dsmc prove`. All others are checked.
 _PROOFS = [Case(f"prove {name}", ROOT / "specs" / f"{name}.dsm", model="") for name in SHIPPED]
+
+
+class Measurement(NamedTuple):
+    """The record of a row, and a timing that varies too much to be recorded."""
+
+    record: Record
+    #: The share of the check's time that its deciding attempts took. None for `dsmc prove`.
+    deciding_share: float | None = None
+
+
+_UNFINISHED = Measurement(Record(None, "", {}))
 
 
 def list_rows() -> Iterator[Case]:
@@ -44,18 +59,19 @@ def list_rows() -> Iterator[Case]:
         yield Case(f"field {path.stem}", path, model="")
 
 
-def measure_row(case: Case, seconds: int) -> Record:
+def measure_row(case: Case, seconds: int) -> Measurement:
     """Check a row in a process of its own, for at most some CPU seconds."""
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
         try:
             return pool.submit(_measure, case, seconds).result()
         except BrokenProcessPool:  # it did not report soon after its limit
-            return Record(None, "", {})
+            return _UNFINISHED
 
 
-def _measure(case: Case, seconds: int) -> Record:
+def _measure(case: Case, seconds: int) -> Measurement:
     """A time limit in the options would change the schedule, so the check is interrupted instead."""
     limit_cpu(seconds)
+    began = time.perf_counter()
     with TemporaryDirectory(prefix="bench-") as folder:
         path = case.write(Path(folder)) if case.body else case.spec
         job = next(job for job in load(path) if case.model in ("", job.name))
@@ -63,25 +79,35 @@ def _measure(case: Case, seconds: int) -> Record:
     try:
         if case in _PROOFS:
             verdicts = _list_verdicts(prove(job).results)
-            return Record(round(measure_work() - before, 2), "induction", verdicts)
+            return Measurement(Record(round(measure_work() - before, 2), "induction", verdicts))
         report = check(job, Options(selected, threads=1, minimise=False, handler_coverage=False))
     except KeyboardInterrupt:
-        return Record(None, "", {})
+        return _UNFINISHED
+
     work = None if report.interrupted else round(sum(entry.work for entry in report.attempts), 2)
-    return Record(work, _name_techniques(report), _list_verdicts(report.results))
+    deciding = _list_deciding_attempts(report)
+    techniques = "; ".join(sorted(set(map(_name_technique, deciding))))
+    share = sum(entry.seconds for entry in deciding) / (time.perf_counter() - began)
+    return Measurement(Record(work, techniques, _list_verdicts(report.results)), share)
 
 
 def _list_verdicts(results: Iterable[Result]) -> dict[str, str]:
     return {one.name: one.verdict.value for one in results if one.verdict is not Verdict.UNKNOWN}
 
 
-def _name_techniques(report: Report) -> str:
-    """Name the last attempt that decided each property. Shortening a run decides nothing."""
-    techniques: dict[str, str] = {}
-    for entry in report.attempts:
-        if entry.reason != "shortest_trace":
-            engine = entry.statistics.engine.name if entry.statistics else ""
-            parts = filter(None, (entry.variant, entry.description, engine))
-            techniques |= dict.fromkeys(entry.decided, ", ".join(parts))
-    decided = _list_verdicts(report.results).keys() & techniques.keys()
-    return "; ".join(sorted({techniques[name] for name in decided}))
+def _list_deciding_attempts(report: Report) -> list[LogEntry]:
+    """Return the last attempt that decided each property. Shortening and reviews decide nothing."""
+    unassigned = set(_list_verdicts(report.results))
+    deciding = []
+    for entry in reversed(report.attempts):
+        if entry.reason == "shortest_trace" or entry.variant.startswith(LABELS):
+            continue
+        if unassigned.intersection(entry.decided):
+            deciding.append(entry)
+            unassigned.difference_update(entry.decided)
+    return deciding
+
+
+def _name_technique(entry: LogEntry) -> str:
+    engine = entry.statistics.engine.name if entry.statistics else ""
+    return ", ".join(filter(None, (entry.variant, entry.description, engine)))

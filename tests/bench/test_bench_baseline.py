@@ -39,7 +39,15 @@ def test_every_row_is_recorded():
 )
 def test_work_is_repeatable_and_within_the_baseline(name):
     (case,) = (case for case in list_rows() if case.name == name)
-    first, second = (measure_row(case, 120) for _ in range(2))
+    first, second = (measure_row(case, 120).record for _ in range(2))
     assert first == second
     assert first.work > 0
     assert not find_regression(read_records(FILE)[name], first)
+
+
+@pytest.mark.slow
+def test_the_deciding_search_is_a_part_of_the_check():
+    (case,) = (case for case in list_rows() if case.name == "wide approval_threshold bug")
+    record, share = measure_row(case, 120)
+    assert record.technique == "first attempt, symbolic"
+    assert 0 < share < 1
