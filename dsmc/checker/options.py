@@ -82,6 +82,8 @@ class Options(Frozen):
     workers: int = 0
     #: A factor for the effort of the audit of a reduced search.
     audit_length: int = 1
+    #: Shorten runs and analyse their faults, even if that takes longer than the verdicts did.
+    explain_fully: bool = False
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 

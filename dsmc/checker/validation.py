@@ -41,6 +41,9 @@ def reject_ignored(options: Options, given: Collection[str]) -> None:
             o.checkpoint and is_tuned
         ),
         "--store and --search cannot be combined with --engine python": is_python and is_tuned,
+        "--explain-fully cannot be combined with --no-minimise or --engine z3": (
+            o.explain_fully and (is_z3 or not o.minimise)
+        ),
         "--depth needs --engine z3": "depth" in given and not is_z3,
         f"--engine z3 cannot be combined with {flags}": flags and is_z3,
         "--rounds and --fault-rounds need --strategy lineage": (

@@ -34,6 +34,10 @@ class Pumps:
         #: The growth that was found at that level, unless the search was resumed later.
         self.first: Pump | None = None
 
+    def needs_runs(self, level: int, states: int) -> bool:
+        """Return whether to look for growth now: for the first time, or to end the search with it."""
+        return not self.since or level >= 3 * self.since or states >= ENOUGH
+
     def among(
         self,
         full: Sequence[State],
@@ -44,11 +48,11 @@ class Pumps:
         """A run by which messages grow for ever, once it is in vain to go on: that is so thrice as far as
         where they began to grow, or after many states. Shown are the states of a level that are `full`.
         """
-        in_vain = self.since > 0 and (level >= 3 * self.since or states >= ENOUGH)
+        in_vain = self.since > 0 and self.needs_runs(level, states)
         load = self._machine.load
         assert load is not None
         fullest = sorted(full, key=lambda s: (-load(s), s))[:_SUSPECTS]
-        paths = paths_to(fullest) if in_vain or not self.since else ()
+        paths = paths_to(fullest) if self.needs_runs(level, states) else ()
         pump = next(filter(None, (find_pump(self._machine, tuple(path)) for path in paths)), None)
         if pump is not None and not self.since:
             self.since, self.first = level, pump

@@ -240,8 +240,7 @@ def test_a_large_search_without_the_fault_is_reduced_and_audited(spec):
 
 
 def test_a_search_that_runs_out_of_work_names_no_limit_of_the_user(spec, monkeypatch):
-    policy = purposes.POLICIES[purposes.Purpose.FAULTS]._replace(work=0.001)
-    monkeypatch.setitem(purposes.POLICIES, purposes.Purpose.FAULTS, policy)
+    monkeypatch.setattr("dsmc.checker.plan.schedule.FAULT_WORK", 0.1)
     report = check(*load(spec(SYMMETRIC)), Options(engine="python"))
     (need,) = report.result("intact").trace.needs
     assert need.text.endswith("(the fault analysis has used up its budget)")

@@ -288,7 +288,7 @@ def test_faults_are_analysed_after_the_last_verdict():
 
 
 def test_the_fault_analysis_says_when_its_budget_is_spent(monkeypatch):
-    monkeypatch.setattr(explaining, "QUESTIONS", -1)
+    monkeypatch.setattr("dsmc.checker.plan.schedule.FAULT_WORK", 0)
     (need,) = check(load_text(CRASHES)).result("young").trace.needs
     assert need.text.endswith("(the fault analysis has used up its budget)")
 

@@ -38,8 +38,6 @@ Answer: TypeAlias = dict[str, Result]
 Ask: TypeAlias = Callable[[JobVariant], Answer]
 #: Traces by the names of their properties.
 Traces: TypeAlias = Mapping[str, Trace]
-#: All searches together get the budgets of so many, and as many more as the check has visited.
-QUESTIONS = 2
 
 
 class Found(Frozen):

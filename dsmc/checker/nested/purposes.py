@@ -149,6 +149,14 @@ def _reduce_planned(request: Request) -> Reductions:
     return replace(reductions, after=0) if traits.pauses_search else reductions
 
 
+def _reduce_cheaply(request: Request) -> Reductions:
+    """Leave out the analysis for partial order, which alone would use up the budget for explanations."""
+    reductions = request.options.reductions
+    if request.options.explain_fully:
+        return reductions
+    return replace(reductions, partial_order=reductions.solves)
+
+
 def _reduce_like_parent(request: Request) -> Reductions:
     """Skip the unreduced attempt if the parent's system was too large for it."""
     is_large = request.statistics and request.statistics.applied
@@ -167,7 +175,7 @@ POLICIES: Mapping[Purpose, Policy] = {
     Purpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
     Purpose.EXPECTED_CLASS: Policy("", Log.OWN),
     Purpose.SMALLER: Policy("", Log.OWN, announces=True),
-    Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True, work=3.0),
+    Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True),
     Purpose.CLAUSES: Policy(
         "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
     ),
@@ -216,6 +224,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     },
     "reductions": {
         Purpose.PLANNED: _reduce_planned,
+        Purpose.FAULTS: _reduce_cheaply,
         **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER, Purpose.WAITS),
         Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
         Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
@@ -254,6 +263,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     "depth": _set(Options.depth, *_REVIEWS),
     "rounds": _set(Options.rounds, *_REVIEWS),
     "fault_rounds": _set(Options.fault_rounds, *_REVIEWS),
+    "explain_fully": _set(False, *_REVIEWS),
     "coverage": _set(False, *_REVIEWS),
     "handler_coverage": _set(False, *_REVIEWS),
     "explicit": _set(frozenset(), *_REVIEWS),

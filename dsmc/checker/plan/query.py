@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.plan.explaining import ExplanationBudget
 from dsmc.checker.plan.policy import Policy, Purpose
 from dsmc.checker.plan.requests import Attempt, Budget, Hunt, Reason, Supervisor
 from dsmc.engine.outcome import Limits, SearchConfig
@@ -74,6 +75,8 @@ class Facts(Frozen):
     witnesses: frozenset[int] = frozenset()
     #: 0 if there are no faults, otherwise the largest fault budget or 1.
     most_faults: int = 0
+    #: The price of reducing the system (see `unreduced`), or 0 if the user has said when to begin.
+    reducing_work: float = 0.0
     #: Whether the system is an abstraction or refinement of the model.
     is_variant: bool = False
     #: Whether the symbolic engine takes many ticks in one step.
@@ -103,6 +106,8 @@ class Query(Frozen):
     audit_length: int = 1
     #: These accompany every search, and may abandon it.
     supervisors: tuple[Supervisor, ...] = ()
+    #: The budget of the whole check, which the runner fills in.
+    explaining: ExplanationBudget | None = None
     #: The one hunt to run in place of all searches.
     only_hunt: Hunt | None = None
     #: Whether the liveness search goes on although a channel is known to be unbounded.

@@ -1,6 +1,6 @@
 """The plan for safety properties.
 
-1. Search the system itself for a while. That decides a small model without any analysis.
+1. Search the system itself for a while (`unreduced`). That decides a small model without any analysis.
 2. Divide the properties into groups, if each depends on only a part of the system (a *slice*).
 3. For each group, search with reductions (`escalation`) until no doubt is left (`retry`).
 4. Search again for shorter runs, where a reduction may have made them longer than necessary.
@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.plan import schedule, totals
-from dsmc.checker.plan.attempts import is_over_budget, search_with_tasks
+from dsmc.checker.plan.attempts import is_over_budget
 from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.escalation import Escalation, list_settled
 from dsmc.checker.plan.hunts import BugHunter, FirstHunter
@@ -24,6 +24,7 @@ from dsmc.checker.plan.requests import Attempt, Incident, Plan, Preparation, Pre
 from dsmc.checker.plan.retry import Round, retry
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.plan.unreduced import search_unreduced
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import FIRST_FOUND, Cause
 
@@ -35,8 +36,7 @@ def check_safety(query: Query, scheduler: Scheduler) -> Plan:
     """Search the system itself, and then each of its slices with reductions."""
     found = skip_search()
     if query.reductions.after:
-        first = query.make_first_attempt(query.reductions.after)
-        found = yield from search_with_tasks(query, first, scheduler)
+        found = yield from search_unreduced(query, scheduler)
         # A reduction may remove what the symbolic engine cannot handle.
         if not (is_over_budget(found) or found.statistics.cause is Cause.UNSUPPORTED):
             return found
@@ -123,16 +123,28 @@ class _ReducedSearches:
         expected = query.derive(Purpose.SHORTENING).ask(wanted=long & query.question.shortest)
         found = yield from _find_shortest(replace(expected, reductions=reductions), found)
 
-        # The other runs get a small budget, unless it is known to be too small.
-        long -= query.question.shortest | self._scheduler.slow
+        if query.question.is_ended_by(found.ledger.runs):
+            return found  # any counterexample was asked for
+        reductions = replace(reductions, partial_order=reductions.solves)
+        others = replace(query, reductions=reductions).ask(wanted=long - query.question.shortest)
+        return (yield from self._shorten_within_budget(others, found))
+
+    def _shorten_within_budget(self, query: Query, found: Outcome) -> Plan:
+        """Search for shorter runs, unless the budget is known to be too small."""
+        budget = self._scheduler.explaining
+        if budget.is_unlimited:
+            return (yield from _find_shortest(query.derive(Purpose.SHORTENING), found))
+
+        work = self._scheduler.allow_shortening()
+        needed = self._scheduler.work_until_hit
+        long = frozenset(n for n in query.question.wanted if self._preparation + needed[n] < work)
         witnesses = query.facts.witnesses
         if long <= witnesses and self._preparation > schedule.WITNESS_WORK:
             return found
 
-        deadline = Deadline(schedule.SHORTEN_WORK, witnesses)
-        optional = query.derive(Purpose.SHORTENING, deadline).ask(wanted=long)
-        reductions = replace(reductions, partial_order=reductions.solves)
-        return (yield from _find_shortest(replace(optional, reductions=reductions), found))
+        with budget.spend(work) as limit:
+            optional = query.derive(Purpose.SHORTENING, limit, Deadline(work, witnesses))
+            return (yield from _find_shortest(optional.ask(wanted=long), found))
 
     def _search_round(self, query: Query) -> Steps[Round]:
         """Escalate through the reductions, and audit what they prove."""

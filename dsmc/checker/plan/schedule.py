@@ -53,6 +53,17 @@ REANALYSIS_STATES = 50_000
 #: The work for finding a shorter counterexample, and for a shorter witness of `reachable`.
 SHORTEN_WORK = 3.0
 WITNESS_WORK = 0.5
+#: The work of one check with fewer faults.
+FAULT_WORK = 3.0
+#: Shortening and fault analysis together get this share of the verdicts' work, or else the least work.
+EXPLAINING_SHARE = 0.5
+LEAST_EXPLAINING_WORK = 2.0
+#: If a fault analysis may follow, shortening gets only this share of that.
+SHORTENING_SHARE = 0.5
+#: However much the reductions cost, they begin after this many states. That bounds the wasted memory.
+MOST_UNREDUCED_STATES = 500_000
+#: A reduced search repeats the start of the unreduced one. Up to this much of that adds to its price.
+RESTART_WORK = 0.5
 #: If one violation would end the check, the hunts after a search that an unbounded channel has ended.
 LAST_HUNTS = 3
 #: The least work for smaller instances, after a search has given up.
@@ -287,7 +298,7 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
             funding=Funding.SAVED,
             first=0.5,
             factor=1.2,
-            advance=Advance(share=1, most=8),
+            advance=Advance(share=3 if is_urgent else 1, most=8),
         ),
         Kind.COARSE: Share(
             during=Search.SYMBOLIC,

@@ -16,6 +16,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan import schedule, totals
+from dsmc.checker.plan.explaining import ExplanationBudget
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Steps
 from dsmc.checker.plan.schedule import Funding, Kind, Share
@@ -124,20 +125,22 @@ class Scheduler:
         self._transferred = Ledger()
         #: The properties whose runs were hunted, and may be much longer than necessary.
         self._hunted: frozenset[int] = frozenset()
-        #: Those whose runs took more work than a search for shorter ones would get.
-        self.slow: frozenset[int] = frozenset()
+        #: The work that the last search for each property took to hit it. A shorter run seldom takes less.
+        self.work_until_hit = defaultdict[int, float](float)
+        self.explaining = query.explaining or ExplanationBudget()
         self._doubts: list[Doubt] = []
         self._searches = 0
         #: The coarse search that has proved properties of the current search's system, if any.
         self._proof = skip_search()
-        self._shortening = Deadline(schedule.SHORTEN_WORK, query.facts.witnesses)
+        #: Set once the current search goes on only for shorter runs.
+        self._shortening: Deadline | None = None
 
     def attach(self, attempt: Attempt, *own: Task) -> Attempt:
         """Return the next search, with pauses for the scheduler's tasks and for its `own`."""
         self._active = (*self._tasks, *own)
         self._searches += 1
         self._proof = skip_search()
-        self._shortening = Deadline(schedule.SHORTEN_WORK, self._query.facts.witnesses)
+        self._shortening = None
         supervisors = (*attempt.supervisors, self) if self._active else attempt.supervisors
         return replace(attempt, supervisors=supervisors)
 
@@ -148,9 +151,11 @@ class Scheduler:
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """Run the tasks that are due, and return whether to abandon the search."""
         question = self._query.question
+        if self._shortening:
+            self.explaining.spent += now.work - self._searched
         self._searched = now.work
-        if now.work > schedule.SHORTEN_WORK:
-            self.slow |= attempt.properties - now.decided
+        for number in attempt.properties - now.decided:
+            self.work_until_hit[number] = now.own_work
         self._discard_refuted_proof(now.decided)
 
         with_run = now.decided if attempt.traces else frozenset()
@@ -189,7 +194,15 @@ class Scheduler:
         improvable = not_hit & (self._hunted | self._list_unsure_probes())
         if not improvable:
             return True
+        if self._shortening is None:
+            self._shortening = Deadline(self.allow_shortening(), self._query.facts.witnesses)
         return (yield from self._shortening.advise(replace(attempt, properties=improvable), now))
+
+    def allow_shortening(self) -> float:
+        """Return the work that a search for shorter runs may do."""
+        may_analyse_faults = self._query.facts.most_faults and self._query.policy.minimises
+        share = schedule.SHORTENING_SHARE if may_analyse_faults else 1
+        return self.explaining.allow(schedule.SHORTEN_WORK, share)
 
     @property
     def _gained(self) -> Ledger:

@@ -13,6 +13,7 @@ from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Report
+from dsmc.checker.plan.explaining import ExplanationBudget
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Reason
 from dsmc.checker.plan.side_work import Task
@@ -56,6 +57,7 @@ class RunState:
         self.stopped = ""
         #: The work of the transitions of all searches, up to their last milestones.
         self.searched = 0.0
+        self.explaining = ExplanationBudget()
         #: A check tries to learn an invariant only once.
         self.may_prove = True
         #: Saves the queries whose configuration names a checkpoint.
@@ -137,6 +139,7 @@ class Context(NamedTuple):
         names = tuple(self.machine.system.properties[n].name for n in sorted(ledger.decided))
         entry = LogEntry(reason.name.lower(), reason.value, self.variant, cost.seconds, **fields)
         self.runner.log.append(replace(entry, work=work, decided=names))
+        self.runner.explaining.total += work
         return self.runner.log[-1]
 
     def log_failure(self, reason: Reason, cost: Cost, error: ReductionError) -> Outcome:

@@ -5,12 +5,11 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Sequence
 
-from dsmc.base.frozen import cache_on_node
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.results import LogEntry
 from dsmc.engine.progress import SYMBOLIC_TRANSITION, ObservedMilestone, Progress, WideProgress
-from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.size import count_statements
 from dsmc.ir.system import System
 
 #: One transition in Python.
@@ -47,6 +46,8 @@ _STATEMENT = 3e-4
 # The front end, and an analysis or an audit, cost these multiples of that.
 _FRONT_END = 2
 _ANALYSIS = 5
+#: The default of `Reductions.after` suits a system of this size.
+_FEW_STATEMENTS = 100
 
 
 def make_meter(attempt: Attempt, original: System) -> Callable[[Progress], float]:
@@ -102,13 +103,14 @@ def estimate_overhead(system: System, log: Sequence[LogEntry]) -> float:
 
 def estimate_setup(system: System, *, is_search: bool) -> float:
     """Return the work of a search or an analysis, apart from its transitions and its solver."""
-    compiling = _COMPILING + _STATEMENT * _count_statements(system)
+    compiling = _COMPILING + _STATEMENT * count_statements(system)
     return compiling if is_search else _ANALYSIS * compiling
 
 
-@cache_on_node
-def _count_statements(system: System) -> int:
-    return sum(1 for action in system.actions for _ in s.walk(action.body))
+def estimate_reducing(system: System) -> float:
+    """Return how much more than for a small system it costs to reduce one, compile it again and audit it."""
+    further_statements = max(0, count_statements(system) - _FEW_STATEMENTS)
+    return (_ANALYSIS + 1 + _ANALYSIS) * _STATEMENT * further_statements
 
 
 def _count_collections(of: t.Type) -> int:

@@ -82,6 +82,8 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
         yield switch_to_symbolic(query)
     elif engine != "auto" or not (has_choices or has_delays):
         yield Choice(query)
+    elif has_delays and _are_ticks_hopeless(system):
+        yield from _begin_symbolically(system, query)
     elif can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
         # Either kind of engine may be faster. A `width` makes the plan race them.
         facts = replace(
@@ -94,9 +96,20 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
         yield Choice(replace(query, facts=facts))
         yield switch_to_symbolic(query)
     else:
-        yield switch_to_symbolic(query)
-        if may_enumerate(system):
-            yield Choice(query)
+        yield from _begin_symbolically(system, query)
+
+
+def _begin_symbolically(system: System, query: Query) -> Iterator[Choice]:
+    yield switch_to_symbolic(query)
+    if may_enumerate(system):
+        yield Choice(query)
+
+
+def _are_ticks_hopeless(system: System) -> bool:
+    """Return whether Python would have to pass a very long wait tick by tick, because C cannot run."""
+    from dsmc.backends.c.codegen.support import find_obstacle
+
+    return measure_longest_wait(system) > TICKS_IN_REACH and bool(find_obstacle(system))
 
 
 def choose_engine(system: System, query: Query) -> Choice:

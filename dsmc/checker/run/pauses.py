@@ -21,6 +21,9 @@ from dsmc.engine.progress import Progress, WideProgress, list_milestones
 MOST_ON_ONE_THREAD = 200_000
 #: The first milestone of a level has at most this many times the states with which the level began.
 _OVERESTIMATE = 1.1
+#: Python reports after each level, which in a long wait has one state. Supervisors take longer than that,
+#: so they are consulted only once the transitions have grown by this factor.
+_LEAST_PROGRESS = 1.01
 
 
 def ends_at_milestone(attempt: Attempt) -> bool:
@@ -60,6 +63,7 @@ class Pauses:
         #: The first milestone of the current level, and that level's size relative to the one before.
         self._level = Progress(0, 0, 0, 0, 0.0)
         self._growth = 1.0
+        self._consulted_at = 0
         #: The work of this search's transitions.
         self.work = 0.0
         #: The cost of its pauses.
@@ -93,6 +97,11 @@ class Pauses:
             self.is_over_budget = now.states >= _OVERESTIMATE * (attempt.budget.states or 0)
             if self.is_over_budget:
                 return True
+
+        is_soon = now.transitions < _LEAST_PROGRESS * self._consulted_at
+        if is_soon and not isinstance(now, WideProgress):
+            return False
+        self._consulted_at = now.transitions
 
         snapshot = self._take_snapshot(now)
         for supervisor in self._list_supervisors(now):

@@ -9,7 +9,15 @@ from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
-from dsmc.checker.plan.requests import Advice, Announcement, Attempt, Snapshot, Steps, TurnResult
+from dsmc.checker.plan.requests import (
+    Advice,
+    Announcement,
+    Attempt,
+    Auditing,
+    Snapshot,
+    Steps,
+    TurnResult,
+)
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.context import RunState
 from dsmc.engine.outcome import PausedSearches
@@ -72,7 +80,7 @@ class SymbolicTurns:
         self._end = began + work - self._spent
         self._is_paused = False
         try:
-            while self._measure() < self._end and not self._is_paused:
+            while self._may_go_on():
                 result = self._take_request()
                 if not self._is_paused:
                     self._request = self._plan.send(result)
@@ -80,6 +88,13 @@ class SymbolicTurns:
             return TurnResult(self._keep_counts(end.value), has_ended=True)
         self._spent += self._measure() - began
         return TurnResult(self._found, has_ended=False)
+
+    def _may_go_on(self) -> bool:
+        if isinstance(self._request, Auditing):
+            return (
+                True  # the search has ended, and the explicit engines would work in vain meanwhile
+            )
+        return self._measure() < self._end and not self._is_paused
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """Abandon the search when the turn is over. It keeps its states."""

@@ -11,10 +11,9 @@ from typing import NamedTuple, TypeAlias, TypeVar
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.fault_analysis import explain, minimise, violations
-from dsmc.checker.fault_analysis.needs import QUESTIONS, Answer
+from dsmc.checker.fault_analysis.needs import Answer
 from dsmc.checker.findings import Findings
 from dsmc.checker.nested import Check
-from dsmc.checker.nested.purposes import FAULT_STATES
 from dsmc.checker.plan.variants import Checked, Variant
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.caching import VariantCache
@@ -30,8 +29,8 @@ T = TypeVar("T")
 #: Minimisation gets its budget once more each time that the check has visited this many states.
 _STATES_PER_EFFORT = 100_000
 _MOST_EFFORT = 10
-#: Checks a system with fewer faults, unless the check has visited a number of states in all.
-FaultCheck: TypeAlias = Callable[[Check, y.System, JobVariant, float], Answer]
+#: Checks a system with fewer faults.
+FaultCheck: TypeAlias = Callable[[Check, y.System, JobVariant], Answer]
 
 
 class CheckedVariant(NamedTuple):
@@ -56,7 +55,7 @@ def explain_counterexamples(
     check: Check, cited: Sequence[CheckedVariant], check_faults: FaultCheck
 ) -> list[str]:
     """Explain the runs of the variants that the report cites. Return notes on what was cut short."""
-    visited = count_states(check.runner)
+    visited = _count_states(check.runner)
     for done in cited:
         if done.checked.is_cached:
             visited += done.checked.evidence.statistics.states
@@ -83,12 +82,10 @@ def _analyse_faults(
     if not (done.variant.analyses_faults and check.options.minimise and unexplained):
         return ""
 
-    # The budgets grow with the states that the verdicts took.
-    most_states = 2 * visited + QUESTIONS * FAULT_STATES
     effort = min(1 + visited // _STATES_PER_EFFORT, _MOST_EFFORT)
 
     def ask(fewer: JobVariant) -> Answer:
-        return check_faults(check, target.system, fewer, most_states)
+        return check_faults(check, target.system, fewer)
 
     def analyse() -> Findings:
         return explain(found, target.machine, effort, check.job, ask, check.options.fair)
@@ -116,7 +113,7 @@ def _try_to_explain(
     return found, f"{name} stopped: {caught.reason}"
 
 
-def count_states(runner: Runner) -> int:
+def _count_states(runner: Runner) -> int:
     """Return the states that all searches of a check have visited so far."""
     return sum(entry.statistics.states for entry in runner.log if entry.statistics)
 

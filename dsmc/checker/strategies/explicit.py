@@ -25,15 +25,15 @@ from dsmc.checker.ledger import (
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
 from dsmc.checker.options import Report, Shortcut
-from dsmc.checker.plan import variants
-from dsmc.checker.plan.requests import follow
+from dsmc.checker.plan import schedule, variants
+from dsmc.checker.plan.requests import Supervisor, follow
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Variant, plan_side_check, plan_variants
 from dsmc.checker.results import Result, Surprise, Vacuous, explain_vacuity_doubt
+from dsmc.checker.run.costs import estimate_setup
 from dsmc.checker.run.unordered_audit import audit_unordered
 from dsmc.checker.strategies.explaining import (
     CheckedVariant,
-    count_states,
     explain_counterexamples,
     finish_replay,
 )
@@ -115,6 +115,8 @@ class ProgramVariant(NamedTuple):
     properties: tuple[str, ...]
     reviewer: Reviewer | None = None
     shortcut: Shortcut | None = None
+    #: Abandons its searches, if their purpose has no fixed budget.
+    deadline: Supervisor | None = None
 
     @staticmethod
     def compile(variant: JobVariant, reviewer: Reviewer | None = None) -> ProgramVariant:
@@ -130,7 +132,7 @@ class ProgramVariant(NamedTuple):
     def decide(self, check: Check, policy: Policy) -> Report:
         """See `NestedVariant`."""
         states = check.options.limits.states if policy.is_optional else None
-        deadline = None if policy.work is None else Deadline(policy.work)
+        deadline = self.deadline if policy.work is None else Deadline(policy.work)
         variant = Variant(self.program, policy.label, self.system, states, deadline=deadline)
         variant = replace(variant, shortcut=self.shortcut, analyses_faults=policy.analyses_faults)
         return check.runner.add_log(decide(check, variant, self.reviewer))
@@ -141,6 +143,8 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
     done: list[CheckedVariant] = []
 
     def run(variant: Variant) -> Checked:
+        if check.optional and not variant.deadline:  # its approximations share its budget
+            variant = replace(variant, deadline=original.deadline)
         step = PlanStep(check, variant, lambda side: follow(plan_side_check(side), run))
         done.append(run_nested(check, step, step.purpose))
         return done[-1].checked
@@ -202,10 +206,8 @@ def _may_unorder(check: Check, variant: Variant) -> bool:
     return options.reductions.quorums and not (is_exhaustive or is_limited)
 
 
-def decide_with_fewer_faults(
-    check: Check, system: y.System, fewer: JobVariant, last: float = math.inf
-) -> Answer:
-    """Answer a question of a system's fault analysis, unless the check has visited `last` states in all."""
+def decide_with_fewer_faults(check: Check, system: y.System, fewer: JobVariant) -> Answer:
+    """Answer a question of a system's fault analysis, within the budget for explanations."""
     names = fewer.properties or ()
     asked = [prop for prop in system.properties if prop.name in names]
 
@@ -214,11 +216,15 @@ def decide_with_fewer_faults(
 
     if check.runner.seconds_left() == 0:
         return give_up(time_limit(check.options.limits.all_seconds))
-    if count_states(check.runner) >= last:
+    budget = check.runner.explaining
+    work = budget.allow(schedule.FAULT_WORK)
+    if work <= estimate_setup(system, is_search=True):
         return give_up(_NO_BUDGET)
     fewer = replace(fewer, guarantees=system.observed_guarantees)  # a clause is not in the spec
     try:
-        report = run_nested(check, ProgramVariant.compile(fewer), Purpose.FAULTS)
+        with budget.spend(work) as limit:
+            variant = ProgramVariant.compile(fewer)._replace(deadline=limit)
+            report = run_nested(check, variant, Purpose.FAULTS)
     except Mistakes as mistakes:
         return give_up(mistakes.diagnostics[0].message)
     results = {prop.name: find_result(report, prop) for prop in asked}

@@ -125,6 +125,11 @@ Example:
 )
 @NO_CACHE
 @NO_MINIMISE
+@click.option(
+    "--explain-fully",
+    is_flag=True,
+    help="Shorten counterexamples and find the faults that they require, even if that takes long.",
+)
 @NO_NARROWING
 @FAIRNESS
 @JSON
@@ -175,7 +180,7 @@ def check(
     to_the_end: bool, first: bool, no_cache: bool, no_minimise: bool, no_narrowing: bool, fairness: str,
     as_json: bool, engine: str, strategy: str, rounds: int | None, fault_rounds: int | None,
     depth: int | None, threads: int, reductions: Reductions, explain_reductions: bool, coverage: bool,
-    no_hunt: bool, cluster: str, workers: int, watch: bool,
+    no_hunt: bool, cluster: str, workers: int, watch: bool, explain_fully: bool,
 ) -> None:  # fmt: skip
     """Check safety and liveness properties exhaustively.
 
@@ -198,7 +203,7 @@ def check(
             reductions, checkpoint, resume, fairness == "declared", store, order, coverage,
             depth=20 if depth is None else depth, minimise=not no_minimise, narrow=not no_narrowing,
             strategy=strategy, hunt=not no_hunt, explicit=frozenset(given & {"order", "store", "strategy"}),
-            rounds=rounds or _ROUNDS, cluster=cluster, workers=workers,
+            rounds=rounds or _ROUNDS, cluster=cluster, workers=workers, explain_fully=explain_fully,
             fault_rounds=(rounds or _ROUNDS) // 2 if fault_rounds is None else fault_rounds,
         )  # fmt: skip
         reject_ignored(options, given)

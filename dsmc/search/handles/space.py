@@ -131,9 +131,9 @@ class HandleSpace(StateSpace):
         while event is binding.Event.PAUSED and self.counts().transitions < milestone:
             if self._resolver.error or control.must_stop():
                 break
-            began = time.perf_counter()
+            began = time.thread_time()
             event = self.search.advance(_SLICE, milestone)
-            self._seconds += time.perf_counter() - began
+            self._seconds += time.thread_time() - began
             self._code.optimise_if_due(self._seconds)
             self.search.upgrade_code()
         return self._pause(control, event)
@@ -273,9 +273,12 @@ class HandleSpace(StateSpace):
         fullest = max(states, key=lambda key: count_messages(states[key].values))
         pump = None
         try:
-            (keys,) = self.search.find_paths(counts.levels, [fullest], seconds)
-            run = self.guide.find_path(list(map(self.decode, keys))).states
-            pump = self._pumps.among([run[-1]], lambda _: [run], counts.levels, counts.states)
+            if self._pumps.needs_runs(counts.levels, counts.states):
+                (keys,) = self.search.find_paths(counts.levels, [fullest], seconds)
+                run = self.guide.find_path(list(map(self.decode, keys))).states
+                pump = self._pumps.among([run[-1]], lambda _: [run], counts.levels, counts.states)
+            else:  # finding a run would take as long as the whole search so far
+                self._pumps.limit = count_messages(states[fullest].values)
         except LostTraceError:
             self._pumps.limit *= 2
         self.search.set_load_limit(self._pumps.limit)

@@ -17,6 +17,7 @@ from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, Pump, Run, SearchConfig, Statistics
 from dsmc.engine.progress import SYMBOLIC_TRANSITION, Effort
 from dsmc.engine.stop import Cause, Stopped, cause_of
+from dsmc.ir.size import count_statements
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.space import BatchControl, Counts, Event, Recovered, StateSpace
@@ -28,6 +29,10 @@ if TYPE_CHECKING:
 
 #: The work of Python before C is compiled. A search that ends by then has Python's counts.
 HEAD_START = 0.5
+#: With this many statements, a system has so much control state that Python seldom finishes first. Its
+#: head start shrinks by this factor, and so does its share while there is no sign of a loop.
+_MANY_STATEMENTS = 150
+_SHARE_IF_LARGE = 0.1
 #: A shape with so many regions in C is a sign of a loop.
 _MANY_REGIONS = 64
 #: Python gets as much work as C does on regions. It gets this multiple while C saves little, because
@@ -73,6 +78,8 @@ class TurnSpace(StateSpace):
         self._must_begin, self._is_full = True, False
         #: The counts of a search that must visit every state may be expected, and are Python's.
         self._may_compile = not goal.exhaustive
+        is_large = count_statements(concrete.system) >= _MANY_STATEMENTS
+        self._usual_share = _SHARE_IF_LARGE if is_large else 1
         #: How Python has given up, if it has.
         self._gave_up: Stopped | Event | None = None
         #: Python's effort in its earlier turns, and that of both when the loop last began.
@@ -181,11 +188,18 @@ class TurnSpace(StateSpace):
 
     def _find_python_share(self) -> float:
         """Return the work that Python may have done by now."""
+        head_start = self._usual_share * HEAD_START
         if self._compiled is None:
-            return HEAD_START
-        share = _SHARE_IF_SOLVING if self._is_mostly_solving() else 1
+            return head_start
+
+        if self._is_mostly_solving():
+            share = _SHARE_IF_SOLVING
+        elif self._may_loop():
+            share = 1
+        else:
+            share = self._usual_share
         last = _WORK_PER_STATE * self._compiled.counts().states if self._is_full else 0
-        return HEAD_START + share * self._compiled.measure_region_work() + last
+        return head_start + share * self._compiled.measure_region_work() + last
 
     def _sum_python_effort(self) -> Effort:
         spent, now = self._spent, Effort(0) if self._must_begin else self._python.measure_effort()

@@ -110,6 +110,8 @@ class NativeSpace(CompiledSpace):
         needs_loop = system.observers or config.checkpoint or goal.exhaustive or self.is_depth_first
         self._may_look_ahead = self.search.threads > 1 and not needs_loop
         self._opened = time.perf_counter()
+        #: The processor time that this thread has spent in C.
+        self._searched = 0.0
 
     def close(self) -> None:
         """Free the states, and cancel a compilation that is still running."""
@@ -138,10 +140,15 @@ class NativeSpace(CompiledSpace):
             return Event.PAUSED
         if (event := self._lookahead.take_slice()) is None:
             seconds = _FIRST_SLICE if self._is_young else _SLICE
+            began = time.thread_time()
             event = self.search.advance(min(seconds, control.seconds_left), control.next_milestone)
+            self._searched += time.thread_time() - began
         with self._look_ahead(control, event):
             self._end_slice(control, event)
-        self._code.optimise_if_due(time.perf_counter() - self._opened)
+        if self._may_look_ahead:  # the search goes on during the pauses
+            self._code.optimise_if_due(time.perf_counter() - self._opened)
+        else:  # faster code would not shorten them
+            self._code.optimise_if_due(self._searched)
         self.search.upgrade_code()
         if self._checkpoint is not None:
             self._checkpoint.save_if_due()

@@ -1,0 +1,52 @@
+"""The budget that the search for shorter runs and the fault analysis share.
+
+Both only improve the explanation of a verdict that is already known, so they should not take longer than
+the verdict did. Example: after a check has done 10 units of work, they get 5. If shortening takes 2 of
+those, 3 are left for the searches with fewer faults.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Supervisor
+
+
+class ExplanationBudget:
+    """The work of one check, and how much of it may still go to explanations."""
+
+    def __init__(self) -> None:
+        self.is_unlimited = False
+        #: The work of all attempts that have ended, and the part that went to explanations.
+        self.total = 0.0
+        self.spent = 0.0
+
+    def allow(self, most: float, share: float = 1) -> float:
+        """Return the work for the next explanation: a `share` of what is left, up to `most`."""
+        if self.is_unlimited:
+            return math.inf
+        deciding = self.total - self.spent
+        whole = max(schedule.LEAST_EXPLAINING_WORK, schedule.EXPLAINING_SHARE * deciding)
+        return min(most, share * (whole - self.spent))
+
+    @contextmanager
+    def spend(self, work: float) -> Iterator[Supervisor]:
+        """Charge the attempts of a block. The supervisor abandons their searches after some `work`."""
+        before = self.total
+        yield _TotalLimit(self, before + work)
+        self.spent += self.total - before
+
+
+class _TotalLimit:
+    """Unlike a `Deadline`, this also counts the compilations and analyses between the searches."""
+
+    def __init__(self, budget: ExplanationBudget, most: float) -> None:
+        self._budget = budget
+        self._most = most
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        yield from ()  # a generator that makes no request
+        return self._budget.total + now.own_work >= self._most

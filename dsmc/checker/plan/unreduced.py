@@ -1,0 +1,75 @@
+"""The first search for safety properties, which goes on until reductions would pay.
+
+Reductions have a price that grows with the code: an analysis, another compilation and an audit. A service
+with a database may have 700 statements but only 80,000 states, and C visits those in less time than the
+analysis takes. So the search always gets `Reductions.after` states, and then goes on for as long as the
+rest is expected to cost less than that price. If it does not finish, it has wasted about the price.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.attempts import search_with_tasks
+from dsmc.checker.plan.query import Query
+from dsmc.checker.plan.requests import Advice, Attempt, Plan, Snapshot
+from dsmc.checker.plan.side_work import Scheduler
+from dsmc.engine.stop import Cause, Stop
+
+#: A reduced search may avoid these stops.
+_AVOIDABLE = (Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL)
+
+
+def search_unreduced(query: Query, scheduler: Scheduler) -> Plan:
+    """Search the system itself. The outcome `is_over_budget` if reductions should take over."""
+    least_states = query.reductions.after
+    most_states = schedule.MOST_UNREDUCED_STATES
+    if query.limits.states:
+        most_states = min(most_states, query.limits.states // 2)
+    if most_states <= least_states or not _may_go_on(query):
+        first = query.make_first_attempt(least_states)
+        return (yield from search_with_tasks(query, first, scheduler))
+
+    break_even = BreakEven(least_states, query.facts.reducing_work)
+    first = query.make_first_attempt(most_states)
+    first = replace(first, supervisors=(*first.supervisors, break_even))
+    found = yield from search_with_tasks(query, first, scheduler)
+
+    statistics = found.statistics
+    is_too_long = statistics.cause is Cause.ABANDONED and break_even.is_reached
+    is_stuck = statistics.cause in _AVOIDABLE and statistics.states >= least_states
+    if is_too_long or is_stuck:
+        return found.with_stop(Stop(Cause.STATE_BUDGET, least_states))
+    return found
+
+
+def _may_go_on(query: Query) -> bool:
+    if query.config.checkpoint or query.config.cluster:
+        return False  # the user expects a long search
+    if query.facts.width:
+        return False  # one wide step can give millions of states
+    return query.facts.reducing_work > 0
+
+
+class BreakEven:
+    """Abandons a search once its work beyond some `states` is expected to exceed a `price`."""
+
+    def __init__(self, states: int, price: float) -> None:
+        self._states = states
+        self._price = price
+        self._began: float | None = None
+        self.is_reached = False
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """Return whether reductions would pay."""
+        yield from ()  # a generator that makes no request
+        if now.states < self._states:
+            return False
+        if self._began is None:
+            self._began = now.work
+        beyond = replace(now, work=now.work - self._began)
+        repeated = min(self._began, schedule.RESTART_WORK)
+        is_dearer = schedule.forecast(beyond) >= self._price + repeated
+        # A fragmented search needs approximations, which cost less in the reduced system.
+        self.is_reached = is_dearer or now.is_fragmented
+        return self.is_reached
