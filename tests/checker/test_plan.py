@@ -288,6 +288,8 @@ def test_shortening_skips_the_traces_that_were_slow_to_find():
     plan = plan_searches(QUERY)
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     for supervisor in attempt.supervisors:
-        follow(supervisor.advise(attempt, Snapshot(1, 1.0, 10.0, decided=frozenset({0}))), None)
+        follow(
+            supervisor.advise(attempt, Snapshot(1, 1.0, 10.0, 10.0, decided=frozenset({0}))), None
+        )
     request = plan.send(searched(None, {0: RUN, 1: RUN}, shortest=False))
     assert request.properties == {0}

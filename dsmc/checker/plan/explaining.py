@@ -24,11 +24,14 @@ class ExplanationBudget:
         self.total = 0.0
         self.spent = 0.0
 
-    def allow(self, most: float, share: float = 1) -> float:
-        """Return the work for the next explanation: a `share` of what is left, up to `most`."""
+    def allow(self, most: float, share: float = 1, running: float = 0) -> float:
+        """Return the work for the next explanation: a `share` of what is left, up to `most`.
+
+        `running` is the work of a search that has not ended yet.
+        """
         if self.is_unlimited:
             return math.inf
-        deciding = self.total - self.spent
+        deciding = self.total + running - self.spent
         whole = max(schedule.LEAST_EXPLAINING_WORK, schedule.EXPLAINING_SHARE * deciding)
         return min(most, share * (whole - self.spent))
 

@@ -91,6 +91,8 @@ class Facts(Frozen):
     first_steps: int = 0
     #: With a `width`, whether only durations are wide, and so short that single ticks may be enough.
     may_tick: bool = False
+    #: With a `width`, the ticks of the longest wait.
+    longest_wait: int = 0
 
 
 class Query(Frozen):

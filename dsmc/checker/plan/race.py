@@ -29,6 +29,8 @@ from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 HEAD_START = 0.75
 #: The same if single ticks may be enough. Their runs are the shortest, and list every tick.
 TICKS_HEAD_START = 2.0
+#: They lose it if the first search fills up within this share of the longest wait.
+_EARLY = 0.05
 #: Single ticks seldom win after their head start, so a delay step then gets this multiple of their work.
 _DELAY_FACTOR = 4
 #: Their work between two turns: at least this much, and this share of all so far.
@@ -115,7 +117,15 @@ class _Rival:
                 return found
             states *= _GROWTH
         whole: Outcome = yield attempt
+        if not self._has_begun and self._is_far_from_deadline(whole):
+            yield from self.charge(self._due)  # this ends the head start
         return whole
+
+    def _is_far_from_deadline(self, found: Outcome) -> bool:
+        """Return whether C has used up its budget of states early in the longest wait."""
+        statistics = found.statistics
+        is_large = statistics.engine.name == "c" and statistics.cause is Cause.STATE_BUDGET
+        return is_large and statistics.complete_depth < _EARLY * self._query.facts.longest_wait
 
     def _estimate_step(self, most_states: float) -> float:
         """Return the work that C needs for the widest step."""

@@ -195,14 +195,15 @@ class Scheduler:
         if not improvable:
             return True
         if self._shortening is None:
-            self._shortening = Deadline(self.allow_shortening(), self._query.facts.witnesses)
+            work = self.allow_shortening(running=now.own_work)
+            self._shortening = Deadline(work, self._query.facts.witnesses)
         return (yield from self._shortening.advise(replace(attempt, properties=improvable), now))
 
-    def allow_shortening(self) -> float:
-        """Return the work that a search for shorter runs may do."""
+    def allow_shortening(self, running: float = 0) -> float:
+        """Return the work that a search for shorter runs may do. See `ExplanationBudget.allow`."""
         may_analyse_faults = self._query.facts.most_faults and self._query.policy.minimises
         share = schedule.SHORTENING_SHARE if may_analyse_faults else 1
-        return self.explaining.allow(schedule.SHORTEN_WORK, share)
+        return self.explaining.allow(schedule.SHORTEN_WORK, share, running)
 
     @property
     def _gained(self) -> Ledger:

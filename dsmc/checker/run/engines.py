@@ -86,12 +86,14 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
         yield from _begin_symbolically(system, query)
     elif can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
         # Either kind of engine may be faster. A `width` makes the plan race them.
+        longest_wait = measure_longest_wait(system) if has_delays else 0
         facts = replace(
             facts,
             width=most_choices(system),
             fixed_width=count_fixed_choices(system),
             first_steps=0 if query.stays_explicit else estimate_first_steps(system),
-            may_tick=not has_choices and measure_longest_wait(system) <= TICKS_IN_REACH,
+            may_tick=not has_choices and longest_wait <= TICKS_IN_REACH,
+            longest_wait=longest_wait,
         )
         yield Choice(replace(query, facts=facts))
         yield switch_to_symbolic(query)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 HEAD_START = 0.5
 #: With this many statements, a system has so much control state that Python seldom finishes first. Its
 #: head start shrinks by this factor, and so does its share while there is no sign of a loop.
-_MANY_STATEMENTS = 150
+_MANY_STATEMENTS = 300
 _SHARE_IF_LARGE = 0.1
 #: A shape with so many regions in C is a sign of a loop.
 _MANY_REGIONS = 64
