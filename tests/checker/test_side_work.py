@@ -113,7 +113,7 @@ def take_one_turn(query, gain, kind=Kind.HUNTS):
     return scheduler, follow(scheduler.advise(ATTEMPT, GROWING), None)
 
 
-@pytest.mark.parametrize(("witnesses", "work"), [((0,), 3), ((0, 1), 0.5)])
+@pytest.mark.parametrize(("witnesses", "work"), [((0,), 2), ((0, 1), 0.5)])
 def test_the_search_gets_less_work_to_shorten_a_witness(witnesses, work):
     scheduler, _ = take_one_turn(
         replace(QUERY, facts=replace(QUERY.facts, witnesses=frozenset(witnesses))),
