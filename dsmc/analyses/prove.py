@@ -78,10 +78,12 @@ def prove(
 
     Raises `Mistakes`.
     """
-    system = compile_job(job, properties)
+    # Induction also starts from unreachable states, in which specialised code has other steps.
+    general = replace(job, specialises=False)
+    system = compile_job(general, properties)
     refuse_unknown(job, system, properties)
     seconds_left = TimeLeft(seconds)
-    proof = _prove_system(job, system, most, seconds, tuning)
+    proof = _prove_system(general, system, most, seconds, tuning)
     options = Options(limits=Limits(seconds=seconds).with_left(seconds_left()))
     pinned = add_pins(_as_report(proof), options, partial(_prove_variant, most, tuning), None)
     proof = _compare(replace(proof, interrupted=pinned.interrupted), pinned.surprises)
@@ -93,6 +95,7 @@ def prove(
     results = add_vacuity(proof.results, review.vacuous)
     return replace(
         proof,
+        job=job,
         results=add_vacuity_doubts(results, review.doubts),
         notes=review.notes,
         warnings=(*proof.warnings, *review.warnings),

@@ -429,7 +429,8 @@ class Program(Frozen):
     #: True to keep a `shared` step with its node if it refers to that in any way, even by an `emit`.
     #: Release 0.7.0 counted states in this way, and tests of code need it.
     misses_shared_steps: bool = False
-    #: False to keep the unused code of components, like the systems in checkpoints up to release 0.7.0.
+    #: False to keep the unused code of components: for checkpoints up to release 0.7.0, and for analyses
+    #: that run the code from states that this program cannot reach.
     specialises: bool = True
 
     @property

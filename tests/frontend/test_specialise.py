@@ -3,8 +3,12 @@
 from random import Random
 
 import pytest
+from click.testing import CliRunner
 
+from dsmc import Verdict
+from dsmc.analyses.prove import prove
 from dsmc.checker.api import program_of
+from dsmc.cli import main
 from dsmc.frontend.lower import lower
 from dsmc.ir import stmt as s
 from tests.support.generator.shapes import designs
@@ -133,3 +137,39 @@ def test_a_procedure_that_always_throws_keeps_its_result():
     work = "if uses == 1 { return true }; either { if is_on { return true }; throw } or { throw }"
     program = check_types(_SWITCH.format(work=work, user=user, rest=""))
     assert lower(program) == lower_unspecialised(program)
+
+
+def test_an_invariant_on_hidden_variables_stays_inductive():
+    text = _SWITCH.format(
+        work="return not is_on",
+        user="action act { done := switch.work() }",
+        rest="invariant exclusive { not (switch.is_on and User.done) }",
+    )
+    with open_subject(Spec("spec", text)) as subject:
+        proof = prove(subject.job, most=1)
+        assert proof.system == lower_unspecialised(program_of(subject.job))
+    assert {result.verdict for result in proof.results} == {Verdict.HOLDS}
+
+
+def test_a_log_conforms_if_only_a_fault_changes_a_hidden_variable(tmp_path):
+    text = """event missed
+component Store {
+  shared var is_lost: bool = false
+  hide is_lost
+  shared on lose { is_lost := true }
+  atomic proc has_lost(): bool { return is_lost }
+}
+use store: Store
+role User {
+  var is_missing: bool = false
+  action look { is_missing := store.has_lost() }
+  action report when is_missing { emit missed }
+}
+faults { lose at most 1 }
+"""
+    (tmp_path / "log").write_text('{"node": "User", "event": "missed"}\n')
+    with open_subject(Spec("spec", text)) as subject:
+        ran = CliRunner().invoke(
+            main, ["log", "check", str(subject.write()), str(tmp_path / "log")]
+        )
+    assert ran.exit_code == 0, ran.output

@@ -72,6 +72,8 @@ def lower_relaxed(program: Program) -> System:
     """Lower a program with unordered channels that have no faults, and outages that hit single nodes."""
     faults = (replace(f, name="restart") if f.name == "outage" else f for f in program.faults)
     program = replace(program, faults=tuple(faults), properties=(), within=x.TRUE)
+    # A hidden variable that is constant without those faults need not be so in the whole system.
+    program = replace(program, specialises=False)
     at = PASSES.index(network)
     return lower(program, (*PASSES[:at], _relax_network, *PASSES[at:]))
 

@@ -112,6 +112,7 @@ def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, 
         for v in program.variables
     )
     program = map_all(replace(program, variables=variables), _update_at_once)
+    program = replace(program, specialises=False)  # in a footprint, every assignment counts
     return lower_for_logs(program, complete=complete).system, type
 
 

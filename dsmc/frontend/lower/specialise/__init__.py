@@ -7,7 +7,8 @@ test is false. The variable `conflicts` then keeps its initial value, which deci
 The pass first assumes that each hidden variable of a component keeps its initial value, and folds the
 actions under that assumption. An assignment that survives adds a possible value, and the actions that
 relied on the variable are folded again. When nothing changes, the values are an inductive invariant, so
-each folded action has the same steps as the original in every reachable state.
+each folded action has the same steps as the original in every reachable state. An analysis that needs
+other states too, such as induction, turns the pass off with `Program.specialises`.
 
 Folding each procedure once, before it is inlined, would be cheaper. But earlier passes derive meaning from
 the shape of code, dead or not: where a crash can fall, which `catch` exists, and how long a local is stored.
