@@ -153,7 +153,7 @@ def test_a_sleep_gets_the_advice_on_durations(spec):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("has_database", [True, False])
-def test_symmetry_is_advised_only_where_the_spec_can_restore_it(spec, has_database):
+def test_symmetry_is_advised_where_the_spec_can_restore_it(spec, has_database):
     text = SERVICE.replace("Server {", "Server[2] {").replace("(Server,", "(Server.1,")
     (job,) = load(
         spec(text if has_database else re.sub(r"use db.*|init .*|db\.begin.*;", "", text))
@@ -161,4 +161,17 @@ def test_symmetry_is_advised_only_where_the_spec_can_restore_it(spec, has_databa
     system = compile_job(job)
     assert explain_asymmetry(system)
     advised = [line.split()[1] for line in advise_on_symmetry(job, system)]
-    assert advised == ([] if has_database else ["Server"])
+    assert advised == ["Server"]
+
+
+@pytest.mark.slow
+def test_symmetry_is_not_advised_where_the_library_needs_an_order(spec):
+    text = """spec claims
+import "std/database.dsm"
+use db: Database<User, bool>
+role User[2] { process { db.begin(); db.read(User.1); db.claim(true); db.commit() } }
+"""
+    (job,) = load(spec(text))
+    system = compile_job(job)
+    assert explain_asymmetry(system)
+    assert not list(advise_on_symmetry(job, system))

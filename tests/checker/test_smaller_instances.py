@@ -251,7 +251,7 @@ invariant any { forall w in Worker: w.last <= 2 }
 @pytest.mark.slow
 def test_a_default_of_a_component_that_multiplies_the_states_is_named(spec):
     report = check(*load(spec(QUEUES)), LIMITED)
-    assert report.explosion.advice[0].startswith("lower jobs.TIMEOUTS: from 0 to 1 it multiplies")
+    assert report.explosion.advice[1].startswith("lower jobs.TIMEOUTS: from 0 to 1 it multiplies")
 
 
 def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypatch):
@@ -262,7 +262,7 @@ def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypa
     monkeypatch.setattr("dsmc.checker.review.explosion.LEAST_STATES", 0)
     report = check(*load(spec(QUEUES)), LIMITED)
     assert not report.smaller
-    assert report.explosion.advice[0] == (
+    assert report.explosion.advice[1] == (
         "lower jobs.WORKERS or jobs.TIMEOUTS: the gain was not measured"
     )
 
