@@ -189,3 +189,21 @@ def test_each_shard_is_judged_on_its_own_keys(spec, second_answer, durability):
     (job,) = load(spec(SHARDS.format(second_answer=second_answer)))
     verdicts = words(check(job, Options(engine="c", threads=1, reductions=Reductions(after=0))))
     assert (verdicts["atomicity"], verdicts["durability"]) == ("holds", durability)
+
+
+@pytest.mark.parametrize(
+    ("rows", "stores", "is_warned"),
+    [
+        ("sparse", 1, True),
+        ("sparse", 2, False),
+        ("[k: sparse[k] for k in 1..2 if k in sparse]", 1, True),
+        ("[k: sparse.get(k) for k in 1..2]", 1, False),
+        ("[1: rows[1], 2: rows[2]]", 1, False),
+        ("wider", 1, False),
+    ],
+)
+@pytest.mark.parametrize("values", ["0..2", "0..9"])
+def test_a_lone_store_that_omits_lost_rows_gets_a_warning(spec, rows, stores, is_warned, values):
+    text = STORE.format(code=f"{BOTH}; tx.commit; tx.recover({rows})", values=values)
+    (job,) = load(spec(text.replace("role Store", f"role Store[{stores}]")))
+    assert ("D866" in [warning.code for warning in warnings(job)]) == is_warned

@@ -28,6 +28,13 @@ _STORE = (
     "role Store {\n  stable rows: map<1..2, 0..1>\n  on restart { tx.recover(rows) }\n"
     "  on start { tx.begin; "
 )
+_SPARSE_STORE = """history tx: transactions<1..2, 0..1>
+guarantee durability(tx)
+faults { restart Store at most 1 }
+role Store {
+  stable rows: partial_map<1..2, 0..1>
+  on start { tx.begin; tx.write(1, 1); tx.commit; rows[1] := 1 }
+"""
 _ANY_REPLICA = """history h: register<bool>
 message Get
 message Got
@@ -1451,6 +1458,15 @@ CODES: dict[str, Page] = {
         " recorded writes on disk, and the guarantee holds. Record each write before it is stored.",
         _STORE + "for k in 1..2 { atomic { tx.write(k, 1); rows[k] := 1 } }; tx.commit }\n}",
         _STORE + "for k in 1..2 { tx.write(k, 1); rows[k] := 1 }; tx.commit }\n}",
+    ),
+    "D866": Page(
+        "a lost row would go unnoticed",
+        "A recovery is judged on the keys that it lists, because the others may belong to another"
+        " shard. So a store that passes its partial map satisfies `durability` even if it has lost"
+        " every row. List all keys, and give a missing row the history's initial value, or `none` if"
+        " the history declares no such value.",
+        _SPARSE_STORE + "  on restart { tx.recover(rows) }\n}",
+        _SPARSE_STORE + "  on restart { tx.recover([k: rows.get(k) for k in 1..2]) }\n}",
     ),
     "D867": Page(
         "a change of rows that the history does not record",

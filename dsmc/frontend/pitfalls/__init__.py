@@ -61,6 +61,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     yield from map(Suspect, faults.check_restarts(program))
     yield from liveness.check_undefined(program)
     yield from map(Suspect, recovery.check_writes(program))
+    yield from map(Suspect, recovery.check_missing_rows(program))
     yield from map(Suspect, sagas.check_placement(program))
     yield from map(Suspect, scenarios.check_partitions(program))
 

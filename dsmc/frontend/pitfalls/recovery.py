@@ -1,7 +1,9 @@
-"""Warns of `tx.write` events that are placed so that `atomicity` cannot see a torn transaction.
+"""Warns of events that are recorded so that `atomicity` or `durability` cannot see a violation.
 
-Example: `for k in Key { atomic { tx.write(k, 1); rows[k] := 1 } }`. A crash after the first iteration
-leaves half a transaction on disk. But the history has only the first write, so it appears to be whole.
+With `for k in Key { atomic { tx.write(k, 1); rows[k] := 1 } }`, a crash after the first iteration leaves
+half a transaction on disk. But the history has only the first write, so it appears to be whole.
+
+With `tx.recover(rows)` for a partial map, a row that a crash has erased appears to be at another shard.
 """
 
 from __future__ import annotations
@@ -9,12 +11,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.frontend.guarantees import find_history
+from dsmc.frontend.guarantees import find_history, is_recovery
 from dsmc.frontend.lower.requests.local import is_event
+from dsmc.histories.declarations import judges_recoveries
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import RECOVER
+from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Storage
 
@@ -68,3 +73,42 @@ def _describe(block: s.Atomic, history: str) -> Diagnostic:
         "recorded in the same `atomic` that stores it",
         f"record `{history}.write` before the `atomic`, so that a crash can fall between the two",
     )
+
+
+def check_missing_rows(program: Program) -> Iterator[Diagnostic]:
+    """Warn if the only store of a history lists just the rows that it still has. Needs: no procedures."""
+    judged = [
+        promise.history for promise in program.promises if judges_recoveries(promise.guarantee)
+    ]
+    statements = [statement for code in code_of(program) for statement in s.walk(code)]
+    events = [statement for statement in statements if isinstance(statement, s.Event)]
+    for history in dict.fromkeys(judged):
+        recoveries = [event for event in events if event.history == history and is_recovery(event)]
+        stores = {t.parts(event.client.type)[0] for event in recoveries}
+        has_shards = sum(store.size for store in stores if isinstance(store, t.Role)) > 1
+        for event in recoveries:
+            if not has_shards and _omits_absent_keys(event.args[0]):
+                yield Diagnostic(
+                    "D866",
+                    "`atomicity` and `durability` cannot see that a row is missing",
+                    event.span,
+                    "only the keys that this partial map has are judged",
+                    f"list every key, as in `{history}.recover([k: rows.get(k) for k in Key])`",
+                )
+
+
+def _omits_absent_keys(rows: x.Expr) -> bool:
+    """Return whether a map has the keys of some partial map, rather than keys that the spec lists."""
+    match rows:
+        case x.Fold(body=x.Cond(is_listed)) if _is_partial_map(rows):
+            return any(map(_is_partial_map, x.walk(is_listed)))
+        case x.Fold() | x.Lit():
+            return False
+        case x.Apply(Op.PUT, (other_rows, *_)):
+            return _omits_absent_keys(other_rows)
+        case _:
+            return _is_partial_map(rows)
+
+
+def _is_partial_map(value: x.Expr) -> bool:
+    return isinstance(value.type, t.Map) and t.is_entry(value.type.value)
