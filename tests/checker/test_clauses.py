@@ -185,3 +185,14 @@ def test_every_report_has_the_clauses_also_from_the_cache(tmp_path, monkeypatch)
     (tmp_path / "s.dsm").write_text(SPLIT + "model m { expect all hold }")
     assert "Split decision" in run("test s.dsm --sarif found.sarif", 1)
     assert "Clauses: ac1 violated, ac2 holds" in (tmp_path / "found.sarif").read_text()
+
+
+def test_the_clauses_of_a_vacuous_guarantee_are_vacuous(check):
+    whole = check(write_process("commit<P>", "h.vote(true)", "atomicity(h)"), "atomicity")
+    assert [result.vacuity.whole for _, result in whole.clauses] == [True, True, True]
+
+
+def test_a_violation_outside_the_clauses_is_named(check):
+    body = "h.begin; h.read(0, 1); h.commit"
+    text = write_process("transactions<0..1, 0..1>", body, "read_committed(h)")
+    assert check(text, "read_committed").note == "garbage read, which no clause covers"

@@ -54,7 +54,11 @@ def _list_reported(observer: y.Observer, result: Result) -> list[Clause]:
 
 def _infer(clause: Clause, whole: Result) -> Result:
     if whole.verdict is not Verdict.VIOLATED:
-        return Result(whole.prop, whole.verdict, own=whole.own)
+        result = Result(whole.prop, whole.verdict, own=whole.own, vacuity_doubt=whole.vacuity_doubt)
+        if whole.vacuity and whole.vacuity.whole:
+            # The line of the guarantee has the reasons.
+            return replace(result, vacuity=replace(whole.vacuity, reasons=()))
+        return result
 
     # A counterexample without faults may violate another clause than the shortest one does.
     faultless = whole.faultless if _violates(whole.faultless, clause) else None

@@ -61,13 +61,20 @@ def _complete_result(check: Check, system: System, whole: Result) -> Result:
         check = replace(check, options=replace(check.options, minimise=False))
     found = _search_clauses(check, whole, undecided)
     clauses = tuple(ClauseResult(clause, found.get(clause, result)) for clause, result in inferred)
-    if all(clause.is_at_rest and result.verdict is Verdict.HOLDS for clause, result in clauses):
-        whole = replace(
-            whole, note=whole.note or f"only because {observer.promise.property} is violated"
-        )
-        if whole.name != observer.promise.property:
-            whole = replace(whole, follows_from=observer.promise.property)
+    if all(result.verdict is Verdict.HOLDS for _, result in clauses):
+        whole = _explain_other_violation(whole, observer.promise)
     return replace(whole, clauses=clauses, hint=suggest_atomicity(observer.promise, clauses))
+
+
+def _explain_other_violation(whole: Result, promise: Promise) -> Result:
+    """Add the reason why a property is violated although all its clauses hold."""
+    if whole.name != promise.property:  # it is the part about quiescent states
+        note = f"only because {promise.property} is violated"
+        return replace(whole, note=whole.note or note, follows_from=promise.property)
+    if whole.trace and whole.trace.diagnosis:  # such as a read of a value that was never written
+        note = f"{whole.trace.diagnosis.name}, which no clause covers"
+        return replace(whole, note=whole.note or note)
+    return whole
 
 
 def _search_clauses(
