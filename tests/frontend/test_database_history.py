@@ -78,6 +78,10 @@ CASES = {
         write_clients(transact(f"db.insert_if_absent(0, 0); {LOCKED_INCREMENT}"), "db.write(0, 1)"),
         None,
     ),
+    "insert skipped after a read": (
+        write_clients(transact("db.read(2); db.insert_if_absent(2, 0)"), "db.insert(2, 1)"),
+        "Non-repeatable read: A's read of db.rows[2] missed B's insert; A saw B's insert of db.rows[2].",
+    ),
     "skipped lock": (
         write_clients(*[transact("db.update(db.claim(0, {0, 1})?, 1); db.write(2, 0)")] * 2),
         None,
@@ -215,3 +219,10 @@ def test_errors(lowered, line, code):
 def test_only_direct_writes_after_the_start_get_a_warning(spec):
     (job,) = load(spec(write_clients("db.write(0, 1); db.rows -= 1")))
     assert [one.span.text for one in warnings(job) if one.code == "D867"] == ["db.rows -= 1"]
+
+
+def test_a_misspelt_database_is_suggested(lowered):
+    with pytest.raises(Mistakes) as raised:
+        lowered(write_clients("db.read(0)").replace("serializable(db)", "serializable(dbb)"))
+    (error,) = raised.value.diagnostics
+    assert (error.code, error.help) == ("D201", "did you mean `db`?")

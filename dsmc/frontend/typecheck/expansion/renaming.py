@@ -341,12 +341,26 @@ class Renamer:
         name, span = _read_path(argument), argument.span
         instance = self.scope.find_namespace(name)
         if instance is None or instance.component is None:
+            if help := self._suggest_database(name):
+                self._project.problems.add("D201", span, f"unknown history `{name}`", help=help)
+                return DatabaseName(ast.Ident(name).at(span)).at(span)  # avoids a second error
             return self.rewrite(argument)
         if not instance.is_database:
             message = f"`{name}` is a `{instance.component.name.text}`, which records no history"
             help = "only the standard `Database` does; declare a `history`, and record its events"
             self._project.problems.add("D620", span, message, help=help)
         return DatabaseName(ast.Ident(instance.group[0].prefix[:-1]).at(span)).at(span)
+
+    def _suggest_database(self, name: str) -> str:
+        """Return the help for a misspelt database. The type checker sees only declared histories."""
+        if "." in name or any(self.scope.list_visible(name)):
+            return ""
+        databases = []
+        for candidate in self.space.list_names(NAMESPACES):
+            instance = self.space.find_namespace(candidate)
+            if instance and instance.is_database:
+                databases.append(candidate)
+        return did_you_mean(name, databases)
 
     def _call_each(self, call: ast.Expr) -> tuple[ast.Expr, ...]:
         """Return the calls for which `each.f(x)` stands, one for each joined instance."""

@@ -153,7 +153,8 @@ def _name_anomaly(cycle: Edges) -> str:
     if Kind.EXISTENCE_RW in kinds:
         return "phantom"
     if has_one_row:
-        return "non-repeatable read" if kinds[-1] is Kind.WR else "lost update"
+        sees_later_version = kinds[-1] in (Kind.WR, Kind.EXISTENCE_WR)
+        return "non-repeatable read" if sees_later_version else "lost update"
     if all(kind is Kind.RW for kind in kinds):
         return "write skew"
     if sum(kind in ANTI for kind in kinds) == 1:
