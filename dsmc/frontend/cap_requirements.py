@@ -66,9 +66,10 @@ def list_requirements(program: Program, one_way: Container[str] = ()) -> list[Re
 
     The `one_way` broadcasts have no responses, so only their declared guarantees count.
     """
-    histories = [history for history in program.histories if history.name not in one_way]
     # No partition cuts a database off, so it defines no class.
-    histories = [history for history in histories if not history.is_database]
+    databases = {history.name for history in program.histories if history.is_database}
+    histories = [history for history in program.histories if history.name not in databases]
+    histories = [history for history in histories if history.name not in one_way]
     subjects = {find_subject(history) for history in histories}
     leading = next((level & subjects for level in _LEVELS if level & subjects), set())
     defining = []
@@ -77,7 +78,8 @@ def list_requirements(program: Program, one_way: Container[str] = ()) -> list[Re
             titles = _DEFINING[find_subject(history)]
             defining += [state_guarantee(program, history, title) for title in titles]
     found: list[Requirement] = []
-    for promise in dict.fromkeys((*program.promises, *defining)):
+    declared = [promise for promise in program.promises if promise.history not in databases]
+    for promise in dict.fromkeys((*declared, *defining)):
         for part in _split_guarantee(program, promise, one_way):
             is_decisive = promise in defining or not leading
             found.append(replace(part, is_decisive=is_decisive))
@@ -90,6 +92,13 @@ def list_requirements(program: Program, one_way: Container[str] = ()) -> list[Re
     local = [prop for prop in responses if _is_local(prop, program)]
     is_alone = not local and not any(one.is_availability for one in found)
     found += [Requirement(prop.name, True, is_alone or prop in local) for prop in responses]
+
+    # Without other properties there is no class, and those of a database at least determine the nodes.
+    has_others = bool(found)
+    for promise in program.promises:
+        if promise.history in databases:
+            parts = _split_guarantee(program, promise, one_way)
+            found += [replace(part, is_decisive=not has_others) for part in parts]
     return sorted(found, key=lambda one: one.is_availability)
 
 

@@ -49,11 +49,13 @@ class Basis(Frozen):
     def as_data(self) -> dict[str, Any]:
         """Return the keys that every JSON report has."""
         configuration = self.configuration
+        partitioned = configuration.partitioned_nodes
         return {
             "constants": dict(configuration.constants),
             "faults": list(configuration.faults),
             "component_assumptions": configuration.group_assumptions(),
             "majorities": {one.property: one.nodes.as_data() for one in configuration.majorities},
+            "partitioned_nodes": partitioned.as_data() if partitioned else None,
             "inferred": {one.history: _describe_inference(one) for one in configuration.inferences},
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,

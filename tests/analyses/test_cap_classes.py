@@ -202,3 +202,63 @@ def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
     assert data["class"] == known
     for finding in (row["without"] for row in data["rows"]):
         assert finding["faults"] == ([""] if finding["verdict"] == "violated" else [])
+
+
+ARCHIVED_NEWS = """history b: broadcast<bool>
+message Publish
+message News
+message Copy
+role User { on start { send Publish to Publisher } }
+role Publisher { on Publish { b.send(true); send News to Reader } }
+role Reader {
+  var has: bool = false
+  on News { b.deliver(true); has := true; send Copy to Archive }
+}
+role Archive {
+  var has: bool = false
+  on Copy { has := true }
+}
+guarantee no_creation(b)
+archived: Reader.has leads to Archive.has
+"""
+
+
+@pytest.mark.slow
+def test_check_and_cap_split_the_roles_that_decide_a_one_way_broadcast(spec):
+    path = spec(ARCHIVED_NEWS)
+    servers = ["Publisher", "Reader", "Archive"]
+    found = classify(path)
+    assert (found["class"], found["servers"]) == ("CP", servers)
+    command = ["check", str(path), "--faults", "partition servers at most 1", "--json"]
+    (report,) = json.loads(CliRunner().invoke(main, command).stdout)
+    assert report["partitioned_nodes"]["servers"] == servers
+    assert not report["as_expected"]
+
+
+@pytest.mark.slow
+def test_a_broadcast_that_only_a_search_shows_to_be_one_way_has_the_same_servers(spec):
+    text = ARCHIVED_NEWS.replace(
+        "role Publisher {", "role Publisher { on News { b.deliver(true) }\n"
+    )
+    found = classify(spec(text))
+    assert (found["class"], found["servers"]) == ("CP", ["Publisher", "Reader", "Archive"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("guarantee", ["", "guarantee serializable(db)"])
+def test_the_guarantee_of_a_database_does_not_replace_the_invariants(spec, guarantee):
+    text = """import "std/database.dsm"
+        use db: Database<1..1, bool>
+        message Copy
+        role A {
+          var has: bool = false
+          process { db.begin(); db.write(1, true); db.commit(); has := true; send Copy to B }
+        }
+        role B {
+          var has: bool = false
+          on Copy { has := true }
+        }
+        invariant same { A.has == B.has }
+        copied: A.has leads to B.has
+        """
+    assert classify(spec(text + guarantee))["class"] == "neither"

@@ -25,6 +25,7 @@ class Scope(enum.Enum):
     ANY = "any split of the servers"
     SERVERS = "any split of the servers; each client keeps the servers that it uses"
     ONE_SERVER = "there is only one server, so any split that separates clients from it"
+    ALL = "any split of all nodes, because `partition servers` would infer other servers"
     CLIENTS = (
         "any split of all nodes, because the design loses nothing while clients keep their servers"
     )
@@ -86,7 +87,7 @@ class Partitions(Frozen):
     def build_widest(self, *, heals: bool) -> Faults:
         """Return the faults with the spec's own partitions, or with any split of all nodes."""
         lines = self.lines
-        if self.scope is Scope.CLIENTS:
+        if self.scope in (Scope.CLIENTS, Scope.ALL):
             lines = tuple(replace(line, only_servers=False) for line in lines)
         return Faults(self.others, tuple(line.render(heals=heals) for line in lines))
 
@@ -101,14 +102,13 @@ class Partitions(Frozen):
         return Faults(self.others, tuple(dict.fromkeys(lines)))
 
 
-def find_partitions(job: Job, program: Program) -> Partitions:
+def find_partitions(job: Job, program: Program, topology: Topology) -> Partitions:
     """Return the spec's own partitions, or one partition if it declares none."""
     possible = {f.span for f in program.faults if f.name in SEPARATING and f.limit != 0}
     separating = {f.span for f in program.faults if f.name in SEPARATING}
     clauses = list_fault_clauses(job)
     others = tuple(clause for clause in clauses if clause.span not in separating)
     declared = tuple(_read_line(clause) for clause in clauses if clause.span in possible)
-    topology = find_cap_topology(program)
     servers, clients = list_nodes(topology.servers), list_nodes(topology.clients)
     if any(line.groups for line in declared):
         scope = Scope.DECLARED
@@ -116,6 +116,8 @@ def find_partitions(job: Job, program: Program) -> Partitions:
         return Partitions(topology, Scope.NONE, others, declared, bool(declared))
     elif len(servers) == 1:
         scope = Scope.ONE_SERVER
+    elif clients and topology != find_cap_topology(program):
+        scope = Scope.ALL  # the fault would miss some splits of these servers
     else:
         scope = Scope.SERVERS if clients else Scope.ANY
     return Partitions(topology, scope, others, declared or (_Line(),), bool(declared))

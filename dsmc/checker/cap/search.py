@@ -24,6 +24,7 @@ from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.cap_requirements import Requirement, list_requirements
 from dsmc.frontend.compile import program_of
+from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.ast import FaultClause
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
@@ -75,7 +76,8 @@ class ClassSearch:
         if not requirements:
             raise Mistakes((_NO_PROPERTY,))
 
-        partitions = find_partitions(self._job, program)
+        topology = find_cap_topology(program, one_way.certain)
+        partitions = find_partitions(self._job, program, topology)
         groups = _group(requirements)
         for group in groups:
             self._check(group, Faults(partitions.others))

@@ -9,9 +9,14 @@ Needs: a typed program. Leaves: its `server_split`, if a fault has the word `ser
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.cap_requirements import list_requirements
+from dsmc.frontend.guarantees import find_subject
+from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.lower.topology import Topology, find_topology, list_nodes
+from dsmc.histories.declarations import Subject
 from dsmc.ir.access import of_property
 from dsmc.ir.faults import SERVERS
 from dsmc.ir.protocol import Program, ServerSplit
@@ -32,12 +37,16 @@ def locate_servers(program: Program) -> Program:
     return replace(program, server_split=split)
 
 
-def find_cap_topology(program: Program) -> Topology:
+def find_cap_topology(program: Program, one_way: Container[str] | None = None) -> Topology:
     """Return the servers, clients and bystanders of a program that still has all its properties.
 
     Only the properties that decide the class count, so that one about a bystander does not make it a server.
+    They depend on which broadcasts are `one_way`. If no search has determined those, the code must show it.
     """
-    decisive = [required for required in list_requirements(program) if required.is_decisive]
+    if one_way is None:
+        one_way = _list_evidently_one_way(program)
+    requirements = list_requirements(program, one_way)
+    decisive = [required for required in requirements if required.is_decisive]
     if decisive:
         names = {required.name for required in decisive}
         properties = [prop for prop in program.properties if prop.name in names]
@@ -47,3 +56,19 @@ def find_cap_topology(program: Program) -> Topology:
     histories = {required.promise.history for required in decisive if required.promise}
     conditions = [condition for prop in properties for condition in of_property(prop)]
     return find_topology(program, histories, conditions)
+
+
+def _list_evidently_one_way(program: Program) -> list[str]:
+    """Return the broadcasts that no role both sends and delivers, unless they promise `available`."""
+    available = {
+        promise.history for promise in program.promises if promise.guarantee == "available"
+    }
+    names = []
+    for history in program.histories:
+        if find_subject(history) is Subject.BROADCAST and history.name not in available:
+            recorders = list_recorders(program, history.name)
+            senders = {recorder.nodes for recorder in recorders if recorder.method == "send"}
+            receivers = {recorder.nodes for recorder in recorders if recorder.method == "deliver"}
+            if senders.isdisjoint(receivers):
+                names.append(history.name)
+    return names
