@@ -168,15 +168,25 @@ def update_smaller_traces(pictures: Pictures, report: Report) -> list[str]:
     return lines
 
 
-def write_class_traces(pictures: Pictures, report: Report) -> list[str]:
-    """Write the runs that contradict a model's `expect cap` to their own folder.
+def update_class_traces(pictures: Pictures, report: Report) -> list[str]:
+    """Write the runs that contradict a model's `expect cap` to their own folder, and remove older ones.
 
     They have other faults than the model's own traces, whose names they may share.
     """
+    from dsmc.reports.stale_traces import find_settled_class
+
+    settled = find_settled_class(report)
+    if settled is None:
+        return []
+
     results = [result for unmet in report.surprises for result in unmet.counterexamples]
-    job = replace(report.job, name=f"{report.job.name}-cap")
-    written = pictures.of(_Traces(job, report.system, results))
-    return [f"traces with partitions: {written}"] if written else []
+    job = replace(report.job, name=settled.folder)
+    lines = []
+    if written := pictures.of(_Traces(job, report.system, results)):
+        lines.append(f"traces with partitions: {written}")
+    if removed := pictures.remove_stale(settled):
+        lines.append(f"removed stale traces: {removed}")
+    return lines
 
 
 def write_smaller_traces(

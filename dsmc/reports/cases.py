@@ -90,6 +90,7 @@ class Case(Frozen):
     section: Section | None = None
     basis: Basis | None = None
     settled: Settled | None = None
+    settled_class: Settled | None = None
 
     @property
     def name(self) -> str:

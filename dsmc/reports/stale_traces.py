@@ -14,6 +14,8 @@ from pathlib import Path
 
 from dsmc.base.files import may_replace
 from dsmc.base.frozen import Frozen
+from dsmc.checker.expectations import find_expected_class
+from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.ir import system as y
@@ -54,6 +56,8 @@ class Settled(Frozen):
     kept: frozenset[str]
     #: Older releases gave every spec without a `spec` line the same name, also for its folder.
     is_unnamed: bool = False
+    #: Every old trace in the folder is stale, whatever its name.
+    is_whole_folder: bool = False
 
     def list_folders(self) -> list[str]:
         """Return the names that the folder has had."""
@@ -76,6 +80,25 @@ def find_settled(
     return Settled(model or system.title, system.title, names, not unknown, kept, is_unnamed)
 
 
+def find_settled_class(report: Report) -> Settled | None:
+    """Return the folder of the runs that contradict `expect cap`, if a check has decided that line."""
+    expected = find_expected_class(report.job)
+    if expected is None:
+        return None
+    from dsmc.checker.cap.pins import is_class_decided  # other checks need not load the analysis
+
+    if not is_class_decided(report, expected):
+        return None
+    return Settled(
+        folder=f"{report.job.name}-cap",
+        spec=report.system.title,
+        names=frozenset(),
+        assertions=False,
+        kept=frozenset(),
+        is_whole_folder=True,
+    )
+
+
 def is_trace_of(path: Path, spec: str, *, is_unnamed: bool = False) -> bool:
     """Whether a JSON trace is absent, or from an earlier command on the same spec."""
     if not path.is_file():
@@ -96,6 +119,8 @@ def strip_extension(path: Path) -> str:
 def list_stems(folder: Path, settled: Settled) -> set[str]:
     """Return the names of the traces in a folder that may be stale."""
     stems = set(map(strip_extension, folder.iterdir()))
+    if settled.is_whole_folder:
+        return {stem for stem in stems if not stem.endswith(".cycle")}  # part of another trace
     assertions = {s for s in stems if settled.assertions and s.startswith("assert_line_")}
     return stems & settled.names | assertions - settled.kept
 

@@ -6,6 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc import Mistakes, Options, Overrides, check, load
+from dsmc.analyses.mutation.run import Fate, mutate
 from dsmc.cli import main
 from tests.support.common import ROOT
 
@@ -120,3 +121,34 @@ guarantee available(h)"""
     (warning,) = check(*load(spec(text), Overrides(faults=faults))).warnings
     assert warning.code == code
     assert "only one server" in warning.help
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_the_run_is_removed_once_the_class_is_met(spec, tmp_path, command):
+    def list_files_after(design, *options):
+        path = spec(write_model(design, "AP"))
+        CliRunner().invoke(main, [command, str(path), "--out", str(tmp_path / "out"), *options])
+        return {file.name for file in (tmp_path / "out/m-cap").iterdir()}
+
+    assert "available.svg" in list_files_after("CP")
+    (tmp_path / "out/m-cap/notes.txt").write_text("my own file")
+    assert "available.svg" in list_files_after("AP", "--max-states", "2")
+    assert list_files_after("AP") == {"notes.txt"}
+
+
+@pytest.mark.slow
+def test_a_mutant_of_another_class_is_killed(spec):
+    text = """history reg: register<bool>
+        message Get
+        message Got
+        role Server { on Get { reply Got } }
+        role Client {
+          on start { begin reg.read; send Get to Server }
+          on Got { end reg.read -> false }
+        }
+        model m { expect cap CP }"""
+    found = mutate(load(spec(text)), Options(threads=1))
+    killed = [mutant for mutant in found.mutants if mutant.fate is Fate.KILLED]
+    assert any(mutant.note.startswith("expected: cap CP") for mutant in killed)
+    assert not found.scopes["m"].unused

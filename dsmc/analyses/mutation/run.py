@@ -29,6 +29,7 @@ from dsmc.frontend.sizes import TOO_LARGE
 from dsmc.frontend.typecheck.models import (
     ExpectAll,
     Expectation,
+    ExpectClass,
     ExpectCovered,
     ExpectProperty,
     ExpectTolerance,
@@ -40,7 +41,7 @@ from dsmc.ir.system import System
 #: The settings of a model that apply. The others would leave verdicts unknown.
 _SETTINGS = (*TIME_AND_MEMORY, "states", "order", "store")
 #: The expectations that the verdicts of one check do not decide.
-_FURTHER = (ExpectTolerance, ExpectCovered)
+_FURTHER = (ExpectTolerance, ExpectCovered, ExpectClass)
 
 
 class Fate(enum.Enum):
@@ -199,7 +200,9 @@ class _Model:
         except Mistakes:  # an invalid `tolerates` line does not affect the verdicts
             self._job = _drop_expectations(self._job, list_pins(job))
             self._unmet = _check_further(self._job, options, None)
-            compared = (ExpectAll, ExpectProperty, ExpectCovered)
+            compared = (ExpectAll, ExpectProperty, ExpectCovered, ExpectClass)
+        if options.properties:  # `check` then skips `expect cap`
+            compared = tuple(kind for kind in compared if kind is not ExpectClass)
         unused = list_unused(job, _SETTINGS, compared)
         unused += tuple(dict.fromkeys(f"expect {one.name} …" for one in missing))
         self.scope = Scope(self._report.within, unused)
@@ -303,7 +306,7 @@ def _check(variant: JobVariant, options: Options, watch: Watcher | None) -> Repo
 
 
 def _check_further(job: Job, options: Options, watch: Watcher | None) -> list[Surprise]:
-    """Return the unmet `tolerates` and `covered` expectations of a job."""
+    """Return the unmet `tolerates`, `covered` and `cap` expectations of a job."""
     job = replace(job, expectations=tuple(e for e in job.expectations if isinstance(e, _FURTHER)))
     if not job.expectations:
         return []

@@ -23,6 +23,8 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.typecheck.models import ExpectClass
 
+_LOG_LABEL = "cap"
+
 
 def check_expected_class(report: Report, options: Options, check: VariantChecker) -> Report:
     """Add the outcome of its model's `expect cap` to the report of a check. Raises `Mistakes`."""
@@ -46,7 +48,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
 
     seconds = time.perf_counter() - began
     entry = LogEntry(
-        "cap", "the CAP class", "cap", seconds, prepared=f"{len(search.reports)} checks"
+        _LOG_LABEL, "the CAP class", _LOG_LABEL, seconds, prepared=f"{len(search.reports)} checks"
     )
     # These warnings, such as that of a failed audit, qualify the class.
     warnings = [warning for nested in search.reports.values() for warning in nested.warnings]
@@ -62,6 +64,13 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
     if unmet := compare_class(expected, found):
         return replace(report, surprises=(*report.surprises, unmet))
     return replace(report, notes=(*report.notes, f"the CAP class is {expected.name}, as expected"))
+
+
+def is_class_decided(report: Report, expected: ExpectClass) -> bool:
+    """Return whether a check has found out if its model's `expect cap` is met."""
+    if not any(entry.reason == _LOG_LABEL for entry in report.attempts):
+        return False
+    return not any(unmet.unknown and unmet.expected == expected.text for unmet in report.surprises)
 
 
 def compare_class(expected: ExpectClass, found: Classification) -> Surprise | None:

@@ -35,9 +35,9 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import (
     TRACE_FORMAT,
     Pictures,
+    update_class_traces,
     update_smaller_traces,
     update_traces,
-    write_class_traces,
 )
 from dsmc.cli.running import Reporter, run
 from dsmc.cli.viewing import SAVE_SCENARIOS, page_options
@@ -223,7 +223,7 @@ def check(
 
     def write(pictures: Pictures, report: Report) -> list[str]:
         lines = update_traces(pictures, report) + update_smaller_traces(pictures, report)
-        return lines + write_class_traces(pictures, report)
+        return lines + update_class_traces(pictures, report)
 
     reporter = Reporter(build, as_data, as_json, out, write)
     if watch:

@@ -37,7 +37,7 @@ from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.document import title
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
-from dsmc.reports.stale_traces import find_settled
+from dsmc.reports.stale_traces import find_settled, find_settled_class
 
 if TYPE_CHECKING:
     from dsmc.traces.page.document import Section
@@ -102,6 +102,7 @@ def _summarise_report(report: Report, settings: Settings, seconds: float) -> Cas
         report=report if settings.with_report and report.surprises else None,
         section=_build_section(report) if settings.with_section else None,
         basis=get_basis(report),
+        settled_class=find_settled_class(report),
         settled=find_settled(
             job.name, report.system, report.results, traces=bool(report.surprises)
         ),

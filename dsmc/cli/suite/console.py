@@ -16,7 +16,7 @@ import click
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render
-from dsmc.cli.pictures import Pictures, update_smaller_traces, write_class_traces
+from dsmc.cli.pictures import Pictures, update_class_traces, update_smaller_traces
 from dsmc.cli.process.facts import keep
 from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
 from dsmc.reports.json import FORMAT, mistakes_as_data
@@ -46,11 +46,12 @@ class Console:
             files = [f"traces: {written}"] if written else []
             if case.report:
                 files += update_smaller_traces(self._pictures, case.report)
-                files += write_class_traces(self._pictures, case.report)
+                files += update_class_traces(self._pictures, case.report)
             if not self._as_json:
                 click.echo(case.text + "".join(f"  {line}\n" for line in files))
-        if case.settled and (removed := self._pictures.remove_stale(case.settled)):
-            click.echo(f"removed stale traces: {removed}", err=self._as_json)
+        for settled in (case.settled, case.settled_class):
+            if settled and (removed := self._pictures.remove_stale(settled)):
+                click.echo(f"removed stale traces: {removed}", err=self._as_json)
         new = _take_new(case, self._seen)
         for diagnostic in new:
             click.echo(render(diagnostic), err=True)
