@@ -8,7 +8,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_variant
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.verdicts import find_named_result
-from dsmc.engine.outcome import Verdict
+from dsmc.engine.outcome import WORST_FIRST, Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, time_limit
 from dsmc.engine.time_left import TimeLeft
@@ -26,7 +26,6 @@ _UNORDERED = (
     declarations.Family.CONVERGENCE,
     declarations.Family.RECOVERY,
 )
-_WORST_FIRST = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
 
 
 class Cell(Frozen):
@@ -125,7 +124,7 @@ class FamilyChecker:
         limits = self._options.limits.with_left(self._seconds_left(among))
         self.report = check_variant(variant, replace(self._options, limits=limits), self._watch)
         results = [find_named_result(self.report, n) for n in list_properties(program, promise)]
-        worst = min(results, key=lambda result: _WORST_FIRST.index(result.verdict))
+        worst = min(results, key=lambda result: WORST_FIRST.index(result.verdict))
         if worst.verdict is Verdict.HOLDS:
             for one in self.report.results:
                 if is_time_passes(one.prop) and one.verdict is not Verdict.HOLDS:

@@ -21,6 +21,10 @@ class Verdict(enum.Enum):
     UNKNOWN = "unknown"
 
 
+#: A conjunction has the first of these that any of its parts has.
+WORST_FIRST = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
+
+
 class Limits(Frozen):
     """The most distinct states, seconds, and bytes of memory of the whole process that a search may use.
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.checker.results import Result
-from dsmc.engine.outcome import Verdict
+from dsmc.engine.outcome import WORST_FIRST
 from dsmc.ir import types as t
 from dsmc.ir.history import RECOVER
 from dsmc.ir.system import Invariant, Observer, System
 from dsmc.reports.document import brief
 
 _ASSUMED = "assumed by the component `Database`"
-_WORST_FIRST = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
 
 
 def describe_acid(system: System, results: Sequence[Result]) -> Iterator[str]:
@@ -42,7 +41,7 @@ def _describe_consistency(system: System, results: Sequence[Result]) -> str:
     invariants = [result for result in declared if isinstance(result.prop, Invariant)]
     if not invariants:
         return "no invariant was checked"
-    worst = min(invariants, key=lambda result: _WORST_FIRST.index(result.verdict))
+    worst = min(invariants, key=lambda result: WORST_FIRST.index(result.verdict))
     names = [result.name for result in invariants if brief(result) == brief(worst)]
     return f"{brief(worst)} ({', '.join(names)})"
 

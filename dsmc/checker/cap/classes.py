@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from dsmc.base.frozen import Frozen
 from dsmc.checker.cap.partitions import Faults, Partitions, Scope
 from dsmc.checker.results import Result, Vacuous
-from dsmc.engine.outcome import Verdict
+from dsmc.engine.outcome import WORST_FIRST, Verdict
 from dsmc.frontend.cap_requirements import Requirement
 from dsmc.histories.declarations import Subject
 from dsmc.ir.history import Promise
@@ -174,5 +174,4 @@ def _are_replicas(rows: Iterable[Row]) -> bool:
 
 def combine_verdicts(verdicts: Iterable[Verdict]) -> Verdict | None:
     """Return the verdict on a conjunction, or None if it is empty."""
-    present = set(verdicts)
-    return next((one for one in (_VIOLATED, _UNKNOWN, _HOLDS) if one in present), None)
+    return min(verdicts, key=WORST_FIRST.index, default=None)
