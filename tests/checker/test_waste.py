@@ -119,11 +119,11 @@ def test_the_first_counterexample_is_not_shortened(spec, first):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("fully", [False, True])
-def test_only_a_full_explanation_goes_beyond_the_budget(spec, monkeypatch, fully):
+@pytest.mark.parametrize(("fully", "first"), [(False, False), (True, False), (True, True)])
+def test_only_a_full_explanation_goes_beyond_the_budget(spec, monkeypatch, fully, first):
     monkeypatch.setattr(schedule, "LEAST_EXPLAINING_WORK", 0)
     monkeypatch.setattr(schedule, "EXPLAINING_SHARE", 0)
-    options = Options(threads=1, explain_fully=fully, reductions=at_once(Reductions()))
+    options = Options(threads=1, first=first, explain_fully=fully, reductions=at_once(Reductions()))
     assert check(*load(spec(LOST_ITEM)), options).result("all_listed").shortest is fully
     (need,) = check(*load(spec(CRASH)), options).result("intact").trace.needs
     assert need.text.endswith("has used up its budget)") is not fully

@@ -123,8 +123,6 @@ class _ReducedSearches:
         expected = query.derive(Purpose.SHORTENING).ask(wanted=long & query.question.shortest)
         found = yield from _find_shortest(replace(expected, reductions=reductions), found)
 
-        if query.question.is_ended_by(found.ledger.runs):
-            return found  # any counterexample was asked for
         reductions = replace(reductions, partial_order=reductions.solves)
         others = replace(query, reductions=reductions).ask(wanted=long - query.question.shortest)
         return (yield from self._shorten_within_budget(others, found))
@@ -134,6 +132,8 @@ class _ReducedSearches:
         budget = self._scheduler.explaining
         if budget.is_unlimited:
             return (yield from _find_shortest(query.derive(Purpose.SHORTENING), found))
+        if query.question.is_ended_by(found.ledger.runs):
+            return found  # any counterexample is enough
 
         work = self._scheduler.allow_shortening()
         needed = self._scheduler.work_until_hit

@@ -188,7 +188,8 @@ class Scheduler:
         """Let a search that is no longer needed go on a little. Return whether to abandon it."""
         if not (attempt.traces and self._query.policy.shortens):
             return True
-        if self._query.question.is_ended_by(self.ledger.with_run | self._transferred.with_run):
+        with_run = self.ledger.with_run | self._transferred.with_run
+        if self._query.question.is_ended_by(with_run) and not self.explaining.is_unlimited:
             return True
         not_hit = attempt.properties - now.decided
         improvable = not_hit & (self._hunted | self._list_unsure_probes())
