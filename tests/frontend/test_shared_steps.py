@@ -172,3 +172,12 @@ component Sessions { shared var n: 0..2; shared timeout expire when n < 2 { n +=
 role Client { use zk: Sessions; on start { skip } }""")
     report = check_code(path, roles={"Client": Client}, steps={"zk.expire": "expire"}, runs=10)
     assert report.calls > 0
+
+
+@pytest.mark.parametrize(("last", "word"), [("1", "reachable"), ("c.index + 1", "unreachable")])
+def test_a_recursive_function_may_take_the_node(checked, last, word):
+    rest = f"""fun descend(c: Client, n: 0..2): 0..2 = if n > 0 then descend(c, n - 1) else {last}
+    reachable expires {{ zk.result == 1 }}"""
+    roles = "role Client { on zk.lost() { assert descend(self, 2) == 1 } }"
+    text = write_spec("lost(); result := 1", rest=rest, roles=roles)
+    assert checked(text).result("expires").word == word

@@ -19,10 +19,11 @@ from dsmc.ir.system import Purpose
 
 def find_node_use(code: s.Block, program: Program) -> s.Statement | None:
     """Return the first statement that needs a running node. Procedures must have been inlined."""
+    finder = _UseFinder(program)
     for statement in s.walk(code):
         if is_log_line(statement):
             continue
-        if any(_uses(e, SELF, program) for e in s.exprs_of(statement)):
+        if any(finder.uses(e, SELF) for e in s.exprs_of(statement)):
             return statement
     return None
 
@@ -32,28 +33,36 @@ def is_log_line(statement: s.Statement) -> bool:
     return isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE)
 
 
-def _uses(e: x.Expr, node: str, program: Program) -> bool:
-    """Return whether an expression uses the node that the local name `node` stands for."""
-    if node not in x.find_usage(e).free:
-        return False
-    match e:
-        case x.Local():
-            return True
-        case x.Apply(Op.GET, (x.Global(name), _)):
-            if name in Purpose.SETTING.select(program.variables):
+class _UseFinder:
+    """Searches expressions, and the functions that they call, for the first use of a node."""
+
+    def __init__(self, program: Program) -> None:
+        self._functions = {function.name: function for function in program.functions}
+        self._settings = Purpose.SETTING.select(program.variables)
+        #: Each function and parameter that the search has entered. A recursive call adds no use.
+        self._entered: set[tuple[str, str]] = set()
+
+    def uses(self, e: x.Expr, node: str) -> bool:
+        """Return whether an expression uses the node that the local name `node` stands for."""
+        if node not in x.find_usage(e).free:
+            return False
+        match e:
+            case x.Local():
+                return True
+            case x.Apply(Op.GET, (x.Global(name), _)) if name in self._settings:
                 return False
-        case x.Call():
-            return _is_used_by_call(e, node, program)
-    return any(_uses(child, node, program) for child in x.children(e))
+            case x.Call():
+                return self._is_used_by_call(e, node)
+        return any(self.uses(child, node) for child in x.children(e))
 
-
-def _is_used_by_call(call: x.Call, node: str, program: Program) -> bool:
-    callee = next(function for function in program.functions if function.name == call.function)
-    for (parameter, _), argument in zip(callee.parameters, call.args, strict=True):
-        if argument == x.Local(node, argument.type):
-            is_used = _uses(callee.body, parameter, program)
-        else:
-            is_used = _uses(argument, node, program)
-        if is_used:
-            return True
-    return False
+    def _is_used_by_call(self, call: x.Call, node: str) -> bool:
+        callee = self._functions[call.function]
+        for (parameter, _), argument in zip(callee.parameters, call.args, strict=True):
+            if argument != x.Local(node, argument.type):
+                if self.uses(argument, node):
+                    return True
+            elif (callee.name, parameter) not in self._entered:
+                self._entered.add((callee.name, parameter))
+                if self.uses(callee.body, parameter):
+                    return True
+        return False
