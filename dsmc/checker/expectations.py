@@ -32,9 +32,17 @@ from dsmc.ir.system import Property, System
 def refuse_unknown(job: Job, system: System, chosen: tuple[str, ...]) -> None:
     """Raises `Mistakes` for expectations of properties that the spec has not, if all are checked."""
     known = [p.name for p in system.properties]
-    wrong = [e for e in _list_named(job) if e.name not in known]
+    wrong = [e for e in _list_named(job) if e.name not in known and not _needs_no_check(e, system)]
     if wrong and not chosen:
         raise Mistakes(tuple(_no_property(e, known) for e in wrong))
+
+
+def _needs_no_check(expected: ExpectProperty | ExpectTolerance, system: System) -> bool:
+    """A timed system lacks `time_passes` if its code rules out a cycle, as it may after a fix."""
+    if not isinstance(expected, ExpectProperty) or expected.name != "time_passes":
+        return False
+    is_timed = any(action.origin.construct is y.Construct.TICK for action in system.actions)
+    return is_timed and expected.outcome == "holds"
 
 
 def with_unknown(job: Job, mistakes: tuple[Diagnostic, ...]) -> tuple[Diagnostic, ...]:

@@ -6,9 +6,11 @@ from random import Random
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, load, program_of
 from dsmc.cli import main
+from dsmc.smt.queries import Queries
 from tests.support.common import words
 from tests.support.generator.shapes.timing import write_deadline_cycles
 from tests.support.meaning.compare import compare
@@ -128,3 +130,16 @@ def test_a_reply_that_could_end_the_cycle_does_not_hide_it(spec, command):
     assert re.search("time_passes +violated", result.output)
     assert "D814" not in result.output
     assert result.exit_code == 1
+
+
+def test_a_fixed_model_may_expect_that_time_passes(checked):
+    text = RETRY % "patience := 1" + "\nmodel fixed { expect time_passes %s }"
+    assert not checked(text % "holds").surprises
+    with pytest.raises(Mistakes, match="no property `time_passes`"):
+        checked(text % "violated")
+
+
+def test_the_search_decides_if_the_solver_proves_nothing(checked, monkeypatch):
+    monkeypatch.setattr(Queries, "is_possible", lambda *_: True)
+    text = (NODES % "rest := 1").replace("hand_over", "pass_on")  # no other test has lowered this
+    assert words(checked(text))["time_passes"] == "holds"
