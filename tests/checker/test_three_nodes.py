@@ -149,3 +149,12 @@ def test_only_a_plain_size_can_be_set_and_only_to_a_count(spec, size, value):
     path = spec(f"const TOP = 2\nrole A{size} {BODY}")
     with pytest.raises(SpecError):
         check(*load(path, Overrides((f"A={value}",))))
+
+
+@pytest.mark.parametrize(("size", "help"), [("[N]", "set `N`"), ("", "`role A[2]`")])
+def test_a_size_that_cannot_be_set_gets_one_error_with_a_remedy(spec, size, help):
+    path = spec(f"const N = 1\nrole A{size} {{ var b: bool }}\nreachable set_b {{ A.b }}")
+    with pytest.raises(SpecError) as caught:
+        check(*load(path, Overrides(("A=2",))))
+    (error,) = caught.value.diagnostics
+    assert help in error.help

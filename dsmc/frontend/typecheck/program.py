@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems
-from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
@@ -116,22 +116,31 @@ def scope_of(
 def _instantiate(scope: Scope, instance: Instance) -> None:
     for name, value in instance.constants:
         declared = scope.declared.get(name.text)
-        if declared is None or not _is_settable(scope, declared.node):
-            known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.Const)]
-            scope.unknown(name.text, name.span, "constant", known)
+        node = declared.node if declared else None
+        if isinstance(node, ast.Role):
+            if help := _explain_fixed_size(scope, node):
+                message = f"the size of the role `{name.text}` cannot be set by its name"
+                scope.problems.add("D201", name.span, message, help=help)
+                continue
+        elif not isinstance(node, ast.Const):
+            scope.unknown(name.text, name.span, "constant", _list_constants(scope))
         scope.overrides[name.text] = value
 
 
-def _is_settable(scope: Scope, node: Node) -> bool:
-    """Return whether `-D` may set a declaration: a constant, or a role's size that names none.
+def _list_constants(scope: Scope) -> list[str]:
+    return [name for name, entry in scope.declared.items() if isinstance(entry.node, ast.Const)]
+
+
+def _explain_fixed_size(scope: Scope, role: ast.Role) -> str:
+    """Return what to do instead if `-D` may not set the size of a role, and otherwise nothing.
 
     Resizing `role R[N]` alone would leave the quorums that are computed from N as they were.
     """
-    if not isinstance(node, ast.Role) or node.count is None:
-        return isinstance(node, ast.Const)
-    names = {part.text for part in inside(node.count) if isinstance(part, ast.Ident)}
-    used = [scope.declared[name].node for name in names if name in scope.declared]
-    return not any(isinstance(declaration, ast.Const) for declaration in used)
+    if role.count is None:
+        return f"it is a single node; declare it with a size, as in `role {role.name.span.text}[2]`"
+    names = {part.text for part in inside(role.count) if isinstance(part, ast.Ident)}
+    used = [f"`{name}`" for name in _list_constants(scope) if name in names]
+    return f"set {' or '.join(used)}, from which the size is computed" if used else ""
 
 
 def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
