@@ -206,3 +206,13 @@ def test_a_model_names_its_strategy_and_limits(spec):
 def test_an_invalid_setting_is_rejected(spec, line, code):
     with pytest.raises(Mistakes, match=code):
         load(spec(f"{COUNTERS}model m {{ explore {line} }}"))
+
+
+def test_a_note_says_when_no_allowance_is_left_for_advice(spec, monkeypatch):
+    def refuse():
+        raise MemoryError
+
+    monkeypatch.setattr("dsmc.checker.api.use_allowance", refuse)
+    report = check(*load(spec(COUNTERS)), Options(limits=Limits(10)))
+    assert sum(note.startswith("advice may be missing") for note in report.notes) == 1
+    assert not report.interrupted
