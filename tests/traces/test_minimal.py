@@ -203,3 +203,20 @@ def test_a_place_in_a_queue_is_one_of_few(spec: Callable[[str], Path]) -> None:
     machine = machine_of(spec(QUEUE))
     found = minimal(machine, 0, taken(machine, "lose", "on M"))
     assert not found.spent
+
+
+def test_a_lasso_without_fairness_constraints_keeps_its_cycle(spec) -> None:
+    text = """var n: 0..3 = 0
+    action detour when n == 0 { n := 1 }
+    action jump when n != 2 { n := 2 }
+    action step when n == 2 { n := 3 }
+    ltl settles { eventually always (n != 3) }"""
+    machine = PythonMachine(compile_job(*load(spec(text))))
+    states = list(machine.initial()[0])
+    for name in ("detour", "jump", "step", "jump"):
+        steps = machine.steps_from(states[-1])
+        states.append(next(step.target for step in steps if step.action.name == name))
+
+    smaller = minimal(machine, 0, Run(tuple(states), start=2)).run
+    steps = steps_of(machine, machine.system.properties[0], smaller)
+    assert [step.action.name for step in steps] == ["jump", "step", "jump"]

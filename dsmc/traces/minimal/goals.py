@@ -41,7 +41,9 @@ class Goal:
         first, *cycle = self._original.states[old_start:]
         if stem[-1] != first:
             return None
-        start, owed = len(stem) - 1, self._original.owed[old_start:]
+        start = len(stem) - 1
+        # A lasso need not record its fairness constraints, but a shorter list would cut off its cycle.
+        owed = self._original.owed[old_start:] or (None,) * len(cycle)
         run = replace(
             self._original, states=(*stem, *cycle), start=start, owed=(None,) * start + owed
         )
