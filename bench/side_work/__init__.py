@@ -140,7 +140,7 @@ MECHANISMS = (
     Mechanism(
         "specialised components",
         {"dsmc.frontend.lower.PASSES": tuple(each for each in PASSES if each is not specialise)},
-        _SETTLEMENT,
+        replace(_SETTLEMENT, body="const CLERKS = 2; expect all hold"),
         states=10_000,
     ),
     Mechanism(
