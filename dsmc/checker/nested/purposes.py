@@ -225,6 +225,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     "reductions": {
         Purpose.PLANNED: _reduce_planned,
         Purpose.FAULTS: _reduce_cheaply,
+        Purpose.CLAUSES: _reduce_like_parent,
         **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER, Purpose.WAITS),
         Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
         Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),

@@ -236,7 +236,11 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     late = (Start(growth=1, work=20), Start(growth=1, work=2, time_used=0.5))
     # A symbolic search is not about to end, or the solver needs long for each state.
     slow = (Start(work=3, growth=1), Start(work=6), Start(work=0.5, work_per_state=0.01))
-    fragmented = (Start(work=1, is_fragmented=True),)
+    # Its shapes have many regions. With many states as well, it will hardly end by itself.
+    fragmented = (
+        Start(work=1, is_fragmented=True),
+        Start(work=0.5, states=3_000, is_fragmented=True),
+    )
     # The search will take longer than an analysis. A user can set the thresholds in `allowed`.
     long = (Start(states=REANALYSIS_STATES, forecast=allowed.sorting),)
     repeating = (Start(states=allowed.saturating, forecast=allowed.sorting),)
