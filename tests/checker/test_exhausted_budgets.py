@@ -15,6 +15,7 @@ from dsmc.engine.outcome import Limits, Verdict
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import result_as_data
+from tests.checker.test_clauses import SPLIT
 
 TESTED = set()
 
@@ -188,6 +189,14 @@ def test_strict_vacuity_and_coverage_are_neither_met_nor_missed(exhaust, job):
     assert all(surprise.unknown for surprise in surprises)
     assert surprises[0].expected == "even holds non-vacuously"
     assert any("tell" in surprise.expected for surprise in surprises)
+
+
+@exhausts(Purpose.CLAUSES)
+def test_the_other_clauses_of_a_violated_guarantee_are_unknown(exhaust, job):
+    exhaust()
+    result = check(job(SPLIT)).result("atomic_commit")
+    verdicts = [clause.result.word for clause in result.clauses]
+    assert verdicts == ["unknown", "unknown", "unknown", "violated"]
 
 
 @exhausts(Purpose.HANDLERS)

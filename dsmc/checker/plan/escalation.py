@@ -27,8 +27,7 @@ from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Reduced, uses_switch
 
 _NEVER_BLOCKS = (
-    "no_deadlock: proved without a search, because some process can move"
-    " unless all have ended or `final` holds"
+    "no_deadlock: proved without a search, from the code of the processes and any `final` condition"
 )
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
