@@ -196,3 +196,13 @@ def test_a_violation_outside_the_clauses_is_named(check):
     body = "h.begin; h.read(0, 1); h.commit"
     text = write_process("transactions<0..1, 0..1>", body, "read_committed(h)")
     assert check(text, "read_committed").note == "garbage read, which no clause covers"
+
+
+def test_one_search_decides_the_clauses_of_both_parts(spec):
+    body = "h.send(0); h.deliver(0); h.deliver(0)"
+    (job,) = api.load(spec(write_process("broadcast<0..1>", body, "exactly_once(h)")))
+    report = api.check(job)
+    verdicts = {result.name: list_verdicts(result) for result in report.results}
+    assert verdicts["exactly_once"] == {"no_creation": "holds", "no_duplication": "violated"}
+    assert verdicts["exactly_once_at_rest"] == {"uniform": "holds"}
+    assert sum(attempt.variant.startswith("clauses") for attempt in report.attempts) == 1

@@ -36,31 +36,67 @@ def add_clauses(
     if report.interrupted:
         runner.notice(INTERRUPTED)
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
-    results = tuple(_complete_result(check, report.system, result) for result in report.results)
+
+    found: dict[Promise, Result] = {}
+    for wholes in _group_violated(report, options):
+        found |= _search_clauses(check, report.system, wholes)
+    results = tuple(
+        _complete_result(options, report.system, whole, found) for whole in report.results
+    )
     return replace(runner.add_log(report), results=results, interrupted=runner.interrupted)
 
 
-def _complete_result(check: Check, system: System, whole: Result) -> Result:
+def _may_search(options: Options, whole: Result) -> bool:
+    # The other strategies examine only some runs, so a full search would answer another question.
+    is_exhaustive = options.strategy == "states" and options.engine != "z3"
+    return is_exhaustive and whole.verdict is Verdict.VIOLATED
+
+
+def _state_undecided(system: System, whole: Result) -> dict[Clause, Promise]:
+    """Return the clauses that a result leaves open, each with the guarantee that stands for it."""
+    observer = find_observer(system, whole)
+    if observer is None:
+        return {}
+    return {
+        clause: state_clause(observer.promise, clause)
+        for clause, result in judge_clauses(system, whole)
+        if result.verdict is Verdict.UNKNOWN
+    }
+
+
+def _group_violated(report: Report, options: Options) -> list[list[Result]]:
+    """Return the violated properties with open clauses, in groups that share a search.
+
+    In a small system, one search serves a guarantee and its part about quiescent states. In a large one,
+    that part would prevent reductions which the other clauses may need.
+    """
+    statistics = report.statistics
+    is_small = not (statistics.applied or statistics.stopped)
+    groups: dict[str, list[Result]] = {}
+    for whole in report.results:
+        observer = find_observer(report.system, whole)
+        if observer and _may_search(options, whole) and _state_undecided(report.system, whole):
+            name = observer.promise.property if is_small else whole.name
+            groups.setdefault(name, []).append(whole)
+    return list(groups.values())
+
+
+def _complete_result(
+    options: Options, system: System, whole: Result, found: dict[Promise, Result]
+) -> Result:
     inferred = judge_clauses(system, whole)
     if not inferred:
         return whole
-    # The other strategies examine only some runs, so a full search would answer another question.
-    is_exhaustive = check.options.strategy == "states" and check.options.engine != "z3"
-    if whole.verdict is not Verdict.VIOLATED or not is_exhaustive:
+    if not _may_search(options, whole):
         return replace(whole, clauses=inferred)
 
     observer = find_observer(system, whole)
     assert observer is not None
-    undecided = {
-        clause: state_clause(observer.promise, clause)
+    undecided = _state_undecided(system, whole)
+    clauses = tuple(
+        ClauseResult(clause, found[undecided[clause]] if clause in undecided else result)
         for clause, result in inferred
-        if result.verdict is Verdict.UNKNOWN
-    }
-    if not may_hide_worse(system, whole):
-        # No further run can lead the report, and explaining one can cost more than finding it.
-        check = replace(check, options=replace(check.options, minimise=False))
-    found = _search_clauses(check, whole, undecided)
-    clauses = tuple(ClauseResult(clause, found.get(clause, result)) for clause, result in inferred)
+    )
     if all(result.verdict is Verdict.HOLDS for _, result in clauses):
         whole = _explain_other_violation(whole, observer.promise)
     return replace(whole, clauses=clauses, hint=suggest_atomicity(observer.promise, clauses))
@@ -77,32 +113,37 @@ def _explain_other_violation(whole: Result, promise: Promise) -> Result:
     return whole
 
 
-def _search_clauses(
-    check: Check, whole: Result, promises: dict[Clause, Promise]
-) -> dict[Clause, Result]:
-    """Check the guarantees that stand for some clauses. A limit leaves them unknown."""
+def _search_clauses(check: Check, system: System, wholes: list[Result]) -> dict[Promise, Result]:
+    """Check the open clauses of some properties in one search. A limit leaves them unknown."""
+    owners: dict[Promise, Result] = {}
+    for whole in wholes:
+        owners |= dict.fromkeys(_state_undecided(system, whole).values(), whole)
 
-    def give_up(reason: str) -> dict[Clause, Result]:
-        return dict.fromkeys(promises, Result(whole.prop, Verdict.UNKNOWN, note=reason))
+    def give_up(reason: str) -> dict[Promise, Result]:
+        return {
+            promise: Result(whole.prop, Verdict.UNKNOWN, note=reason)
+            for promise, whole in owners.items()
+        }
 
-    if not promises:
-        return {}
     if check.options.first:
         return give_up(FIRST_FOUND)
+    if not any(may_hide_worse(system, whole) for whole in wholes):
+        # No further run can lead the report, and explaining one can cost more than finding it.
+        check = replace(check, options=replace(check.options, minimise=False))
 
     runner = check.runner
     with (
         catch_stop(runner.notice) as caught,
         enforce_limits(check.options.limits.with_left(runner.seconds_left())),
-        phase(f"checking the clauses of {whole.name}"),
+        phase(f"checking the clauses of {wholes[0].name}"),
     ):
         runner.raise_if_stopped()
-        variant = derive(check.job, properties=(), guarantees=promises.values())
+        variant = derive(check.job, properties=(), guarantees=owners.keys())
         try:
             report = run_nested(check, ProgramVariant.compile(variant), Purpose.CLAUSES)
         except Mistakes as mistakes:  # the further observers may exceed a limit of the language
             return give_up(mistakes.diagnostics[0].message)
-        return {clause: _read_result(report, whole, promises[clause]) for clause in promises}
+        return {promise: _read_result(report, whole, promise) for promise, whole in owners.items()}
     return give_up(caught.reason)
 
 
