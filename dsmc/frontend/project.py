@@ -18,7 +18,8 @@ from dsmc.base.source import COMMAND_LINE, NOWHERE, Source, Span
 from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.prelude.library import suggest_example
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import Parsed, list_files, parse, parse_once
+from dsmc.frontend.syntax.parser import Parsed, list_files, parse
+from dsmc.frontend.syntax.stored import load_library_file, parse_once
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.models import Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec
@@ -330,7 +331,7 @@ def parse_library() -> None:
 
 def _prelude(name: str) -> Parsed:
     text = resources.files("dsmc.frontend.prelude").joinpath(name).read_text(encoding="utf-8")
-    return _parsed(f"prelude/{name}", text)
+    return load_library_file(f"prelude/{name}", text)
 
 
 @functools.lru_cache(maxsize=256)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import re
 from collections.abc import Iterable, Iterator
 from copy import copy
@@ -87,12 +86,6 @@ def parse(source: Source) -> Parsed:
                 text, parsed = edited, other
     problems = (*comments, *explain_habits(parsed.problems, text))
     return replace(parsed, problems=tuple(sorted(problems, key=lambda d: d.order)))
-
-
-@functools.lru_cache(maxsize=32)
-def parse_once(source: Source) -> Parsed:
-    """Like `parse`, for the files of a job, which traces look at again in order to quote them."""
-    return parse(source)
 
 
 def _count_unexplained(parsed: Parsed) -> int:

@@ -14,7 +14,8 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.layout import Layout
-from dsmc.frontend.syntax.parser import parse_once, tokenize
+from dsmc.frontend.syntax.parser import tokenize
+from dsmc.frontend.syntax.stored import parse_once
 
 #: The number of files whose syntax is kept.
 _CACHED_FILES = 32

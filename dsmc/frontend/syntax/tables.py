@@ -11,6 +11,7 @@ import hashlib
 import io
 import pickle
 import sys
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -27,7 +28,8 @@ from dsmc.base.files import home, write_file
 #: only on the installed sources.
 _BYTECODE = Path(__file__).parent / "__pycache__"
 _FORMAT = 3
-_NAMES = ("grammar.tables", f"grammar-{'[0-9a-f]' * 16}.tables")
+_HASH = "[0-9a-f]" * 16
+_NAMES = ("grammar.tables", f"grammar-{_HASH}.tables", f"library-{_HASH}.tree")
 
 
 def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
@@ -36,22 +38,36 @@ def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
     versions = _FORMAT, lark_version, sys.version_info[:2]
     key = hashlib.sha256(f"{grammar} {settings} {versions}".encode())
     name = f"grammar-{key.hexdigest()[:16]}.tables"
-    paths = [folder / name for folder in (home(), _BYTECODE) if folder is not None]
-    for path in paths:
-        with suppress(OSError, pickle.UnpicklingError):
+    for body in read_stored(name):
+        with suppress(pickle.UnpicklingError):
+            saved = _unpickle(body)
+            saved["data"]["options"]["_plugins"] = {"LALR_Parser": _LazyParser}
+            return Lark.load(saved)
+    parser = Lark(grammar, **options)
+    store(name, _pickle_in_parts(parser))
+    return parser
+
+
+def read_stored(name: str) -> Iterator[bytes]:
+    """Yield the content of each undamaged file that was stored under a name."""
+    for path in _list_paths(name):
+        with suppress(OSError):
             checksum, _, body = path.read_bytes().partition(b"\n")
             if checksum == _checksum(body):
-                saved = _unpickle(body)
-                saved["data"]["options"]["_plugins"] = {"LALR_Parser": _LazyParser}
-                return Lark.load(saved)
-    parser = Lark(grammar, **options)
-    body = _pickle_in_parts(parser)
-    for path in paths:
+                yield body
+
+
+def store(name: str, body: bytes) -> None:
+    """Write a file with a checksum to the first folder that allows it, if there is one."""
+    for path in _list_paths(name):
         with suppress(OSError):
             path.parent.mkdir(parents=True, exist_ok=True)
             write_file(path, _checksum(body) + b"\n" + body)
             break
-    return parser
+
+
+def _list_paths(name: str) -> list[Path]:
+    return [folder / name for folder in (home(), _BYTECODE) if folder is not None]
 
 
 def sizes() -> list[int]:
