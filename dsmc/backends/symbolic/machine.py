@@ -120,6 +120,31 @@ class SymbolicMachine:
         return None
 
 
+def has_instance(value: Value, condition: Condition, known: Value) -> bool:
+    """Return whether a concrete value is plainly an instance of one with terms, without a solver.
+
+    Example: comparing `(a, a + b)` with `(2, 5)` gives `a = 2` and `b = 3`, which must satisfy the
+    condition. False means only that no values for the unknowns could be read off in this way.
+    """
+    pairs: list[tuple[Term, int]] = []
+    if not _pair_terms(value, known, pairs):
+        return False
+
+    solution: dict[int, Linear] = {}
+    for term, number in sorted(pairs, key=lambda pair: len(pair[0].linear.form)):
+        rest = term.linear.substitute(solution)
+        if len(rest.form) == 1:
+            ((unknown, weight),) = rest.form
+            solution[unknown] = Linear((), (number - rest.offset) // weight)
+
+    if any(term.linear.substitute(solution) != Linear((), number) for term, number in pairs):
+        return False
+    return all(
+        constrain(constraint.difference.substitute(solution), constraint.relation) is True
+        for constraint in condition.constraints
+    )
+
+
 def _pair_terms(value: Value, known: Value, pairs: list[tuple[Term, int]]) -> bool:
     """Add each term of a value with the number in its place. Return whether all other parts are equal."""
     if isinstance(value, Term):

@@ -19,6 +19,7 @@ from dsmc.backends.handles.interface import STORE, Handle
 from dsmc.backends.handles.rewrite import rewrite_system
 from dsmc.backends.handles.values import is_held
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic.machine import has_instance
 from dsmc.backends.symbolic.operations import list_part_types
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Number, Term, UnsupportedError
 from dsmc.base.resources import cores
@@ -205,12 +206,20 @@ class HandleSpace(StateSpace):
         ) -> Iterator[dict[str, Value]]:
             return (permuted_state(machine.system, values, one) for one in by)
 
+        def select(state: Sequence[Value]) -> tuple[Value, ...]:
+            return tuple(state[number] for number in visible)
+
         def is_among(values: dict[str, Value], keys: Iterable[int]) -> bool:
             state = tuple(values[variable.name] for variable in variables)
+            doubtful = []
+            for stored in map(decode, keys):
+                for renamed in permute(values, shapes.match(state, stored.values, visible)):
+                    concrete = (*renamed.values(), None)
+                    if has_instance(select(stored.values), stored.condition, select(concrete)):
+                        return True
+                    doubtful.append((concrete, stored))
             return any(
-                is_in_region(machine, (*one.values(), None), *decode(key), visible)
-                for key in keys
-                for one in permute(values, shapes.match(state, decode(key).values, visible))
+                is_in_region(machine, concrete, *stored, visible) for concrete, stored in doubtful
             )
 
         missed = (
