@@ -158,7 +158,12 @@ def _list_descendants(node: Node) -> list[Node]:
     found, waiting = [], children(node)[::-1]
     while waiting:
         found.append(part := waiting.pop())
-        waiting += children(part)[::-1]
+        if type(part) in (ast.Procedure, ast.Function):  # roles share those of a component
+            found += _list_descendants(part)
+        elif type(part) is ast.Ident:  # the most frequent node has no children
+            spend()
+        else:
+            waiting += children(part)[::-1]
     return found
 
 

@@ -6,6 +6,7 @@ call of the function `DECIDE`, which returns its last argument unless a replay r
 
 from __future__ import annotations
 
+import operator
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import compress, permutations
@@ -82,7 +83,8 @@ class Decisions:
     def _visit(self, node: Any, loop: s.For | None = None) -> Any:
         """Instrument any part of a program. `loop` is the one whose elements it selects."""
         if isinstance(node, tuple):
-            return tuple(self._visit(one, loop) for one in node)
+            items = tuple(self._visit(item, loop) for item in node)
+            return node if all(map(operator.is_, items, node)) else items
         if not isinstance(node, Node) or isinstance(node, x.Lit | s.Assert):
             return node
         parts = {}
@@ -100,6 +102,8 @@ class Decisions:
             if node.value.type == place.type or isinstance(place.type, t.Int):
                 runs = self._mark(x.TRUE, node)
                 parts["value"] = x.Cond(runs, parts["value"], place.value, place.type)
+        if all(part is getattr(node, name) for name, part in parts.items()):
+            return node  # a copy would lack what lowering has cached on it
         return replace(node, **parts)
 
     def _visit_condition(

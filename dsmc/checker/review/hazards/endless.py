@@ -119,12 +119,14 @@ def _has_busy_cycle(sample: Sample) -> bool:
     states = [state for state in sample if state in sample.busy]
     nodes = {state: node for node, state in enumerate(states)}
 
-    def list_edges(node: int) -> list[Edge]:
-        return [(nodes[to], UNFAIR) for to in sample.list_successors(states[node]) if to in nodes]
+    edges: list[list[Edge]] = []
+    for state in states:
+        targets = map(nodes.get, sample.list_successors(state))
+        edges.append([(target, UNFAIR) for target in targets if target is not None])
 
     return any(
-        len(component) > 1 or (component[0], UNFAIR) in list_edges(component[0])
-        for component in find_components(range(len(states)), list_edges)
+        len(component) > 1 or (component[0], UNFAIR) in edges[component[0]]
+        for component in find_components(range(len(states)), edges.__getitem__)
     )
 
 

@@ -110,6 +110,8 @@ class Disk:
 
     def mark_overwrites(self, block: s.Block) -> s.Block:
         """Mark each assignment that may remove entries of a buffered sequence, with its old value."""
+        if not self._buffered:
+            return block
 
         def visit(statement: s.Statement) -> s.Statement:
             if (

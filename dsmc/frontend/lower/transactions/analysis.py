@@ -39,7 +39,7 @@ class _Context(Frozen):
 
     def bind(self, let: s.Let) -> _Context:
         value = self.fold(let.value)
-        if reads_state(value) or x.free_names(value):
+        if x.find_usage(value).free or reads_state(value):
             return self
         return replace(self, constants=(*self.constants, (let.name, value)))
 
@@ -160,8 +160,9 @@ class Transactions:
             case s.Require(condition) | s.Await(condition):
                 return facts if context.allows(condition) else frozenset()
             case s.If(condition, then, orelse):
-                branches = ((then, True), (orelse, False))
-                blocks = [block for block, value in branches if context.allows(condition, value)]
+                blocks = [then, orelse]
+                if isinstance(folded := context.fold(condition), x.Lit):
+                    blocks = [then if folded.value else orelse]
             case s.Choose(choices):
                 blocks = list(choices)
             case s.Receive(arms):

@@ -7,7 +7,7 @@ from collections.abc import Container, Iterator, Sequence
 from itertools import chain
 from typing import Any, cast
 
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
@@ -149,6 +149,7 @@ def _convert_role(
     return replace(role, members=cast("tuple[ast.RoleMember, ...]", converted))
 
 
+@cache_on_node
 def _blocks(code: Node) -> bool:
     return any(isinstance(node, _BLOCKING) for node in inside(code))
 
@@ -168,10 +169,11 @@ def calls(code: Node, procedures: Container[str]) -> bool:
     return any(name in procedures for name in list_callees(code))
 
 
-def list_callees(code: Node) -> set[str]:
+@cache_on_node
+def list_callees(code: Node) -> frozenset[str]:
     """Return the names that the code itself calls."""
     callees = (node.function for node in inside(code) if isinstance(node, ast.Call))
-    return {one.ident.text for one in callees if isinstance(one, ast.Name)}
+    return frozenset(one.ident.text for one in callees if isinstance(one, ast.Name))
 
 
 def _convert(
