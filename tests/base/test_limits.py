@@ -289,6 +289,15 @@ def test_ctrl_c_starts_the_allowance(used, press):
     assert used.seconds == 5.25
 
 
+def test_ctrl_c_leaves_the_allowance_of_a_later_check(used, press, monkeypatch):
+    with pytest.raises(KeyboardInterrupt), enforce():
+        press()
+    used.seconds += 60
+    monkeypatch.setattr(limits, "SIGNALS", ())  # as if the program had installed its own handlers
+    with enforce(), limits.use_allowance():
+        assert limits.measure_time_since_signal() is None
+
+
 def test_all_optional_phases_share_one_memory_ceiling(used):
     with enforce(memory=100 << 20):
         for _ in range(10):
