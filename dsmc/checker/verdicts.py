@@ -107,6 +107,23 @@ def add_vacuity_doubts(results: Iterable[Result], doubts: Mapping[str, str]) -> 
     )
 
 
+def inherit_verdict(whole: Result) -> Result:
+    """Return the result of a clause whose whole guarantee holds, or is unknown."""
+    result = Result(whole.prop, whole.verdict, own=whole.own, vacuity_doubt=whole.vacuity_doubt)
+    if whole.vacuity and whole.vacuity.whole:
+        # The line of the guarantee has the reasons.
+        return replace(result, vacuity=replace(whole.vacuity, reasons=()))
+    return result
+
+
+def add_details(report: Report, detailed: tuple[Result, ...]) -> Report:
+    """Return a report whose results say more, such as their clauses, but keep their verdicts."""
+    for before, after in zip(report.results, detailed, strict=True):
+        assert after.prop is before.prop
+        assert after.verdict is before.verdict
+    return replace(report, results=detailed)
+
+
 def has_counterexample(results: Iterable[Result]) -> bool:
     """Return whether a run violates a property, other than a law or a scenario."""
     violated = (r.prop for r in results if r.verdict is Verdict.VIOLATED and not is_witness(r.prop))

@@ -27,6 +27,7 @@ from dsmc.checker.ledger import (
 )
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.variants import Variant
+from dsmc.checker.verdicts import add_details
 from dsmc.engine.outcome import Run, Verdict
 from dsmc.engine.stop import NO_TRACE
 from dsmc.frontend.compile import program_of
@@ -215,9 +216,17 @@ def test_only_the_ledger_puts_a_verdict_into_a_result():
     builder = texts[ROOT / "dsmc/checker/verdicts.py"]
     assert not re.search(r"(?<!is )Verdict\.[A-Z]|verdict=", builder)
     editors = {path.name for path, text in texts.items() if re.search(r"\bresults=", text)}
-    assert not editors
+    assert editors == {"verdicts.py"}
+    assert len(re.findall(r"\bresults=", builder)) == 1  # `add_details`, which keeps the verdicts
     markers = {path.name for path, text in texts.items() if re.search(r"\bvacuity=", text)}
     assert markers == {"verdicts.py"}
+
+
+def test_details_cannot_change_a_verdict():
+    report = check(load_text("spec s\nvar x: bool\ninvariant is_set { x }"))
+    forged = replace(report.result("is_set"), verdict=Verdict.HOLDS)
+    with pytest.raises(AssertionError):
+        add_details(report, (forged,))
 
 
 def test_only_the_ledger_and_its_stored_form_make_proofs():

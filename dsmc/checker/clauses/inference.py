@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.checker.results import ClauseResult, Result
+from dsmc.checker.verdicts import inherit_verdict
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.clauses import list_clauses
 from dsmc.histories.declarations.clauses import Clause
@@ -54,11 +55,7 @@ def _list_reported(observer: y.Observer, result: Result) -> list[Clause]:
 
 def _infer(clause: Clause, whole: Result) -> Result:
     if whole.verdict is not Verdict.VIOLATED:
-        result = Result(whole.prop, whole.verdict, own=whole.own, vacuity_doubt=whole.vacuity_doubt)
-        if whole.vacuity and whole.vacuity.whole:
-            # The line of the guarantee has the reasons.
-            return replace(result, vacuity=replace(whole.vacuity, reasons=()))
-        return result
+        return inherit_verdict(whole)
 
     # A counterexample without faults may violate another clause than the shortest one does.
     faultless = whole.faultless if _violates(whole.faultless, clause) else None

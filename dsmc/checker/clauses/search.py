@@ -15,7 +15,7 @@ from dsmc.checker.options import Options, Report
 from dsmc.checker.results import ClauseResult, Result
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
-from dsmc.checker.verdicts import find_result
+from dsmc.checker.verdicts import add_details, find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, catch_stop, cause_of
@@ -43,7 +43,8 @@ def add_clauses(
     results = tuple(
         _complete_result(options, report.system, whole, found) for whole in report.results
     )
-    return replace(runner.add_log(report), results=results, interrupted=runner.interrupted)
+    report = add_details(report, results)
+    return replace(runner.add_log(report), interrupted=runner.interrupted)
 
 
 def _may_search(options: Options, whole: Result) -> bool:
