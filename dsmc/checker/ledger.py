@@ -51,7 +51,7 @@ A run of a smaller instance enters the ledger if it replays (`smaller.confirming
 A report omits `no_range_error` if it is proved, and also if it is `Skipped`. So its absence is no proof:
 `verdicts.find_result` gives the verdict.
 
-A clause holds if its guarantee does (`verdicts.inherit_verdict`), or by a check of its own (`clauses.search`).
+A clause holds if its guarantee does (`verdicts.inherit_verdict`), or by its own check (`clauses.search`).
 
 `dsmc prove` has evidence of its own (`analyses.prove`). `tolerate` (also behind `expect … tolerates`),
 `classify`, `cap` and `solve` infer further verdicts from those of checks. Bounded model checking,
