@@ -26,7 +26,8 @@ def run(*args):
 def test_every_spec_is_listed_once_with_a_summary_and_the_guide_comes_first():
     names = re.findall(r"(?m)^  (\w+) +\S", run().stdout)
     assert sorted(names) == sorted(path.stem for path in SPECS)
-    assert set(names[:9]) == {path.stem for path in ROOT.glob("specs/guide/*.dsm")}
+    guide = {path.stem for path in ROOT.glob("specs/guide/*.dsm")}
+    assert set(names[: len(guide)]) == guide
 
 
 def test_the_catalogue_has_the_same_groups():
