@@ -27,13 +27,24 @@ SLOW = re.compile(
     r"|examples_and_codes|stored_(order|nested_log|scenarios)"
 )
 
+#: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
+PREPARATIONS = {
+    # That release listed the clients of any database under `not_symmetric`. Now the keys of such an
+    # entry appear only if the spec tells the clerks apart.
+    ("release_c78c0539", "json_keys"): (
+        "sed -i.old 's/late := true/late := self.index >= 0/' tables.dsm"
+    ),
+}
+
 
 def list_cases():
     for release in sorted(ROOT.glob("tests/data/release_*")):
         for line in (release / "cases.tsv").read_text().splitlines()[1:]:
-            name, *row = line.split("\t")
+            name, command, *row = line.split("\t")
+            if preparation := PREPARATIONS.get((release.name, name)):
+                command = f"{preparation} && {command}"
             marks = pytest.mark.slow if SLOW.fullmatch(name) else ()
-            yield pytest.param(release, *row, id=f"{release.name}-{name}", marks=marks)
+            yield pytest.param(release, command, *row, id=f"{release.name}-{name}", marks=marks)
 
 
 @pytest.mark.parametrize(("release", "command", "code", "pattern"), list(list_cases()))
