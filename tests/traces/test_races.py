@@ -305,6 +305,7 @@ def test_a_step_that_would_write_another_row_is_not_moved(text):
 def test_the_law_rejects_a_moved_step_that_writes_another_row(monkeypatch):
     rows = {Location("outbox.rows")}
     monkeypatch.setattr(races, "follow_moved_step", lambda *_: MovedStep(rows, rows, set()))
+    monkeypatch.setattr(races, "are_mirror_images", lambda *_: False)  # it rejects this race too
     outcomes = confirm_causes(load_text(f"spec s\n{CLAIMS}"), explain(CLAIMS))
     kinds = [difference.kind for outcome in outcomes for difference in outcome.differences]
     assert kinds == ["Race: the moved step writes another place"]

@@ -27,6 +27,7 @@ from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Observer
 from dsmc.traces.record.data import CITED, Anomaly, AnyTrace, Bar, Dependency, Diagnosis, Tag
 from dsmc.traces.record.events import Story
+from dsmc.traces.record.phrases import join
 
 
 class _Entry(NamedTuple):
@@ -67,7 +68,7 @@ def diagnose_database(trace: AnyTrace, observer: Observer, story: Story) -> AnyT
     dependencies = tuple(map(_explain, edges, members, successors))
 
     name = _name_anomaly(edges)
-    breach = Breach(name, "; ".join(dependency.because for dependency in dependencies))
+    breach = Breach(name, join("; ", [dependency.because for dependency in dependencies]))
     boxes = tuple((member.name, ()) for member in members)
     return replace(
         trace,
