@@ -9,8 +9,10 @@ from dsmc import Mistakes, Options, Reductions, check, load
 from dsmc.backends import observing
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.checker.checkpoints import checkpointing, corrections, journal
 from dsmc.engine.outcome import NOT_TOLD, Limits, Provenance, SearchConfig
 from dsmc.engine.stop import OUT_OF_MEMORY
+from dsmc.ir.history import UNDECIDED
 from dsmc.search.api import open_space, search
 from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
@@ -58,13 +60,13 @@ def open_native(text=COUNTER, **settings):
     return open_space(PythonMachine(system_of(text)), GOAL, replace(CONFIG, **settings), Limits())
 
 
-def fail_in_third_observer_step(monkeypatch):
+def fail_in_observer_step(monkeypatch, number):
     after = observing.Numbered.after
     calls = []
 
     def step(*arguments):
         calls.append(arguments)
-        if len(calls) == 3:
+        if len(calls) == number:
             raise MemoryError
         return after(*arguments)
 
@@ -102,7 +104,7 @@ def test_the_loop_remembers_that_c_was_told_to_abandon_a_state(monkeypatch):
 
 
 def test_an_error_in_an_observer_is_raised(monkeypatch):
-    fail_in_third_observer_step(monkeypatch)
+    fail_in_observer_step(monkeypatch, 3)
     machine = PythonMachine(system_of(STALE_READ))
     with open_space(machine, Goal(frozenset({0})), CONFIG, Limits()) as space:
         space.search.begin()
@@ -226,11 +228,57 @@ def test_an_error_in_an_observer_spoils_no_checkpoint(spec, monkeypatch):
     (job,) = load(spec(STALE_READ))
     options = replace(OPTIONS, checkpoint="saved", resume=True)
     with monkeypatch.context() as patch:
-        fail_in_third_observer_step(patch)
+        fail_in_observer_step(patch, 3)
         assert words(check(job, options))["linearizable"] == "unknown"
     resumed = check(job, options)
     assert resumed.statistics.earlier
     assert words(resumed)["linearizable"] == "violated"
+
+
+def act_as_release(patch):
+    """Answer for a failed observer as release 0.7.0 did, and sign the saved work as another version."""
+    patch.setattr("dsmc.search.native.binding.library._NO_ANSWER", UNDECIDED)
+    earlier = [one for one in corrections.CORRECTIONS if one.name != corrections.FAILED_OBSERVER]
+    patch.setattr(corrections, "CORRECTIONS", earlier)
+    for module in (identity, journal, checkpointing):
+        patch.setattr(module, "hash_package", lambda: "0.7.0")
+
+
+@pytest.mark.parametrize("is_finished", [False, True], ids=["states", "proof"])
+@pytest.mark.parametrize("padding", ["", "var padding: map<0..9, 0..255>"], ids=["word", "tree"])
+def test_work_that_a_release_has_spoiled_is_rejected(spec, monkeypatch, padding, is_finished):
+    (job,) = load(spec(STALE_READ + padding))
+    options = replace(OPTIONS, checkpoint="saved", resume=True)
+    with monkeypatch.context() as patch:
+        act_as_release(patch)
+        fail_in_observer_step(patch, 3)
+        assert words(check(job, options))["linearizable"] == "unknown"
+        if is_finished:
+            assert words(check(job, options))["linearizable"] == "holds"
+    with pytest.raises(Mistakes, match=r"D710.*ran out of memory"):
+        check(job, options)
+
+
+def test_a_failure_outside_the_constraint_is_not_resumed(spec, monkeypatch):
+    text = STALE_READ + "explore while A.n < 4"
+    (job,) = load(spec(text))
+    options = replace(OPTIONS, checkpoint="saved", resume=True)
+    with monkeypatch.context() as patch:
+        act_as_release(patch)
+        fail_in_observer_step(patch, 4)
+        assert words(check(job, options))["linearizable"] == "unknown"
+    assert words(check(job, options))["linearizable"] == "violated"
+
+
+@pytest.mark.parametrize("gives_up", [False, True])
+def test_the_sound_states_of_a_release_are_resumed(monkeypatch, gives_up):
+    goal = Goal(frozenset({0}))
+    if gives_up:
+        monkeypatch.setattr(observing.Numbered, "after", lambda *_: UNDECIDED)
+    with monkeypatch.context() as patch:
+        act_as_release(patch)
+        resume(text=STALE_READ, goal=goal, states=4)
+    assert resume(text=STALE_READ, goal=goal).statistics.earlier
 
 
 @pytest.mark.parametrize(

@@ -156,6 +156,10 @@ FAULTS = {
         f"{_NATIVE}a_log_that_leads_to_other_observer_states_is_rejected",
         Skip("search.native.checkpoint.numbering", "Numbering.replay"),
     ),
+    "checkpoints: no state has a placeholder for a failed observer": Fault(
+        f"{_NATIVE}work_that_a_release_has_spoiled_is_rejected[tree-states]",
+        Skip(_CHECKPOINTER, "Checkpointer._reject_placeholders"),
+    ),
     "checkpoints: the canonical forms are this version's": Fault(
         f"{_RESUMED}other_canonical_forms_are_translated[-change0]",
         Skip(_MATCHING, "Matcher.is_from_this_version"),

@@ -817,8 +817,8 @@ CODES: dict[str, Page] = {
     ),
     "D710": Page(
         "corrupt checkpoint",
-        "A checkpoint file is missing or does not match its recorded hash, so the checkpoint cannot be"
-        " used.",
+        "A checkpoint file is missing or does not match its recorded hash, or an earlier version saved"
+        " wrong states when it ran out of memory. The checkpoint cannot be used.",
     ),
     "D711": Page(
         "checkpoint already exists",

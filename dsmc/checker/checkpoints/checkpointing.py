@@ -322,6 +322,8 @@ class CheckFolder:
         if self._is_repeated(label) or not label.task:
             return
         for path, result in work.results.items():
+            if result.rests_on_unchecked_states:
+                continue
             is_same = result.task == label.task and not result.is_ours
             if is_same and self._is_valid(result.corrections, result.switches):
                 found = read_outcome(path, work.read(path))[0]
@@ -444,6 +446,8 @@ class CheckFolder:
         older = released.locate(machine.system, query, request, part) if released else ()
         for path in filter(work.results.__contains__, chain([entry], older)):
             result = work.results[path]
+            if result.rests_on_unchecked_states:
+                continue
             errors = released.list_errors(result, *systems) if released and path != entry else []
             self._errors += errors
             if not errors and {*self._list_required(result.switches)} <= {*result.corrections}:

@@ -34,7 +34,7 @@ from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.expr import FALSE, Lit
+from dsmc.ir.expr import FALSE, TRUE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
 from dsmc.ir.names import HOST
 from dsmc.ir.ops import RangeError
@@ -65,6 +65,9 @@ class Correction(Frozen):
     #: If there are any, it concerns only searches with one of these reductions.
     switches: tuple[str, ...] = ()
 
+
+#: The correction since which a checkpoint holds no placeholder for the state of a failed observer.
+FAILED_OBSERVER = "failed-observer"
 
 #: The words without which a spec's own code cannot wait, and the faults that make nothing wait.
 _WAITING = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
@@ -349,6 +352,11 @@ def _matches_responses(_: Job, system: System) -> bool:
     return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
 
 
+def _may_hide_failed_observer(_: Job, system: System) -> bool:
+    """Loading finds a placeholder in a stored state, but not in one that `explore while` excludes."""
+    return bool(system.observers) and system.within != TRUE
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -564,6 +572,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         lost_paths.stores_first_name,
         is_in_system=False,
         switches=("symmetry", "any_order"),
+    ),
+    Correction(
+        FAILED_OBSERVER,
+        "a lack of memory in the observer of a history could hide a violation from a resumed check",
+        _may_hide_failed_observer,
+        is_in_system=False,
     ),
 )
 

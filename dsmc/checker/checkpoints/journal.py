@@ -11,6 +11,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.renumbering import Renumbering
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.cache.findings import as_data, from_data
+from dsmc.checker.checkpoints.corrections import FAILED_OBSERVER
 from dsmc.checker.findings import Findings, Outcome
 from dsmc.checker.ledger import Proved, RunFound
 from dsmc.engine.outcome import Provenance
@@ -40,6 +41,17 @@ class Summary(Frozen):
     #: See `Provenance.task` and `inherited.label_properties`.
     task: str
     labels: tuple[str, ...]
+    #: Whether its search continued from saved states, and whether its spec has history observers.
+    was_resumed: bool = False
+    has_observers: bool = False
+
+    @property
+    def rests_on_unchecked_states(self) -> bool:
+        """Whether its writer loaded states without testing that no observer had failed in them.
+
+        Such a result is not used. The search resumes once more, which makes that test.
+        """
+        return self.was_resumed and self.has_observers and FAILED_OBSERVER not in self.corrections
 
     @property
     def is_ours(self) -> bool:
@@ -76,15 +88,19 @@ def summarise_entry(path: Path, data: JsonObject) -> Summary:
     try:
         check_format(data["format"], path.parent.parent)
         ledger, (writer, task) = data["findings"]["ledger"], load_names(data["writer"])
+        statistics = data["findings"]["statistics"]
+        observer_origins, _ = data["observers"]
         return Summary(
             Generation(data["generation"]),
             writer,
             frozenset(number for number, kind, *_ in ledger if kind == Proved.__name__),
             any(kind == RunFound.__name__ for _, kind, *_ in ledger),
-            tuple(data["findings"]["statistics"]["applied"]),
+            tuple(statistics["applied"]),
             load_names(data["corrections"]),
             task,
             load_names(data["properties"]),
+            was_resumed=bool(statistics["earlier"]),
+            has_observers=bool(observer_origins),
         )
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None

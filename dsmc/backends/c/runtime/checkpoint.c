@@ -110,3 +110,23 @@ int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind)
 	s->whole = *m; /* last: until now there is nothing to save */
 	return 1;
 }
+
+OWN_FRAME static int find_value(search *s, u64 offset, u32 width, u64 value)
+{
+	worker *w = s->workers;
+	for (u64 i = 0; i < s->states.count; i++) {
+		reset_room(w);
+		unfold(w, s->states.at[i]);
+		if (bits(w->state, offset, width) == value)
+			return 1;
+	}
+	return 0;
+}
+
+/* Return whether some restored state has a value in a bit field, or -1 if memory runs out. */
+int dsmc_has_value(search *s, u64 offset, u32 width, u64 value)
+{
+	if (AGAIN(&s->workers[0].back))
+		return -1;
+	return find_value(s, offset, width, value);
+}

@@ -11,6 +11,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from dsmc.backends.c.codegen.layout import Layout, box_register
+from dsmc.backends.codec import width
 from dsmc.base.limits import Interrupts
 from dsmc.engine.machine import State
 from dsmc.ir.system import System
@@ -395,6 +396,12 @@ class Search(Resource):
             kinds[prop] = decision.kind
 
         require_memory(self._run(self._c.dsmc_restore, make_words(extent), levels, kinds))
+
+    def has_value(self, variable: str, bits: int) -> bool:
+        """Return whether a variable of at most one word has these bits in some restored state."""
+        field = self.layout.packed[variable]
+        result = self._run(self._c.dsmc_has_value, field.offset, width(field.type), bits)
+        return bool(require_nonnegative(result))
 
     # ------------------------------------------------------------ traces and states
 

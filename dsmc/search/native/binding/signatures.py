@@ -29,6 +29,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_leave_cores": (None, POINTER, U32),
     "dsmc_milestone": (None, POINTER, U64),
     "dsmc_renew_forms": (None, POINTER),
+    "dsmc_has_value": (INT, POINTER, U64, U32, U64),
     "dsmc_adopt": (INT, POINTER, U32),
     "dsmc_swap": (None, POINTER, POINTER),
     "dsmc_begin": (INT, POINTER),

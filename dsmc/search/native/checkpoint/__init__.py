@@ -13,7 +13,8 @@ A resumed search does not evaluate the loaded states again. It still has the ver
 uninterrupted search, provided that:
 
 1. only complete levels are saved (`Search.extent`), together with their hits (`Checkpointer._save`).
-   A level in which an observer has failed is never completed (`ObserverCallback`);
+   A level in which an observer has failed is never completed (`ObserverCallback`). Earlier versions
+   could save one, which is an error when it is loaded (`Checkpointer._reject_placeholders`);
 2. the manifest is undamaged (`read_sealed`), has a known format (`check_format`), and fits its files
    (`manifest._is_consistent`);
 3. each file has the length and the hash in the manifest (`Folder.load`);
@@ -27,9 +28,6 @@ uninterrupted search, provided that:
 
 If one of 4 to 6 fails after an upgrade, nothing is loaded (see `migration`). "Checkpoints" in
 docs/design/search.md lists what survives which change.
-
-Versions up to 0.7.0 could break condition 1 if an observer ran out of memory. That is not detected: a
-manifest does not say why its search stopped, and the wrong states may lie in any level.
 """
 
 from dsmc.base.aliases import forward

@@ -21,6 +21,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import RESUMABLE, Cause, cause_of
+from dsmc.ir.history import UNDECIDED
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.native.binding import Event, Extent, Search
 from dsmc.search.native.checkpoint.errors import report_damage
@@ -31,7 +32,13 @@ from dsmc.search.native.checkpoint.identity import (
     hash_text,
     identify_search,
 )
-from dsmc.search.native.checkpoint.manifest import OBSERVER_LOG, SYSTEM, Manifest, read_manifest
+from dsmc.search.native.checkpoint.manifest import (
+    MANIFEST,
+    OBSERVER_LOG,
+    SYSTEM,
+    Manifest,
+    read_manifest,
+)
 from dsmc.search.native.checkpoint.matching import Matcher, Searched
 from dsmc.search.native.checkpoint.migration import Migration
 from dsmc.search.native.checkpoint.numbering import Numbering
@@ -146,6 +153,8 @@ class Checkpointer:
             # The file keeps the old forms, so every later process must renew them too.
             self._identity["forms"] = ""
         self._search.restore(manifest.extent, manifest.decisions)
+        if not self._matcher.is_from_this_version(manifest):
+            self._reject_placeholders(stored.folder)
 
         milestones[:] = manifest.milestones
         self._resumed_extent = manifest.extent
@@ -168,6 +177,19 @@ class Checkpointer:
         if folder is self._folder:  # later checkpoints only append to these files
             self._saved_extent = manifest.extent
             self._saved_system = system
+
+    def _reject_placeholders(self, folder: Folder) -> None:
+        """Raise `Mistakes` if the restored states include one that no observer has computed.
+
+        When an observer ran out of memory, releases up to 0.7.0 stored `UNDECIDED` in place of its next
+        state, which hides every later violation. A genuine `UNDECIDED` has its query in the log.
+        """
+        if self._numbering is None:
+            return
+        for variable in self._numbering.list_always_decided():
+            if self._search.has_value(variable, UNDECIDED):
+                problem = "an earlier version of dsmc ran out of memory, and saved wrong states"
+                raise report_damage(folder.path / MANIFEST, problem)
 
     def _find_checkpoint(self) -> _Stored | None:
         """Return the checkpoint to load, if any. Raises `Mistakes` for one of another search."""

@@ -19,8 +19,8 @@ def report_mismatch(folder: Path, problem: str, advice: str) -> Mistakes:
     return make_error("D709", message, f"{advice}, or start a new search in another directory")
 
 
-def report_damage(file: Path) -> Mistakes:
-    """Return the error for a file that is not what was written."""
-    problem = f"`{file.name}` is missing or has changed"
+def report_damage(file: Path, problem: str = "") -> Mistakes:
+    """Return the error for a file that is not what was written, or that has another `problem`."""
+    problem = problem or f"`{file.name}` is missing or has changed"
     message = f"the checkpoint in `{file.parent}` is damaged: {problem}"
     return make_error("D710", message, "delete it, or start a new search in another directory")

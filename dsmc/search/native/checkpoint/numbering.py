@@ -77,6 +77,15 @@ class Numbering:
         """Return what `replay` would, and leave this numbering as it is."""
         return Numbering(self._machine).replay(log)
 
+    def list_always_decided(self) -> list[str]:
+        """Return the variables of the observers that have answered no query with `UNDECIDED`."""
+        observers = self._machine.system.observers
+        return [
+            observer.variable
+            for observer, to_private in zip(observers, self._to_private, strict=True)
+            if UNDECIDED not in to_private
+        ]
+
     def share(self, state: State) -> State:
         """Translate the observers' states in a state from this search's numbers to the process's."""
         observers = self._machine.system.observers
