@@ -68,7 +68,7 @@ RESTART_WORK = 0.5
 LAST_HUNTS = 3
 #: The least work for smaller instances, after a search has given up.
 LAST_INSTANCES_WORK = 8.0
-#: The work of all checks that leave out an observer with a range error (see `variants.cut_off`).
+#: The work of each check that leaves out an observer with a range error (see `variants.cut_off`).
 CUT_OFF_WORK = 10.0
 #: A search of a saturated system is given up after this many states.
 SATURATED_STATES = 3_000_000

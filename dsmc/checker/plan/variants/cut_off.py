@@ -2,7 +2,8 @@
 
 An ill-formed history or an undefined mapping ends a run only for the observer that fails. `--property`
 leaves that observer out, so a check of all properties tries the same. The range error already fails the
-check, and the system may be far larger beyond it, so these checks share a small budget.
+check, and the system may be far larger beyond it, so each of these checks has a small budget. The first
+one that exhausts it is the last.
 """
 
 from __future__ import annotations
