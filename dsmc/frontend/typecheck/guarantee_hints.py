@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from dsmc.base.diagnostics import did_you_mean
 from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.typecheck.scope import Scope
-from dsmc.histories.declarations.hints import find_declarations, suggest_history, write_statement
+from dsmc.histories.declarations.hints import (
+    SEE_MANUAL,
+    explain_topic,
+    find_declarations,
+    suggest_history,
+    write_statement,
+)
 from dsmc.ir.history import History
 
 
@@ -23,13 +32,13 @@ def suggest_argument(scope: Scope, guarantee: str, written: str = "") -> str:
     return suggest_history(guarantee, name)
 
 
-def explain_mismatch(scope: Scope, guarantee: str, history: History) -> str:
-    """Return the help for a guarantee that cannot be stated for a history. An unknown name has none."""
+def explain_mismatch(scope: Scope, guarantee: str, history: History, known: Iterable[str]) -> str:
+    """Return the help for a guarantee that is not among the `known` ones of a history."""
     if help := _suggest_statement(guarantee, history):
         return help  # an anomaly was written as a guarantee, or the reverse
     subjects = {declaration.subject for declaration in find_declarations(guarantee)}
     if not subjects or find_subject(history) in subjects:
-        return ""
+        return explain_topic(guarantee) or did_you_mean(guarantee, known) or SEE_MANUAL
     return suggest_argument(scope, guarantee)
 
 

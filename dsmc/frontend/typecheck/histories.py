@@ -224,7 +224,7 @@ def _is_known(
         scope.problems.add("D621", node.span, message, label=label, help=help)
         return False
     if node.name not in names:
-        help = explain_mismatch(scope, node.name, of)
+        help = explain_mismatch(scope, node.name, of, names)
         scope.unknown(node.name, _named(node), what, names, help=help)
         return False
     if of.object == "commit" and RECOVERED in words and "ac5" not in words:

@@ -16,6 +16,36 @@ _TYPES = {
 }
 _IN_SPECS = [declaration for declaration in DECLARATIONS if not declaration.is_for_recordings]
 
+SEE_MANUAL = "`dsmc manual guarantees` lists the guarantees, and the history that each takes"
+_CAP = (
+    "CAP compares two guarantees under a partition: state the consistency that you need, such as"
+    " `linearizable`, and run `dsmc cap` on the spec; in a model, `expect cap CP` pins the answer"
+)
+_ORDER = "choose an order of a `broadcast` history: `fifo_order`, `causal_order` or `total_order`"
+#: The help for words that cover several guarantees. The user has to choose among them.
+_TOPICS = {
+    "cap": _CAP,
+    "cp": _CAP,
+    "ap": _CAP,
+    "partition_tolerance": _CAP,
+    "order": _ORDER,
+    "ordered": _ORDER,
+    "ordering": _ORDER,
+    "consistency": (
+        "choose a consistency model, such as `linearizable`, `sequential` or `causal`;"
+        " for the C of ACID, write an `invariant`"
+    ),
+    "isolation": (
+        "choose an isolation level of a `transactions` history or a `Database`, such as"
+        " `serializable`, `snapshot_isolation` or `read_committed`"
+    ),
+}
+
+
+def explain_topic(name: str) -> str:
+    """Return the help for a word such as CAP or ordering, which is no single guarantee, or else ""."""
+    return _TOPICS.get(name.lower(), "")
+
 
 def find_declarations(name: str) -> list[Declaration]:
     """Return the declarations of the guarantee or anomaly of a name, for every kind of history."""
@@ -40,10 +70,7 @@ def suggest_history(name: str, history: str = "h") -> str:
     declarations = find_declarations(name)
     if not declarations:
         similar = did_you_mean(name, [declaration.name for declaration in _IN_SPECS])
-        return (
-            similar
-            or "`dsmc manual guarantees` lists the guarantees, and the history that each takes"
-        )
+        return explain_topic(name) or similar or SEE_MANUAL
     types = dict.fromkeys(_TYPES[declaration.subject] for declaration in declarations)
     choices = " or ".join(f"`history {history}: {type}`" for type in types)
     statement = write_statement(declarations[0], history)
