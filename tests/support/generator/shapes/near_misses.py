@@ -21,6 +21,8 @@ def write_near_miss(rng):
         _write_late_overflow,
         _write_shared_queue,
         _write_calling_hook,
+        _write_jumping_hook,
+        _write_stored_name,
     )
     return "spec near_miss\n" + rng.choice(families)(lambda *ways: rng.choice(ways)) + "\n"
 
@@ -215,3 +217,38 @@ on Call {{ {either("mark", "mark", "calls")} := 1 }}
 }}
 faults {{ {fault} at most 1 }}
 invariant unchanged {{ not changed }}"""
+
+
+def _write_jumping_hook(either):
+    """In a loop of a fault, one branch of a choice may end the iteration, leave the loop, or do either."""
+    branch = either(
+        "if not tired { seen += k; return }; throw",
+        "seen += k; if not tired { return }; throw",
+        "seen += k; throw",
+        "if tired { throw }; seen += k",
+    )
+    return f"""symbols Key[{either(2, 2, 3)}]
+var seen: set<Key> = {{}}
+var tired: bool = false
+role Worker {{
+action tire when not tired {{ tired := true }}
+proc visit(k: Key) {{ either {{ {branch} }} or {{ skip }} }}
+on crash {{ try {{ for k in Key {{ visit(k) }} }} catch {{ skip }} }}
+}}
+faults {{ crash Worker at most 1 }}
+invariant incomplete {{ seen != Key }}"""
+
+
+def _write_stored_name(either):
+    """A thread keeps a node while it waits. If that is the first node, the write looks like a reset."""
+    node = either("Peer.1", "Peer.1", "Peer.2", "sender")
+    return f"""message Hello
+var ready: bool = false
+var first: set<Peer> = {{}}
+var used: set<Peer> = {{}}
+role Peer[{either(2, 2, 3)}] {{ action greet when first == {{}} {{ first += self; send Hello to Host }} }}
+role Host {{
+on Hello from sender {{ var p: Peer = {node}; await ready; used := {{p}} }}
+}}
+action release when first != {{}} and not ready {{ ready := true }}
+invariant related {{ used == {{}} or used {either("==", "!=")} first }}"""
