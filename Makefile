@@ -114,6 +114,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.refinement
 	$(BIN)/python -m bench.tolerate
 	$(BIN)/python -m bench.ladder
+	$(BIN)/python -m bench.field
 	$(BIN)/python -m bench.invariants
 	$(BIN)/python -m bench.wide
 	$(BIN)/python -m bench.waits
@@ -124,6 +125,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.planted
 
 bench-release: $(DEV)
+	$(BIN)/python -m bench.field
 	$(BIN)/python -m bench.ladder --budget 150 --only '^(protocol|larger|production)'
 	$(BIN)/python -m bench.ladder --budget 60 --only '^spin'
 	$(BIN)/python -m bench.peers --limit 60

@@ -1,0 +1,48 @@
+"""The figures and the pass criterion of the benchmark of first drafts."""
+
+import pytest
+
+from bench.field.__main__ import DRAFTS, Result, check_draft, render_results, summarise
+
+QUICK = Result("quick_fixed", seconds=1, peak_bytes=0)
+SLOW = Result("slow_bug", seconds=9, peak_bytes=0, violated=["safe"])
+UNDECIDED = Result("large_bug", seconds=2, peak_bytes=3 << 20, violated=["safe"], unknown=["live"])
+
+
+def test_each_draft_is_a_bug_or_a_fix():
+    assert {path.stem.rpartition("_")[2] for path in DRAFTS} == {"bug", "fixed"}
+
+
+def test_a_draft_that_gives_up_early_does_not_lower_the_median():
+    assert summarise([QUICK, UNDECIDED, SLOW]) == (
+        "dsmc decides 2 of 3 drafts. The median time is 9 s. The slowest decided draft takes 9 s."
+    )
+
+
+def test_undecided_drafts_have_no_times():
+    assert summarise([UNDECIDED]) == "dsmc decides 0 of 1 drafts."
+
+
+def test_a_violation_does_not_hide_an_unknown_property():
+    assert "| large_bug | safe violated; live unknown | 2 | 3 |" in render_results([UNDECIDED], [])
+
+
+@pytest.mark.parametrize(
+    ("result", "is_wrong"),
+    [
+        (QUICK, False),
+        (SLOW, False),
+        (UNDECIDED._replace(violated=[]), False),
+        (QUICK._replace(violated=["safe"]), True),
+        (SLOW._replace(violated=[]), True),
+    ],
+)
+def test_wrong_verdicts(result, is_wrong):
+    assert result.is_wrong == is_wrong
+
+
+@pytest.mark.slow
+def test_a_draft_is_checked(tmp_path):
+    draft = tmp_path / "lamp_bug.dsm"
+    draft.write_text("spec lamp\nvar lit: bool = true\ninvariant dark { not lit }\n")
+    assert "dark" in check_draft(draft, prepared=tmp_path).violated
