@@ -12,10 +12,11 @@ import pytest
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Options, check
 from dsmc.engine.outcome import Limits
-from tests.support import generator
+from tests.support import generator, readme
 from tests.support.meaning import tiny
 from tests.support.meaning.sample import open_text
 from tests.support.pictures.facts import Comparison, find_falsehoods
+from tests.support.pictures.reading import Picture
 
 SOURCES = {
     "protocol": generator.generate,
@@ -111,3 +112,17 @@ role A { var x: 0..2 = 0
   process { x := 1; x := 2; x := 0 } }
 transition p { A.x >= old(A.x) }""")
     assert not find_falsehoods(trace)
+
+
+def test_merged_receipts_have_the_number_of_the_last_one():
+    text = readme.SPEC.read_text(encoding="utf-8") + "faults { restart Voter at most 1 }"
+    (trace,) = list_traces(text)
+    svg = trace.render("svg")
+    assert not find_falsehoods(trace, svg)
+
+    (merged,) = [line for line in Picture(svg).lines if ", Voter." in line.texts[0].text]
+    assert (merged.number, merged.circled) == (5, 5)
+    assert re.search(r"step5 \[.*shape=\W?circle", trace.render("dot"))
+
+    (falsehood,) = find_falsehoods(trace, svg.replace(">5<", ">3<"))
+    assert falsehood.startswith("arrow order")

@@ -189,12 +189,12 @@ def _draw_times(layout: Layout) -> Iterator[Group]:
 
 
 def _draw_row(layout: Layout, row: Row) -> Group:
-    """A circle for the first step, and a bar down to the last. Each line of steps has its number."""
+    """A circle for the first line, and a bar down to the last. Each line of steps has its number."""
     band, colour = layout.rows[row.number], layout.colour(row.lane or 0)
     x = layout.numbers_x + len(str(layout.story.steps[-1].number)) * CHAR
-    firsts = [line.steps[0] for line in row.captions if line.steps]
+    numbers = [line.number for line in row.captions if line.steps]
     shapes: list[Shape] = [
-        Text(x - len(str(n)) * CHAR, layout.ys[n], str(n), Style(GREY)) for n in firsts
+        Text(x - len(str(n)) * CHAR, layout.ys[n], str(n), Style(GREY)) for n in numbers
     ]
     if name := layout.story.name_row(row):
         shapes.append(Text(x + CHAR, band.y, name, Style(colour, bold=True)))
@@ -204,7 +204,7 @@ def _draw_row(layout: Layout, row: Row) -> Group:
     if point := layout.locate(row.steps[0]):
         if length := layout.follow_calls(row.steps[-1].number, row.lane or 0) - band.y:
             shapes.append(Box(point[0] - 1.5, band.y, 3, length, colour))
-        shapes += (Circle(point[0], layout.ys[n], DOT, fills[n], step=n) for n in firsts[1:])
+        shapes += (Circle(point[0], layout.ys[n], DOT, fills[n], step=n) for n in numbers[1:])
     for head in row.heads:
         if point := layout.locate(head):
             number = str(head.number)

@@ -1,13 +1,14 @@
 """Merges the rows in which several nodes answer a broadcast alike.
 
     2 Replica.1  on Read from Client               2 Replica ×2  on Read from Client
-    3 Client     receive Data(0) from Replica.1    3 Client      receive Data(0) from Replica.1, Replica.2
+    3 Client     receive Data(0) from Replica.1    5 Client      receive Data(0) from Replica.1, Replica.2
     4 Replica.2  on Read from Client
     5 Client     receive Data(0) from Replica.2
 
 On the right, step 4 is drawn level with step 2, and so above step 3. That is the same run only if
 these steps are independent, so none of them may touch shared state, and the client must send
-nothing in between. A step that the explanation marks keeps its own row.
+nothing in between. A step that the explanation marks keeps its own row. The merged receipts have the
+number of the last one, or else an arrow would lead from step 4 to step 3.
 """
 
 from __future__ import annotations
@@ -215,7 +216,7 @@ class _Merger:
             return False
         earlier = self._story.steps[title.steps[-1]]
         later = self._story.steps[following.steps[0]]
-        if earlier.mark or later.mark or later.number in self._named:
+        if any(step.mark or step.number in self._named for step in (earlier, later)):
             return False
         if earlier.sent or any(tag.step == earlier.number for tag in self._story.tags):
             return False
@@ -250,4 +251,5 @@ def _add_sender(title: Caption, receipt: Caption) -> Caption:
         text=Phrase(title.text, ", ", sender),
         messages=title.messages + receipt.messages,
         steps=title.steps + receipt.steps,
+        merges_receipts=True,
     )

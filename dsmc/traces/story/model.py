@@ -21,6 +21,13 @@ class Caption(Frozen):
     style: Style = Style()
     messages: tuple[int, ...] = ()
     steps: tuple[int, ...] = ()
+    #: Whether it is the title of several receipts by one node.
+    merges_receipts: bool = False
+
+    @property
+    def number(self) -> int:
+        """The step number beside a title. Only the last of merged receipts follows all the sendings."""
+        return self.steps[-1] if self.merges_receipts else self.steps[0]
 
 
 class Track(Frozen):
@@ -78,8 +85,13 @@ class Row(Frozen):
 
     @property
     def heads(self) -> tuple[Marker, ...]:
-        """The first step on each of its lanes."""
-        return self.steps if self.is_shared else self.steps[:1]
+        """The step in the numbered circle on each of its lanes."""
+        if self.is_shared:
+            return self.steps
+        title = self.captions[0]
+        if title.merges_receipts:
+            return tuple(step for step in self.steps if step.number == title.number)
+        return self.steps[:1]
 
 
 class Arrow(Frozen):

@@ -76,11 +76,27 @@ class Comparison:
             is_drawn = is_new and line.number <= run.length and self._is_in_order(line)
             self._expect("number", is_drawn and line.circled in (None, line.number), line.number)
             found[line.number] = list_repeated(line) or [min(line.number, run.length)]
+        for line in lines:
+            earlier = [n for n in self._list_earlier_receipts(line) if n not in found]
+            found[line.number] = earlier + found[line.number]
+            skipped.update(earlier)
         for number in sorted(set(range(run.length + 1)) - skipped - found.keys()):
             # The lowest such line, since a row of handlers may have later steps than the row below it.
             owner = [line for line in lines if line.number < number][-1]
             found[owner.number].append(number)
         return found
+
+    def _list_earlier_receipts(self, line):
+        """A title with several senders has the number of its last receipt. Return the other ones."""
+        title = re.match(rf"(?:\w+: )*(?:on|receive) .*? from ({_SENDERS})", line.texts[0].text)
+        others = title[1].count(", ") if title else 0
+        if not others:
+            return []
+        run = self.run
+        drawn = (n for n in range(1, line.number) if n not in self.picture.omitted)
+        own = (n for n in drawn if run.find_actor(n) == _get_node(line.actor))
+        receipts = [n for n in own if run.list_transfers(n, "receive")]
+        return receipts[-others:]
 
     def _is_in_order(self, line):
         """A later step may be above a line only beside an earlier one, and on another lane."""
@@ -428,6 +444,13 @@ class Comparison:
             if fate == "received":
                 is_true &= self._touches(arrow.end, ends[1], int(ended))
             self._expect("arrow end", is_true, arrow.tooltip)
+            if is_true and fate == "received":
+                self._expect("arrow order", self._leads_forward(sent, int(ended)), arrow.tooltip)
+
+    def _leads_forward(self, sent, received):
+        """Is the number shown for a receipt at least the one shown for the sending?"""
+        shown = {step: number for number, steps in self._steps.items() for step in steps}
+        return shown.get(sent, sent) <= shown[received]
 
     def _is_copy(self, number):
         """The arrow of a duplicate starts where the original was sent."""
