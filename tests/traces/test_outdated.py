@@ -106,3 +106,16 @@ role Holder { timer lease: 0..1 = 0
   punctual process { await busy and lease == 0; sleep 1; busy := false } }
 invariant p { Holder.busy implies Manager.left > 0 }""")
     assert Outdated not in map(type, trace.findings)
+
+
+def test_a_retransmission_to_another_receiver_is_no_newer_request():
+    text = OLD_ANSWER.replace("Save(version) to Disk", "Save(1) to Disk; send Save(2) to Tape")
+    text = text.replace("max(kept, v)", "min(kept + v, 2)")
+    _, trace = explain(text + "\nrole Tape { on Save(_) { skip } }")
+    assert "a newer Save" not in trace.render()
+
+
+def test_a_newer_request_may_go_to_another_receiver():
+    text = ABANDONED.replace("Get(2) to Server", "Get(2) to Backup")
+    _, trace = explain(text + "\nrole Backup { on Get(k) { reply Value(k) } }")
+    assert "a newer Get" in trace.render()

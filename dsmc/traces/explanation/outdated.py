@@ -136,9 +136,20 @@ def _find_newer(trace: TraceData, request: Message, before: int) -> Message | No
     for step in trace.steps[request.sent + 1 : before]:
         for message in map(trace.message, step.sent):
             is_alike = message.kind == request.kind and message.source == request.source
-            if is_alike and message.text != request.text and not step.fault:
+            if not is_alike or message.text == request.text or step.fault:
+                continue
+            if not _repeats_other_request(trace, message, request):
                 return message
     return None
+
+
+def _repeats_other_request(trace: TraceData, message: Message, request: Message) -> bool:
+    """Had a message been sent already, along with the request or earlier to another receiver?"""
+    # To the request's own receiver, a return to an earlier content does replace the request.
+    start = request.sent if message.receiver == request.receiver else 0
+    earlier = (old for old in trace.messages if start <= old.sent <= request.sent)
+    envelope = (message.source, message.receiver, message.text)
+    return any((old.source, old.receiver, old.text) == envelope for old in earlier)
 
 
 def _list_late_timers(trace: TraceData, receipts: list[Step]) -> Iterator[_Suspect]:
