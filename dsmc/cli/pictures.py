@@ -130,6 +130,22 @@ class Pictures:
         """Remove the stale traces that an earlier command wrote, and return their file names."""
         return self.drawn(lambda out: _remove_stale(out, settled, self._written))
 
+    def remove_empty_folders(self, names: Sequence[str]) -> None:
+        """Remove the empty folders at the end of a series, including those numbered `name-2`, ….
+
+        The search for stale traces stops at the first missing folder, so this leaves no gap.
+        """
+        if self._out is None:
+            return
+        folders: list[Path] = []
+        try:
+            for name in names:
+                folders += takewhile(Path.is_dir, map(self._out.joinpath, number_names(name)))
+            for folder in reversed(folders):
+                folder.rmdir()
+        except OSError:
+            return  # the folder has files, or is not ours to remove
+
     def add_graph(self, stem: Path, render: Callable[[], str]) -> str:
         """Write a Graphviz graph in the selected formats, and return the file names."""
         return self.drawn(lambda out: _write_graph(out / stem, render(), self.extensions))
@@ -213,6 +229,8 @@ def update_kind_traces(pictures: Pictures, report: Report) -> list[str]:
     from dsmc.reports.stale_traces import find_settled
 
     lines = []
+    folders = []
+    has_removed = False
     for number in count(2):
         folder = f"{report.job.name or report.system.title}-kind{number}"
         results = [
@@ -222,6 +240,7 @@ def update_kind_traces(pictures: Pictures, report: Report) -> list[str]:
         ]
         if not (results or pictures.has_folder(folder)):
             break
+        folders.append(folder)
         if written := pictures.of(
             _Traces(replace(report.job, name=folder), report.system, results)
         ):
@@ -231,6 +250,10 @@ def update_kind_traces(pictures: Pictures, report: Report) -> list[str]:
         )
         if removed := pictures.remove_stale(settled):
             lines.append(f"removed stale traces: {removed}")
+            has_removed = True
+
+    if has_removed:
+        pictures.remove_empty_folders(folders)
     return lines
 
 
