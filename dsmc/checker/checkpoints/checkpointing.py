@@ -446,7 +446,8 @@ class CheckFolder:
         older = released.locate(machine.system, query, request, part) if released else ()
         for path in filter(work.results.__contains__, chain([entry], older)):
             result = work.results[path]
-            if result.rests_on_unchecked_states:
+            searched = part.system if part else machine.system
+            if searched.observers and result.rests_on_unchecked_states:
                 continue
             errors = released.list_errors(result, *systems) if released and path != entry else []
             self._errors += errors

@@ -66,9 +66,6 @@ class Correction(Frozen):
     switches: tuple[str, ...] = ()
 
 
-#: The correction since which a checkpoint holds no placeholder for the state of a failed observer.
-FAILED_OBSERVER = "failed-observer"
-
 #: The words without which a spec's own code cannot wait, and the faults that make nothing wait.
 _WAITING = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
 _WAITING |= {"while", "loop"}  # one that changes nothing is blocked
@@ -357,6 +354,14 @@ def _may_hide_failed_observer(_: Job, system: System) -> bool:
     return bool(system.observers) and system.within != TRUE
 
 
+#: Before this correction, a checkpoint could hold a placeholder for the state of a failed observer.
+FAILED_OBSERVER = Correction(
+    "failed-observer",
+    "a lack of memory in the observer of a history could hide a violation from a resumed check",
+    _may_hide_failed_observer,
+    is_in_system=False,
+)
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -573,12 +578,7 @@ CORRECTIONS: tuple[Correction, ...] = (
         is_in_system=False,
         switches=("symmetry", "any_order"),
     ),
-    Correction(
-        FAILED_OBSERVER,
-        "a lack of memory in the observer of a history could hide a violation from a resumed check",
-        _may_hide_failed_observer,
-        is_in_system=False,
-    ),
+    FAILED_OBSERVER,
 )
 
 

@@ -41,9 +41,6 @@ class Summary(Frozen):
     #: See `Provenance.task` and `inherited.label_properties`.
     task: str
     labels: tuple[str, ...]
-    #: Whether its search continued from saved states, and whether its spec has history observers.
-    was_resumed: bool = False
-    has_observers: bool = False
 
     @property
     def rests_on_unchecked_states(self) -> bool:
@@ -51,7 +48,7 @@ class Summary(Frozen):
 
         Such a result is not used. The search resumes once more, which makes that test.
         """
-        return self.was_resumed and self.has_observers and FAILED_OBSERVER not in self.corrections
+        return FAILED_OBSERVER.name not in self.corrections
 
     @property
     def is_ours(self) -> bool:
@@ -88,22 +85,28 @@ def summarise_entry(path: Path, data: JsonObject) -> Summary:
     try:
         check_format(data["format"], path.parent.parent)
         ledger, (writer, task) = data["findings"]["ledger"], load_names(data["writer"])
-        statistics = data["findings"]["statistics"]
-        observer_origins, _ = data["observers"]
         return Summary(
             Generation(data["generation"]),
             writer,
             frozenset(number for number, kind, *_ in ledger if kind == Proved.__name__),
             any(kind == RunFound.__name__ for _, kind, *_ in ledger),
-            tuple(statistics["applied"]),
-            load_names(data["corrections"]),
+            tuple(data["findings"]["statistics"]["applied"]),
+            _list_corrections(data),
             task,
             load_names(data["properties"]),
-            was_resumed=bool(statistics["earlier"]),
-            has_observers=bool(observer_origins),
         )
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None
+
+
+def _list_corrections(data: JsonObject) -> tuple[str, ...]:
+    """Return the corrections that a result's writer had, and any that the result cannot have needed."""
+    corrections = load_names(data["corrections"])
+    was_resumed = data["findings"]["statistics"]["earlier"] > 0
+    observer_origins, _ = data["observers"]
+    if was_resumed and observer_origins:
+        return corrections
+    return (*corrections, FAILED_OBSERVER.name)
 
 
 def read_outcome(path: Path, data: JsonObject) -> tuple[Outcome, tuple[Progress, ...]]:

@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dsmc.checker.checkpoints.corrections import Correction, list_names, select_for
+from dsmc.checker.checkpoints.corrections import FAILED_OBSERVER, Correction, list_names, select_for
 from dsmc.checker.checkpoints.journal import summarise_entry
 from dsmc.checker.checkpoints.saved_library import Library, read_library
 from dsmc.frontend.project import Job
@@ -90,6 +90,8 @@ class SavedWork:
         texts = [
             c.text for c in (corrections if has_reduced else select_for(corrections, switches))
         ]
+        if any(result.rests_on_unchecked_states for result in self.results.values()):
+            texts.append(FAILED_OBSERVER.text)
         return (self.released.list_corrections(system, switches) if self.released else []) + texts
 
     def choose_generation(self, system: System) -> Generation:

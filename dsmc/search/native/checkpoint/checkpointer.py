@@ -147,13 +147,14 @@ class Checkpointer:
 
         manifest = stored.manifest
         self._load_files(stored)
-        if not self._matcher.is_from_this_version(manifest):
+        is_from_other_version = not self._matcher.is_from_this_version(manifest)
+        if is_from_other_version:
             # That version may have chosen other canonical forms under symmetry.
             self._search.renew_forms()
             # The file keeps the old forms, so every later process must renew them too.
             self._identity["forms"] = ""
         self._search.restore(manifest.extent, manifest.decisions)
-        if not self._matcher.is_from_this_version(manifest):
+        if is_from_other_version:
             self._reject_placeholders(stored.folder)
 
         milestones[:] = manifest.milestones
