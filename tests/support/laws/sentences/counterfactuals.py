@@ -137,11 +137,13 @@ def is_old_answer(scene, number, code, asked, asked_again, kind, *_):
 
     def list_requests(step):
         node = find_node(run.steps[number])
-        own = (one.content for one in run.list_transfers(step, "send") if one.sender == node)
-        return [content for content in own if is_named(kind, content.head)]
+        own = (send for send in run.list_transfers(step, "send") if send.sender == node)
+        return [send for send in own if is_named(kind, send.content.head)]
 
-    pairs = product(list_requests(asked), list_requests(asked_again))
-    is_newer = asked < asked_again < number and any(old != new for old, new in pairs)
+    earlier = list_requests(asked)
+    unrepeated = [send for send in list_requests(asked_again) if send not in earlier]
+    differs = any(old.content != new.content for old, new in product(earlier, unrepeated))
+    is_newer = asked < asked_again < number and differs
     return (
         is_newer and _leads_to(run, asked, _find_receipt(run, number)) and _runs(run, number, code)
     )
