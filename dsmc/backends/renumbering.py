@@ -8,6 +8,7 @@ from typing import Any, Self
 from dsmc.backends.python.machine import PythonMachine, numbered
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
+from dsmc.ir.history import INITIAL
 
 
 class Renumbering:
@@ -19,10 +20,11 @@ class Renumbering:
     def __init__(self, machine: PythonMachine, runs: Iterable[Run]) -> None:
         states = {s for run in runs for s in run.path}
         observers = machine.system.observers
-        self._origins = [
-            numbered(one).list_origins(machine.decode(state)[one.variable] for state in states)
-            for one in observers
-        ]
+        self._origins = []
+        for observer in observers:
+            # The observer of a history that no code records has no variable.
+            numbers = (machine.decode(state).get(observer.variable, INITIAL) for state in states)
+            self._origins.append(numbered(observer).list_origins(numbers))
         self._reasons = [numbered(one).why for one in observers]
         self._numbers: dict[str, dict[int, int]] = {}
 
@@ -52,7 +54,8 @@ class Renumbering:
         def renumber(state: State) -> State:
             values = machine.decode(state)
             for name, numbers in self._numbers.items():
-                values[name] = numbers.get(values[name], values[name])
+                if name in values:
+                    values[name] = numbers.get(values[name], values[name])
             return machine.encode(values)
 
         return run.with_path(map(renumber, run.path))

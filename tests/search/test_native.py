@@ -238,7 +238,7 @@ def test_an_error_in_an_observer_spoils_no_checkpoint(spec, monkeypatch):
 def act_as_release(patch):
     """Answer for a failed observer as release 0.7.0 did, and sign the saved work as another version."""
     patch.setattr("dsmc.search.native.binding.library._NO_ANSWER", UNDECIDED)
-    earlier = [one for one in corrections.CORRECTIONS if one.name != corrections.FAILED_OBSERVER]
+    earlier = [one for one in corrections.CORRECTIONS if one != corrections.FAILED_OBSERVER]
     patch.setattr(corrections, "CORRECTIONS", earlier)
     for module in (identity, journal, checkpointing):
         patch.setattr(module, "hash_package", lambda: "0.7.0")
@@ -268,6 +268,34 @@ def test_a_failure_outside_the_constraint_is_not_resumed(spec, monkeypatch):
         fail_in_observer_step(patch, 4)
         assert words(check(job, options))["linearizable"] == "unknown"
     assert words(check(job, options))["linearizable"] == "violated"
+
+
+@pytest.mark.parametrize("was_resumed", [False, True])
+def test_a_proof_of_a_release_is_repeated_only_if_it_was_resumed(spec, monkeypatch, was_resumed):
+    (job,) = load(spec(STALE_READ.replace("-> 0", "-> 1") + "explore while A.n < 4"))
+    options = replace(OPTIONS, checkpoint="saved", resume=True)
+    with monkeypatch.context() as patch:
+        act_as_release(patch)
+        if was_resumed:
+            check(job, replace(options, limits=Limits(states=3)))
+        check(job, options)
+    report = check(job, options)
+    notes = " ".join(report.notes)
+    assert words(report)["linearizable"] == "holds"
+    assert ("the phases that had finished" in notes) != was_resumed
+    assert (corrections.FAILED_OBSERVER.text in notes) == was_resumed
+
+
+def test_a_history_that_no_code_records_can_be_saved_and_resumed(spec, monkeypatch):
+    (job,) = load(spec(STALE_READ + "history g: register<0..1> = 0\nguarantee sequential(g)"))
+    options = replace(OPTIONS, checkpoint="saved", resume=True)
+    with monkeypatch.context() as patch:
+        act_as_release(patch)
+        check(job, replace(options, limits=Limits(states=3)))
+    resumed = check(job, options)
+    recalled = check(job, options)
+    assert resumed.statistics.earlier
+    assert words(resumed) == words(recalled) == words(check(job, OPTIONS))
 
 
 @pytest.mark.parametrize("gives_up", [False, True])

@@ -48,7 +48,7 @@ def _list_reported(observer: y.Observer, result: Result) -> list[Clause]:
     # A safety violation lasts, so it also violates the property of quiescent states. Such a run says
     # nothing about the clause that this property stands for.
     trace = result.shown
-    if trace and trace.states[-1][observer.variable] == BROKEN:
+    if trace and trace.states[-1].get(observer.variable) == BROKEN:
         return [clause for clause in clauses if clause.is_at_rest]
     return []
 

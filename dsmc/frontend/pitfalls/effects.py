@@ -40,7 +40,7 @@ def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]
 
 
 def check_histories(program: Program) -> Iterator[Diagnostic]:
-    """Every guarantee holds of an empty history."""
+    """A guarantee of an empty history says nothing about the protocol."""
     code = (st for block in code_of(program) for st in s.walk(block)) if program.promises else ()
     recorded = {st.history for st in code if isinstance(st, s.Event)}
     for promise in (promise for promise in program.promises if promise.history not in recorded):
@@ -52,7 +52,7 @@ def check_histories(program: Program) -> Iterator[Diagnostic]:
             "D841",
             f"no operation or event is ever recorded in `{history.name}`",
             promise.span,
-            "holds of an empty history, whatever the protocol does",
+            "judges an empty history, whatever the protocol does",
             f"record them where they happen: {methods}",
         )
 

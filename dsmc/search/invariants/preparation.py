@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from dsmc.base.aliases import forward
 from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, of_property, variables_in
@@ -121,6 +122,10 @@ def _is_provable(prop: y.Property, rewritten: Reduced) -> bool:
 
 def reads_observer(prop: y.Property, system: y.System) -> bool:
     """Return whether a property depends on an observer of a system, as a guarantee does."""
+    # If no code records a history, the property still queries its observer, which has no variable.
+    parts = (part for expr in of_property(prop) for part in x.walk(expr))
+    if any(isinstance(part, x.Observe) for part in parts):
+        return True
     variables_read = variables_in(of_property(prop))
     return not _list_observer_variables(system).isdisjoint(variables_read)
 

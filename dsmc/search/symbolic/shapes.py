@@ -82,7 +82,8 @@ class Shapes:
         self.unpermuted = [of.name for of in symmetric[len(self.symmetric) :]]
         self.permutations = list(list_permutations(self.symmetric))
         self._permute_state = make_permuter(system, self.symmetric)
-        self._observers = {names.index(observer.variable) for observer in system.observers}
+        observer_names = {observer.variable for observer in system.observers}
+        self._observers = {index for index, name in enumerate(names) if name in observer_names}
 
         # The caches of `join`, `_permute` and `arrange`.
         self._joined: dict[Piece, Value] = {}

@@ -32,6 +32,13 @@ class Numbering:
         #: The reverse. It lacks `UNDECIDED` until a query leads there, so that the query is logged, and
         #: its replay restores the reason why the observer gave up.
         self._to_private = [{BROKEN: BROKEN, INITIAL: INITIAL} for _ in observers]
+        variables = {variable.name for variable in machine.system.variables}
+        #: The index of each observer by its variable. It has no variable if no code records its history.
+        self._observer_of = {
+            observer.variable: index
+            for index, observer in enumerate(observers)
+            if observer.variable in variables
+        }
         self._lock = threading.Lock()
         #: Each query that has led to a new state, preceded by its length.
         self.log = array("Q")
@@ -79,18 +86,16 @@ class Numbering:
 
     def list_always_decided(self) -> list[str]:
         """Return the variables of the observers that have answered no query with `UNDECIDED`."""
-        observers = self._machine.system.observers
         return [
-            observer.variable
-            for observer, to_private in zip(observers, self._to_private, strict=True)
-            if UNDECIDED not in to_private
+            variable
+            for variable, observer in self._observer_of.items()
+            if UNDECIDED not in self._to_private[observer]
         ]
 
     def share(self, state: State) -> State:
         """Translate the observers' states in a state from this search's numbers to the process's."""
-        observers = self._machine.system.observers
         values = self._machine.decode(state)
-        for observer, to_shared in zip(observers, self._to_shared, strict=True):
-            private_number = values[observer.variable]
-            values[observer.variable] = to_shared[private_number]
+        for variable, observer in self._observer_of.items():
+            private_number = values[variable]
+            values[variable] = self._to_shared[observer][private_number]
         return self._machine.encode(values)

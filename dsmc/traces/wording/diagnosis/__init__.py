@@ -44,7 +44,9 @@ def diagnose(
     histories = {entry.history: History(entry.history, "", ()) for entry in entries}
     histories |= {o.history.name: o.history for o in observers}
     if observer is not None:
-        broken = (n for n, state in enumerate(trace.states) if state[observer.variable] == BROKEN)
+        broken = (
+            n for n, state in enumerate(trace.states) if state.get(observer.variable) == BROKEN
+        )
         story = story[: next(broken, len(story)) + 1]
         if observer.history.is_database:
             return diagnose_database(trace, observer, story)
