@@ -54,7 +54,9 @@ def find_outdated(trace: TraceData, replays: Replays) -> Outdated | None:
     causes = {type(finding) for finding in trace.findings} - {TurningPoint, Stall}
     if not causes <= {Missed} or not trace.execution.accesses:
         return None
-    receipts = [step for step in trace.explained if step.received and not step.fault]
+    # The initial state, step 0, can receive synchronous messages, but none of them can be outdated.
+    later_steps = [step for step in trace.explained if step.number > 0]
+    receipts = [step for step in later_steps if step.received and not step.fault]
     suspects = list(_list_old_answers(trace, receipts))
     if not causes:
         suspects += _list_late_timers(trace, receipts)
