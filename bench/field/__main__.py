@@ -36,7 +36,6 @@ class Result(NamedTuple):
 
     draft: str
     seconds: float
-    peak_bytes: int
     violated: Sequence[str] = ()
     unknown: Sequence[str] = ()
 
@@ -69,7 +68,7 @@ def check_draft(path: Path, prepared: Path) -> Result:
     properties = report["properties"]
     violated = [prop["name"] for prop in properties if prop["verdict"] == "violated"]
     unknown = [prop["name"] for prop in properties if prop["verdict"] == "unknown"]
-    return Result(path.stem, process.seconds, process.peak, violated, unknown)
+    return Result(path.stem, process.seconds, violated, unknown)
 
 
 def summarise(results: Sequence[Result]) -> str:
@@ -89,12 +88,8 @@ def summarise(results: Sequence[Result]) -> str:
 
 def render_results(results: Sequence[Result], method: Sequence[str]) -> str:
     """Render the section of the page. `method` lists the command, the machine and the limits."""
-    rows = []
-    for result in results:
-        peak_mib = f"{result.peak_bytes >> 20:,}"
-        rows.append([result.draft, result.describe_verdict(), digits(result.seconds), peak_mib])
-
-    columns = ["draft", "verdict", "seconds", "peak MiB"]
+    rows = [[result.draft, result.describe_verdict(), digits(result.seconds)] for result in results]
+    columns = ["draft", "verdict", "seconds"]
     body = [summarise(results), "", *table(columns, rows, texts=2)]
     return render_section("First drafts", method, body, _NOTES)
 

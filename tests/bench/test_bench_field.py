@@ -4,9 +4,9 @@ import pytest
 
 from bench.field.__main__ import DRAFTS, Result, check_draft, render_results, summarise
 
-QUICK = Result("quick_fixed", seconds=1, peak_bytes=0)
-SLOW = Result("slow_bug", seconds=9, peak_bytes=0, violated=["safe"])
-UNDECIDED = Result("large_bug", seconds=2, peak_bytes=3 << 20, violated=["safe"], unknown=["live"])
+QUICK = Result("quick_fixed", seconds=1)
+SLOW = Result("slow_bug", seconds=9, violated=["safe"])
+UNDECIDED = Result("large_bug", seconds=2, violated=["safe"], unknown=["live"])
 
 
 def test_each_draft_is_a_bug_or_a_fix():
@@ -24,7 +24,7 @@ def test_undecided_drafts_have_no_times():
 
 
 def test_a_violation_does_not_hide_an_unknown_property():
-    assert "| large_bug | safe violated; live unknown | 2 | 3 |" in render_results([UNDECIDED], [])
+    assert "| large_bug | safe violated; live unknown | 2 |" in render_results([UNDECIDED], [])
 
 
 @pytest.mark.parametrize(
