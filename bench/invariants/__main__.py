@@ -109,6 +109,8 @@ def render_results(
         "",
         *table(("`dsmc prove`", *columns), shipped, texts=2),
     ]
+    for failure in list_failures(proofs, checks):
+        body += ["", f"**This run misses a goal:** {failure}."]
     return render_section("Learnt invariants", method, body, _NOTES)
 
 
