@@ -14,9 +14,11 @@ from tests.support.selection import repository, rotation
 CONFTEST = """
 from pathlib import Path
 from tests.support import tiers
+from tests.support.selection import rotation
 from tests.support.selection.testmap import Entry
 from tests.support.tiers import pytest_addoption, pytest_collection_modifyitems, pytest_configure
 
+rotation.BUDGET = 1_900
 entries = {f"test_it.py::test_other[{n}]": Entry(100, "") for n in range(30)}
 entries["test_it.py::test_required"] = Entry(900, "")
 entries["test_it.py::test_quick"] = Entry(1, "", is_quick=True)
@@ -88,5 +90,6 @@ def test_a_shallow_clone_rotates_too(tmp_path):
 @pytest.mark.parametrize(
     ("required", "other", "count"), [(0, 0, 1), (900, 1000, 1), (900, 1001, 2), (9000, 6000, 10)]
 )
-def test_there_are_as_many_shares_as_the_budget_needs(required, other, count):
+def test_there_are_as_many_shares_as_the_budget_needs(monkeypatch, required, other, count):
+    monkeypatch.setattr(rotation, "BUDGET", 1_900)
     assert rotation.count_shares(required, other) == count
