@@ -12,6 +12,7 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Any
 from unittest.mock import patch
 
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
@@ -40,14 +41,19 @@ class Mechanism:
     reductions: Reductions = Reductions()  # noqa: RUF009 - immutable
 
 
+def _edit_schedule(*kinds: Kind, **fields: Any) -> dict[str, object]:
+    """Return a replacement of the schedule, with other `fields` in the rows of some kinds of side work."""
+
+    def list_edited(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
+        shares = list_shares(allowed, is_urgent=is_urgent)
+        return shares | {kind: shares[kind]._replace(**fields) for kind in kinds}
+
+    return {"dsmc.checker.plan.schedule.list_shares": list_edited}
+
+
 def _unschedule(*kinds: Kind) -> dict[str, object]:
     """Return the replacement of the schedule in which some kinds of side work never start."""
-
-    def list_others(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
-        shares = list_shares(allowed, is_urgent=is_urgent)
-        return shares | {kind: shares[kind]._replace(starts=()) for kind in kinds}
-
-    return {"dsmc.checker.plan.schedule.list_shares": list_others}
+    return _edit_schedule(*kinds, starts=())
 
 
 _RAFT = Case(
@@ -81,6 +87,11 @@ MECHANISMS = (
         "boundary values",
         _unschedule(Kind.BOUNDARIES),
         Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
+    ),
+    Mechanism(
+        "several hunts in one pause",
+        _edit_schedule(Kind.BOUNDARIES, hurry=None),
+        Case("digest", _BENCH / "side_work/digest.dsm", body="expect below_limit violated"),
     ),
     Mechanism(
         "coarse zones",

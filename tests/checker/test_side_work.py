@@ -86,6 +86,31 @@ def test_the_options_of_a_task_take_turns_of_growing_size():
 
 
 @pytest.mark.parametrize(
+    ("states", "work", "successful", "tried"),
+    [
+        (10, 0.2, "", ""),
+        (10, 0.3, "", "ab"),
+        (10, 300.0, "", "abcd"),
+        (10, 3.0, "b", "ab"),
+        (10_000, 3.0, "", "a"),
+    ],
+    ids=["too early", "small budget", "large budget", "success", "fast states"],
+)
+def test_hunts_do_not_wait_for_the_next_slow_state(states, work, successful, tried):
+    options = []
+
+    def hunt(_, turn):
+        options.append(turn.option)
+        return Gain(make_runs(0, 1)) if turn.option == successful else Gain()
+
+    scheduler = Scheduler(QUERY, [DirectTask(Kind.BOUNDARIES, lambda _: "abcd", hunt)])
+    symbolic = replace(ATTEMPT, config=SearchConfig(engine="symbolic"))
+    now = replace(GROWING, states=states, growth=1.0, work=work, own_work=work)
+    follow(scheduler.advise(symbolic, now), None)
+    assert "".join(options) == tried
+
+
+@pytest.mark.parametrize(
     ("fields", "waiting", "gained", "stop"),
     [
         ({}, {0, 1}, make_runs(0), None),

@@ -187,6 +187,12 @@ class Share(NamedTuple):
     factor: float = 1
     advance: Advance = Advance()
     last: LastTurns = LastTurns(turns=0)
+    #: A task usually gets one turn in a pause. From this point on, its untried options may follow at once.
+    hurry: Start | None = None
+
+    def is_hurried(self, now: Snapshot) -> bool:
+        """Return whether the task's untried options should not wait for the next pause."""
+        return self.hurry is not None and self.hurry.is_reached(now)
 
     def size_turn(self, turns: int, had: float) -> float:
         """Return the work of the next turn of a task that has `had` some."""
@@ -229,13 +235,16 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
     soon = (Start(work=3),)
     # Urgent hunts get as much work as the search, and other ways to a verdict wait for them.
     hunting = Advance(share=1, most=16) if is_urgent else Advance()
-    cutting = hunting if is_urgent else Advance(share=2, most=2)
+    cutting = hunting if is_urgent else Advance(share=4, most=2)
     after_hunts = (Start(work=hunting.most),)
     proving = tuple(start._replace(work=50) for start in HOPELESS) if is_urgent else HOPELESS
     # An unknown result is likely: the search still grows after long, or after half of its time.
     late = (Start(growth=1, work=20), Start(growth=1, work=2, time_used=0.5))
+    # Even the first dozen states are slow. With a checksum, each then takes several times as long as the
+    # last, and Z3 counts little of that. A search pauses only between states, so this pause may be the last.
+    crawling = Start(work=0.25, work_per_state=0.02)
     # A symbolic search is not about to end, or the solver needs long for each state.
-    slow = (Start(work=3, growth=1), Start(work=6), Start(work=0.5, work_per_state=0.01))
+    slow = (Start(work=3, growth=1), Start(work=6), Start(work=0.5, work_per_state=0.01), crawling)
     # Its shapes have many regions. With many states as well, it will hardly end by itself.
     fragmented = (
         Start(work=1, is_fragmented=True),
@@ -320,6 +329,7 @@ def list_shares(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
             factor=2.5,
             advance=cutting,
             last=LastTurns(turns=4),  # two methods for each of two cuts
+            hurry=crawling,
         ),
         Kind.REANALYSIS: Share(
             during=Search.ANY, starts=long, funding=Funding.CREDIT, first=ANALYSIS_WORK

@@ -168,11 +168,10 @@ class Scheduler:
 
         for kind, share in self._list_shares(waiting).items():
             task = next((task for task in self._active if task.kind is kind), None)
-            if task is None or not self._is_needed(waiting):
+            if task is None or schedule.classify_search(attempt) not in share.during:
                 continue
-            decided = with_run | self._gained.decided
-            pause = Pause(attempt, hit=now.decided, decided=decided, search=self._searches)
-            restarts = yield from self._offer_turn(task, share, pause, now)
+            pause = Pause(attempt, hit=now.decided, decided=with_run, search=self._searches)
+            restarts = yield from self._offer_turns(task, share, pause, now, waiting)
             if restarts:
                 return True
 
@@ -230,14 +229,31 @@ class Scheduler:
         everything = Ledger({**self._transferred.entries, **self._gained.entries})
         return find_stop(query, waiting | query.question.temporal, everything) is None
 
-    def _offer_turn(self, task: Task, share: Share, pause: Pause, now: Snapshot) -> Advice:
-        """Run a task if it is due. Return whether the search must begin again."""
-        if schedule.classify_search(pause.attempt) not in share.during:
-            return False
-        turn = self._plan_turn(task, share, pause)
-        if turn is None or not share.is_due(now, turn.work, self.given[task], self._charged):
-            return False
+    def _offer_turns(
+        self, task: Task, share: Share, pause: Pause, now: Snapshot, waiting: frozenset[int]
+    ) -> Advice:
+        """Give a task the turns that are due in a pause. Return whether the search must begin again."""
+        has_run = False
+        while self._is_needed(waiting):
+            pause = pause._replace(decided=pause.decided | self._gained.decided)
+            turn = self._plan_turn(task, share, pause)
+            if turn is None or not share.is_due(now, turn.work, self.given[task], self._charged):
+                break
+            if has_run and turn.number > 0:
+                break  # only untried options may follow, which keeps the pause short
 
+            gain = yield from self._fund_turn(task, share, pause, turn, now)
+            if gain.restarts:
+                return True
+            if not share.is_hurried(now):
+                break
+            has_run = True
+        return False
+
+    def _fund_turn(
+        self, task: Task, share: Share, pause: Pause, turn: Turn, now: Snapshot
+    ) -> Steps[Gain]:
+        """Run a turn in a pause, and charge it to the budget unless it is extra."""
         if share.funding is Funding.EXTRA:
             # No budget restrains this turn, so it shrinks with a short time limit.
             scale = min(1, now.seconds_allowed / schedule.FULL_SECONDS)
@@ -245,7 +261,7 @@ class Scheduler:
         else:
             gain = yield from self._run_turn(task, pause, turn)
             self._charged += turn.work if gain.work is None else gain.work
-        return gain.restarts
+        return gain
 
     def run_after(self, task: Task, attempt: Attempt, found: Outcome) -> Steps[None]:
         """Give a task the last turns of its row, after a search has given up."""
