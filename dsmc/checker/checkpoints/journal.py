@@ -46,7 +46,7 @@ class Summary(Frozen):
     def rests_on_unchecked_states(self) -> bool:
         """Whether its writer loaded states without testing that no observer had failed in them.
 
-        Such a result is not used. The search resumes once more, which makes that test.
+        Such a result is not used for a system with observers. Its search resumes, which makes that test.
         """
         return FAILED_OBSERVER.name not in self.corrections
 
