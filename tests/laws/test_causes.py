@@ -40,11 +40,26 @@ BUSY = """role Server {
 }
 invariant p { Server.load < 2 }
 """
+#: In the other order, the late step gives another synchronous answer.
+SYNCHRONOUS = """message Write
+message Fence
+message Fenced(written: bool) synchronous
+role Old { on start { send Write to Disk } }
+role New { var saw: bool; on start { send Fence to Disk }; on Fenced(written) { saw := written } }
+role Disk {
+  var fenced: bool
+  var written: bool
+  on Write { if not fenced { written := true } }
+  on Fence { fenced := true; reply Fenced(written) }
+}
+invariant p { not New.saw }
+"""
 EXAMPLES = [
     (findings.Missed, LOST),
     (findings.TurningPoint, LOST),
     (findings.Failure, CALLER % "if rpc.call(Server, true) == none { done := true }"),
     (findings.Race, LOST_UPDATE),
+    (findings.Race, SYNCHRONOUS),
     (findings.Unfinished, BUSY),
     (findings.Reversal, GUARD),
     (findings.Reversal, THREAD),

@@ -43,6 +43,7 @@ from tests.support.laws.evidence import (
     find_node,
     is_failing,
     is_tick,
+    list_arrivals,
     list_receipts,
     require,
 )
@@ -149,7 +150,7 @@ class Claim:
         for n, move in zip(moved, moves[: len(moved)], strict=True):
             step = self.original[n - 1].step
             require(n == receipt or name_code(move.step) == name_code(step), "it is another step")
-            require(list_receipts(move.step) == list_receipts(step), "the message is not delivered")
+            require(list_arrivals(move.step) == list_arrivals(step), "the message is not delivered")
         rest = [n for n in range(early, self.trace.length + 1) if n not in moved]
         self.check_order(moves, len(moved), rest)
 
@@ -173,7 +174,7 @@ class Claim:
             step = self.original[n - 1].step
             is_same = name_code(move.step) == name_code(step)
             require(
-                is_same and list_receipts(move.step) == list_receipts(step), "it is another step"
+                is_same and list_arrivals(move.step) == list_arrivals(step), "it is another step"
             )
         rest = [n for n in range(early, self.trace.length + 1) if n not in moved]
         self.check_order(moves, len(moved), rest)

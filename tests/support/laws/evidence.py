@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.backends.python.events import Received, Sent
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.faults import FAULTS
@@ -37,7 +38,23 @@ def is_tick(step):
     return step.action.origin.construct is y.Construct.TICK and not step.action.params
 
 
+def _describe(event):
+    return event.sender, event.receiver, show(event.message_type, event.content)
+
+
 def list_receipts(step):
-    return [
-        (*e.values[:2], show(e.types[2], e.values[2])) for e in step.events if e.kind == "receive"
-    ]
+    return [_describe(event) for event in Received.among(step.events)]
+
+
+def list_arrivals(step):
+    """Return the messages that were in flight, and that a step receives.
+
+    A synchronous message is left out. The step itself sends it, so it may differ in another order.
+    """
+    sent, arrivals = [], []
+    for event in step.events:
+        if isinstance(event, Sent):
+            sent.append(event.envelope)
+        elif isinstance(event, Received) and event.envelope not in sent:
+            arrivals.append(_describe(event))
+    return arrivals
