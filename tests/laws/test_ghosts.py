@@ -5,7 +5,7 @@ import pytest
 from tests.frontend.test_transactions import BOOK
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
-from tests.support.laws.trial import run_trial
+from tests.support.laws.trial import run_trial, try_source
 
 
 @pytest.mark.parametrize("code", ["g += 1", "g += 1; g -= 1"])
@@ -14,5 +14,13 @@ def test_the_reported_form_keeps_the_verdicts(code):
     faults {{ crash R at most 1 }}
     invariant hidden {{ db.owner == none or g == 0 }}"""
     trial = run_trial(Spec("unmarked", BOOK + text), [LAWS["marked-ghosts"]])
+    assert trial.list_failures() == []
+    assert sum(outcome.agrees for outcome in trial.outcomes["marked-ghosts"]) > 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [11, 61])
+def test_the_law_applies_to_generated_specs(seed):
+    (trial,) = try_source(seed, ["marked-ghosts"], seed)
     assert trial.list_failures() == []
     assert sum(outcome.agrees for outcome in trial.outcomes["marked-ghosts"]) > 1

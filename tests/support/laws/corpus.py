@@ -15,6 +15,7 @@ from tests.support import generator
 from tests.support.common import MODELS, ROOT
 from tests.support.generator.shapes.amounts import write_spec
 from tests.support.generator.shapes.designs import write_design
+from tests.support.generator.shapes.unmarked_ghosts import write_unmarked_ghost
 from tests.support.laws.extras import add_extras
 from tests.support.laws.subject import Spec, count_states
 from tests.support.meaning import tiny
@@ -150,6 +151,8 @@ def generate(seed):
 def _write_draft(seed, rng):
     if seed % 10 == 5:
         return write_spec(rng)
+    if seed % 50 == 11:
+        return write_unmarked_ghost(rng)
     if shape := _RARE_SHAPES.get(seed % 100):
         return generator.generate(rng.randrange(10**9), [shape]).text
     return (generator if seed % 10 == 0 else tiny).generate(rng.randrange(10**9)).text
