@@ -5,12 +5,13 @@ from dataclasses import replace
 import pytest
 
 from tests.support.laws import corpus
-from tests.support.laws.__main__ import main
+from tests.support.laws.__main__ import list_tasks, main, parse_arguments
 from tests.support.laws.law import AGREES, Law, skip
 from tests.support.laws.rewriting import keep_verdicts
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
-from tests.support.laws.trial import run_trial
+from tests.support.laws.tally import Tally
+from tests.support.laws.trial import Trial, run_trial
 
 NAME = "disagreements/z3_untaken_choice"
 
@@ -70,6 +71,32 @@ def test_a_law_that_compares_nothing_fails(run_law):
     code, output = run_law(Law("planted", lambda *_: []))
     assert code == 1
     assert "planted compared nothing" in output
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "further_specs", "shortfalls"),
+    [
+        ([AGREES], 1, []),
+        ([skip("undecided"), AGREES], 10, ["rare skipped 10 of 20, more than 20%"]),
+        ([], 300, ["rare compared nothing"]),
+    ],
+    ids=["agrees", "skips often", "never applies"],
+)
+def test_a_timed_run_goes_on_for_a_law_that_it_has_not_drawn(outcomes, further_specs, shortfalls):
+    tally = Tally([Law("common", None), Law("rare", None)])
+
+    def record(name, outcomes):
+        tally.add(Trial(Spec("planted", ""), 0, {name: outcomes}, {name: 0.0}))
+
+    record("plain check", [AGREES])
+    record("common", [AGREES])
+    tasks = []
+    for _, names in list_tasks(parse_arguments(["--seconds", "1e-12"]), tally):
+        if names is not None:  # with a coarse clock, the timed part may have tasks too
+            tasks.append(names)
+            record("rare", outcomes)
+    assert tasks == [["rare"]] * further_specs
+    assert tally.list_shortfalls() == shortfalls
 
 
 @pytest.mark.slow

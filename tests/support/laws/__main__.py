@@ -1,6 +1,7 @@
 """Applies the laws to files, or to the corpus and generated specs. It exits with 1 if one fails.
 
-A file gets every law. Any other spec gets a seeded choice of them, by their rates.
+A file gets every law. Any other spec gets a seeded choice of them, by their rates. A short run
+seldom draws them all, so after its time is up it applies the missing ones to further generated specs.
 """
 
 # ruff: noqa: T201
@@ -31,6 +32,8 @@ from tests.support.laws.trial import run_trial, try_source
 
 COMMAND = "python -m tests.support.laws"
 _DEFAULT_SECONDS = 300
+#: A law that still has no comparison after this many further specs fails the run.
+_MOST_FURTHER_SPECS = 300
 
 
 def parse_arguments(arguments):
@@ -60,17 +63,38 @@ def list_sources(options):
     return (source for source in chain.from_iterable(pairs) if source is not None)
 
 
-def main(arguments=None):
-    options = parse_arguments(arguments)
+def list_tasks(options, tally):
+    """Yield each source with the names of its laws, or with None to draw them. Reads the growing tally."""
     is_finite = options.files or options.specs is not None
     budget = options.seconds or (float("inf") if is_finite else _DEFAULT_SECONDS)
-    began, failed, problems = time.monotonic(), [], []
+    began = time.monotonic()
+    sources = iter(list_sources(options))
+    for source in takewhile(lambda _: time.monotonic() - began < budget, sources):
+        yield source, options.law
+    if is_finite or options.law:
+        return
+
+    seeds = (source for source in sources if isinstance(source, int))
+    for seed in islice(seeds, _MOST_FURTHER_SPECS):
+        names = tally.list_undersampled()
+        if not names:
+            return
+        yield seed, names
+
+
+def _run_task(task, seed):
+    source, names = task
+    return try_source(source, names, seed)
+
+
+def main(arguments=None):
+    options = parse_arguments(arguments)
+    failed, problems = [], []
     tally = Tally([LAWS[name] for name in options.law or LAWS])
-    sources = takewhile(lambda _: time.monotonic() - began < budget, list_sources(options))
-    run = functools.partial(try_source, names=options.law, seed=options.seed)
+    run = functools.partial(_run_task, seed=options.seed)
     print(f"seed {options.seed}", flush=True)
     with suppress(KeyboardInterrupt), open_executor(options.processes) as executor:
-        for trials in executor.map(run, sources):
+        for trials in executor.map(run, list_tasks(options, tally)):
             if isinstance(trials, WorkerLost):
                 problems.append(trials.reason)
                 continue

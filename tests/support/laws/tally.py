@@ -11,6 +11,8 @@ from tests.support.laws.trial import BASELINE
 #: The largest share of specs that may be invalid or undecided.
 _MAX_UNUSABLE = 0.1
 _ANY_RULE = "any"
+#: With fewer outcomes than this, a law's share of skips may be too large by chance.
+_LEAST_SAMPLE = 20
 
 
 @dataclass
@@ -53,16 +55,26 @@ class Tally:
 
     def list_shortfalls(self):
         """Describe each law that has compared nothing, or skipped more than it may."""
-        shortfalls = []
+        return [shortfall for name in self.counts if (shortfall := self._find_shortfall(name))]
+
+    def list_undersampled(self):
+        """Return the laws that have a shortfall, but too few outcomes to be blamed for it."""
+        names = []
         for name, count in self.counts.items():
-            skipped, limit = count.skipped.total(), self._limits[name]
-            if not count.compared:
-                shortfalls.append(f"{name} compared nothing")
-            elif skipped > limit * (skipped + count.compared):
-                shortfalls.append(
-                    f"{name} skipped {skipped} of {skipped + count.compared}, more than {limit:.0%}"
-                )
-        return shortfalls
+            outcomes = count.compared + count.skipped.total()
+            if name != BASELINE and outcomes < _LEAST_SAMPLE and self._find_shortfall(name):
+                names.append(name)
+        return names
+
+    def _find_shortfall(self, name):
+        count, limit = self.counts[name], self._limits[name]
+        skipped = count.skipped.total()
+        outcomes = count.compared + skipped
+        if not count.compared:
+            return f"{name} compared nothing"
+        if skipped > limit * outcomes:
+            return f"{name} skipped {skipped} of {outcomes}, more than {limit:.0%}"
+        return None
 
     def __str__(self):
         lines = [f"{'law':<22}{'specs':>7}{'compared':>10}{'differ':>8}{'skipped':>9}{'CPU s':>8}"]
