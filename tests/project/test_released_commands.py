@@ -25,6 +25,8 @@ SLOW = re.compile(
     r"|abandoned_requests|history_initial|manual_and_codes"
     r"|shared_steps|month_in_ms|seven_nodes|prove_(options|stated)|protocol_(py|js)|history_numbers"
     r"|examples_and_codes|stored_(order|nested_log|scenarios)"
+    r"|(acid|atomicity|visibility|kinds)_and_.*|store_.*|expect_cap|partition_servers|role_size"
+    r"|graphs|ci_reports|trace_files"
 )
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
