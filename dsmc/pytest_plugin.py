@@ -193,8 +193,10 @@ class ModelItem(pytest.Item):
             self.user_properties.append((_CONFIGURATION, case.scope))
         warnings = (render(one).rstrip() for one in case.diagnostics if one.is_warning)
         uncovered = (f"{case.file.as_posix()}::{line}" for line in case.uncovered)
-        vacuous = (f"{self.nodeid}: {line}" for line in case.vacuous)
-        self.user_properties += [(_WARNING, text) for text in (*warnings, *vacuous, *uncovered)]
+        reservations = (f"{self.nodeid}: {line}" for line in case.reservations)
+        self.user_properties += [
+            (_WARNING, text) for text in (*warnings, *reservations, *uncovered)
+        ]
         if not case.passed:
             unmet = (one.text for one in case.findings if one.rule in (UNMET, UNDECIDED))
             lines = "".join(f"{text.removeprefix(f'{self.name}: ')}\n" for text in unmet)

@@ -32,6 +32,17 @@ class Vacuous(enum.Enum):
     YES = "yes"
 
 
+class Excuse(Frozen):
+    """A run of the spec that a property lets pass, although a stricter reading of it would not."""
+
+    #: Such as "a run in which Shard.1 never decides".
+    run: str
+    #: The `guarantee` or `faults` line that gives a counterexample. Empty if only a warning knows the run.
+    statement: str = ""
+    #: The code of the warning that reports it, if one does.
+    warning: str = ""
+
+
 class Result(Frozen):
     """What was found of one property.
 
@@ -69,6 +80,14 @@ class Result(Frozen):
     #: Whether the property has violations of yet other kinds. If that is unknown, the doubt says why.
     has_more_kinds: bool | None = None
     kinds_doubt: str = ""
+    #: For a property that holds, what it has excused, and a note if the search for that was cut short.
+    excuses: tuple[Excuse, ...] = ()
+    excuse_doubt: str = ""
+
+    @property
+    def is_qualified(self) -> bool:
+        """Whether a property that holds may say less than it seems to."""
+        return bool(self.vacuity or self.vacuity_doubt or self.excuses or self.excuse_doubt)
 
     @property
     def vacuous(self) -> Vacuous:

@@ -125,6 +125,11 @@ def state_guarantee(program: Program, history: History, title: str) -> Promise:
     return Promise(name, word, history.name, tuple(variants)).at(history.span)
 
 
+def write_guarantee(promise: Promise) -> str:
+    """Return the line with which a spec states a guarantee."""
+    return f"guarantee {promise.guarantee}({', '.join((promise.history, *promise.words))})"
+
+
 def list_properties(program: Program, promise: Promise) -> list[str]:
     """Return the names of the properties that a guarantee becomes: its safety part comes first."""
     parts = find_parts(program, promise)

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 #: The rules of findings that are not diagnostics.
 UNMET, UNDECIDED, UNCOVERED = "unmet-expectation", "unknown-result", "uncovered-violation"
 CAUSE = "violation-cause"
+EXCUSED = "excused-run"
 
 
 class Status(enum.Enum):
@@ -117,6 +118,7 @@ class Case(Frozen):
     basis: Basis | None = None
     settled: Settled | None = None
     settled_class: Settled | None = None
+    excused: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:
@@ -142,6 +144,11 @@ class Case(Frozen):
     def uncovered(self) -> list[str]:
         """A sentence for each violation that no expectation covers."""
         return [finding.message for finding in self.findings if finding.rule == UNCOVERED]
+
+    @property
+    def reservations(self) -> list[str]:
+        """A sentence for each property that holds vacuously, or that excuses a run."""
+        return [*self.vacuous, *self.excused]
 
     @property
     def details(self) -> str:

@@ -9,10 +9,13 @@ import click
 from dsmc.analyses.views.dot import render_roles
 from dsmc.analyses.views.roles import find_architecture
 from dsmc.base.diagnostics.render import render_all
+from dsmc.base.frozen import replace
+from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table, outcome
+from dsmc.reports.excuses import list_excuse_lines
 from dsmc.traces.model import Trace
 from dsmc.traces.page import document as page
 from dsmc.traces.page.trace_view import view_trace
@@ -34,7 +37,8 @@ def render_section(
         if trace := cell.result and cell.result.shown:
             scenario = {"scenario": document.export(trace)} if document.export else {}
             linked = view(trace) | scenario | {"good": cell.status == Verdict.HOLDS.value}
-        return page.Cell(click.unstyle(text), cell.status, linked, cell.is_expected)
+        shown = page.Cell(click.unstyle(text), cell.status, linked, cell.is_expected)
+        return _qualify(shown, cell.result) if cell.result else shown
 
     table = document.page_table or document.table or Table((), ())
     rows = [tuple(map(render_cell, row)) for row in table.rows]
@@ -50,6 +54,13 @@ def render_section(
     return page.Section(
         document.title, summary, table.head, rows, notes, warnings, figures, roles=roles
     )
+
+
+def _qualify(cell: page.Cell, result: Result) -> page.Cell:
+    """Add to the cell of a result what it has excused."""
+    notes = list_excuse_lines(result)
+    notes += [f"see warning {excuse.warning}" for excuse in result.excuses if excuse.warning]
+    return replace(cell, is_qualified=result.is_qualified, notes=tuple(notes))
 
 
 def _draw_roles(job: Job) -> str:

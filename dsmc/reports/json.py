@@ -23,6 +23,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.names import shown
 from dsmc.ir.system import System
 from dsmc.reports.basis import diagnostic_data, get_basis
+from dsmc.reports.excuses import excuses_as_data
 from dsmc.reports.kinds import kinds_as_data
 from dsmc.reports.symbolic import list_symbolic_data
 from dsmc.traces.render.json import as_data as trace_data
@@ -267,6 +268,7 @@ def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:
         "note": r.note,
         "vacuity": _vacuity(r.vacuity),
         **describe_vacuity_doubt(r.vacuity_doubt),
+        **excuses_as_data(r),
         "trace": trace_data(r.trace) if r.trace is not None and with_trace else None,
         **({"faultless": trace_data(r.faultless)} if r.faultless and with_trace else {}),
         **({"help": r.hint} if r.hint else {}),

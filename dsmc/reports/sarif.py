@@ -16,6 +16,7 @@ from dsmc.base.diagnostics.codes import CODES, Page
 from dsmc.base.source import Span
 from dsmc.reports.cases import (
     CAUSE,
+    EXCUSED,
     UNCOVERED,
     UNDECIDED,
     UNMET,
@@ -38,6 +39,11 @@ _RULES = CODES | {
         "cause of a violation",
         "This code is behind an unmet expectation in another file, whose result has the whole"
         " counterexample.",
+    ),
+    EXCUSED: Page(
+        "excused run",
+        "A guarantee holds, but a stricter reading of it is violated. Write the line that the"
+        " message names to get the counterexample.",
     ),
     UNDECIDED: Page("unknown result", "The check stopped before it reached a verdict."),
     UNCOVERED: Page(

@@ -8,6 +8,7 @@ import click
 
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table
+from dsmc.reports.excuses import list_excuse_lines
 
 
 def render_text(document: Document, basis: Basis | None = None) -> str:
@@ -53,7 +54,13 @@ def _render_table(shown: Table) -> str:
     if not shown.is_list:
         return table(rows, shown.head)
     width = max((len(name) for name, _ in rows), default=0)
-    return "".join(f"  {name:<{width}}  {verdict}\n" for name, verdict in rows)
+    lines = []
+    for (name, verdict), (_, cell) in zip(rows, shown.rows, strict=True):
+        lines.append(f"  {name:<{width}}  {verdict}\n")
+        if isinstance(cell, Cell) and cell.result:
+            for line in list_excuse_lines(cell.result):
+                lines.append(f"    {click.style(line, fg='yellow')}\n")
+    return "".join(lines)
 
 
 def table(rows: Sequence[Sequence[str]], head: Sequence[str]) -> str:

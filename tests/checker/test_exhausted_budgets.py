@@ -16,6 +16,7 @@ from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import result_as_data
 from tests.checker.test_clauses import SPLIT
+from tests.checker.test_excuses import UNDECIDED_VOTER
 
 TESTED = set()
 
@@ -197,6 +198,16 @@ def test_the_other_clauses_of_a_violated_guarantee_are_unknown(exhaust, job):
     result = check(job(SPLIT)).result("atomic_commit")
     verdicts = [clause.result.word for clause in result.clauses]
     assert verdicts == ["unknown", "unknown", "unknown", "violated"]
+
+
+@exhausts(Purpose.READINGS)
+def test_a_stricter_reading_is_cut_short_and_the_verdict_stays(exhaust, job):
+    exhaust()
+    report = check(job(UNDECIDED_VOTER))
+    result = report.result("atomicity")
+    assert (result.word, result.excuses) == ("holds", ())
+    assert "limit" in result_as_data(result)["excuses_unknown"]
+    assert "`guarantee atomic_commit(k, ac5)` was cut short" in report_text(report)
 
 
 @exhausts(Purpose.HANDLERS)

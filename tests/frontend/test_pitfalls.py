@@ -77,13 +77,7 @@ def test_a_receive_in_a_loop_starts_empty(checked):
         ("D806", "", "", "holds", "violated"),
         ("D806", "crash A }", "partition }\nnetwork synchronous", "holds", "violated"),
         ("D806", "crash A }", "byzantine A }\nnetwork synchronous", "holds", "violated"),
-        (
-            "D807",
-            "timeout abort",
-            "stable lost: bool; on crash { lost := true }; timeout abort when not lost",
-            "holds",
-            "violated",
-        ),
+        ("D807", "", "", "holds", "violated"),
         ("D808", "", "", "violated", "holds"),
         (
             "D808",

@@ -1096,9 +1096,11 @@ CODES: dict[str, Page] = {
         "`ac5`, `reliable`, `uniform` and `exactly_once` require progress only of nodes that "
         "never crashed. Add `recovered` to require it of restarted nodes too. `convergent` "
         "ignores a restarted replica until it next shows a value.",
-        "history k: commit<P>\nrole P { timeout abort { k.decide(false) } }\n"
+        "history k: commit<P>\nmessage Abort\n"
+        "role P { on start { send Abort to self }; on Abort { k.decide(false) } }\n"
         "faults { restart P at most 1 }\nguarantee atomic_commit(k, ac5)",
-        "history k: commit<P>\nrole P { timeout abort { k.decide(false) } }\n"
+        "history k: commit<P>\nmessage Abort\n"
+        "role P { on start { send Abort to self }; on Abort { k.decide(false) } }\n"
         "faults { restart P at most 1 }\nguarantee atomic_commit(k, ac5, recovered)",
     ),
     "D808": Page(

@@ -29,6 +29,7 @@ class Purpose(enum.Enum):
     SMALLER = "a smaller instance explains an unknown result"
     FAULTS = "the fault analysis asks whether a violation needs a fault"
     CLAUSES = "which other clauses of a violated guarantee are violated?"
+    READINGS = "is a stricter reading of a guarantee that holds violated?"
     KINDS = "which other statements break a violated property?"
     VACUITY = "do the events that a guarantee needs occur?"
     ANTECEDENTS = "are the antecedents of the properties reachable?"
@@ -180,6 +181,7 @@ POLICIES: Mapping[Purpose, Policy] = {
     Purpose.CLAUSES: Policy(
         "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
     ),
+    Purpose.READINGS: Policy("stricter readings", Log.COPIED, is_optional=True),
     Purpose.KINDS: Policy("counterexamples", Log.SHARED),
     Purpose.VACUITY: Policy("vacuity", Log.COPIED),
     Purpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
@@ -195,7 +197,7 @@ LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if pol
 
 _WARNINGS = (Purpose.PITFALLS, Purpose.IMPOSSIBLE_FAULTS, Purpose.WAITS)
 _PROBES = (Purpose.ANTECEDENTS, Purpose.COVERED, Purpose.HANDLERS)
-_REVIEWS = (Purpose.VACUITY, *_PROBES, *_WARNINGS)
+_REVIEWS = (Purpose.VACUITY, Purpose.READINGS, *_PROBES, *_WARNINGS)
 _EXPLANATIONS = (Purpose.FAULTS, Purpose.KINDS, *_REVIEWS)
 _OTHER_FAULTS = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE, Purpose.EXPECTED_CLASS)
 _UNSAVED = (
@@ -227,7 +229,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     "reductions": {
         Purpose.PLANNED: _reduce_planned,
         Purpose.FAULTS: _reduce_cheaply,
-        Purpose.CLAUSES: _reduce_like_parent,
+        **_set(_reduce_like_parent, Purpose.CLAUSES, Purpose.READINGS),
         **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER, Purpose.WAITS),
         Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
         Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
@@ -258,7 +260,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     "resume": _set(False, *_UNSAVED),
     "store": _set("exact", Purpose.KINDS, *_REVIEWS),
     "order": _set("breadth", *_REVIEWS),
-    "audit_length": {Purpose.VACUITY: 1, **_set(0, *_PROBES, *_WARNINGS)},
+    "audit_length": {**_set(1, Purpose.VACUITY, Purpose.READINGS), **_set(0, *_PROBES, *_WARNINGS)},
     "strict": _set(False, *_REVIEWS),
     "fair": {},
     "narrow": {},

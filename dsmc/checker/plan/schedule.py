@@ -60,6 +60,8 @@ EXPLAINING_SHARE = 0.5
 LEAST_EXPLAINING_WORK = 2.0
 #: If a fault analysis may follow, shortening gets only this share of that.
 SHORTENING_SHARE = 0.5
+#: The stricter readings of guarantees get `BUDGET` of the whole check's work afterwards, or else this much.
+LEAST_READINGS_WORK = 3.0
 #: However much the reductions cost, they begin after this many states. That bounds the wasted memory.
 MOST_UNREDUCED_STATES = 500_000
 #: A reduced search repeats the start of the unreduced one. Up to this much of that adds to its price.

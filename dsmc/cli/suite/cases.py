@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -32,11 +33,21 @@ from dsmc.frontend.typecheck.models import (
 )
 from dsmc.ir.system import Assertion
 from dsmc.reports.basis import get_basis
-from dsmc.reports.cases import UNCOVERED, UNDECIDED, UNMET, Case, Finding, Status, TraceName
+from dsmc.reports.cases import (
+    EXCUSED,
+    UNCOVERED,
+    UNDECIDED,
+    UNMET,
+    Case,
+    Finding,
+    Status,
+    TraceName,
+)
 from dsmc.reports.cause_places import describe_step, locate_cause
 from dsmc.reports.clauses import summarise_clauses
 from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.document import title
+from dsmc.reports.excuses import describe_excuse, list_excuse_lines
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
 from dsmc.reports.stale_traces import find_settled, find_settled_class, name_class_folder
@@ -87,6 +98,7 @@ def _summarise_report(report: Report, settings: Settings, seconds: float) -> Cas
         *(_describe_surprise(report, surprise, settings) for surprise in report.surprises),
         *(_describe_uncovered(job, result) for result in list_unmentioned(job, report.results)),
         *(_describe_diagnostic(job, warning) for warning in report.warnings),
+        *_describe_excuses(report),
     )
     return Case(
         job.path,
@@ -101,6 +113,11 @@ def _summarise_report(report: Report, settings: Settings, seconds: float) -> Cas
         cached=report.cached,
         interrupted=report.interrupted,
         vacuous=tuple(f"{r.name} holds, {r.vacuity.text}" for r in report.results if r.vacuity),
+        excused=tuple(
+            f"{result.name} holds, but {line}"
+            for result in report.results
+            for line in list_excuse_lines(result)
+        ),
         updates=find_updates(report) if settings.with_updates else (),
         data=as_data(report) if settings.with_data else None,
         report=report if settings.with_report and report.surprises else None,
@@ -181,6 +198,18 @@ def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -
 def _describe_uncovered(job: Job, result: Result) -> Finding:
     message = f"{job.name}: {result.name} is {result.word}, and no `expect` line covers it"
     return _add_counterexample(job, Finding(UNCOVERED, message, _locate(job), "warning"), result)
+
+
+def _describe_excuses(report: Report) -> Iterator[Finding]:
+    """Yield a finding at each guarantee that excuses a run, unless a warning stands there for it."""
+    job = report.job
+    for result in report.results:
+        span = _locate(job) if is_prelude(result.prop.span.source) else result.prop.span
+        subject = f"{job.name or job.path.stem}: {result.name} holds"
+        for excuse in result.excuses:
+            if not excuse.warning:
+                message = f"{subject}, but {describe_excuse(excuse)}"
+                yield Finding(EXCUSED, message, span, "warning", subject=subject)
 
 
 def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:

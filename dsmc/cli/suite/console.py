@@ -86,7 +86,7 @@ class Console:
         elif has_table:
             ran = [case for case in cases if case.status is not Status.NOT_RUN]
             click.echo("\n".join(_render_rows(ran, _measure_terminal())))
-            for line in (f"{case.title}: {line}" for case in cases for line in case.vacuous):
+            for line in (f"{case.title}: {line}" for case in cases for line in case.reservations):
                 click.echo(click.style(line, fg="yellow"))
         keep(is_json=False, lines=None)
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)

@@ -10,7 +10,7 @@ from collections.abc import Collection
 
 from dsmc.histories.declarations import events, operations, transactions
 from dsmc.histories.declarations.clauses import INTERNAL_DECLARATIONS
-from dsmc.histories.declarations.model import Declaration, Family, Need, Relation, Subject
+from dsmc.histories.declarations.model import Declaration, Family, Need, Reading, Relation, Subject
 
 __all__ = [
     "DECLARATIONS",
@@ -24,6 +24,7 @@ __all__ = [
     "list_declarations",
     "list_implied",
     "list_parts",
+    "list_readings",
     "map_synonyms",
 ]
 
@@ -44,6 +45,14 @@ def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tupl
         return chosen
     plain = next(one for one in named if not one.variant)
     return tuple(one for one in declared if one.variant in plain.parts) or (plain,)
+
+
+def list_readings(subject: Subject, name: str, words: Collection[str] = ()) -> list[Reading]:
+    """Return the stricter readings of the guarantee that a spec states as `name(h, words…)`."""
+    parts = list_parts(subject, name, words)
+    if parts[0].variant and parts[0].variant not in words:  # the name alone stands for these parts
+        parts = tuple(whole for whole in list_declarations(subject) if whole.title == name)
+    return [reading for part in parts for reading in part.stricter]
 
 
 def expand_guarantee(name: str) -> tuple[str, ...]:

@@ -4,7 +4,16 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.histories.declarations.model import Declaration, Family, Need, Relation, Subject
+from dsmc.histories.declarations.model import (
+    LASTING_PARTITION,
+    Declaration,
+    Family,
+    Need,
+    Premise,
+    Reading,
+    Relation,
+    Subject,
+)
 
 _SEND = Need("no message is sent", "does", ("send",))
 _OWN_SEND = Need("no node sends a message to itself", "does", ("send",), is_to_sender=True)
@@ -36,6 +45,14 @@ _TWO_MESSAGES = _related("no run has two messages", relation=Relation.TWO_MESSAG
 #: Those of `total_order(b, global)`. In a cycle through three nodes, no two have a pair in common.
 GLOBAL_ORDER_NEEDS = (_DELIVERY, _ANY_PAIR, _COMMON_MESSAGE)
 
+_RECOVERED = Reading(
+    "a restarted node falls behind", words=("recovered",), premise=Premise.RESTART, warning="D807"
+)
+_ONE_DELIVERY = Reading("a node delivers a message twice", "no_duplication")
+_NO_GAP = Reading("a node skips a message that another has delivered", "uniform_total_order")
+_TERMINATION = Reading("a voter never decides", "atomic_commit", ("ac5",))
+_EVENTUAL_DELIVERY = Reading("the replicas end with different values", "convergent")
+
 _broadcast = partial(Declaration, Subject.BROADCAST, needs=(_DELIVERY,))
 _commit = partial(
     Declaration,
@@ -56,6 +73,7 @@ DECLARATIONS = (
         "No node delivers a message before an earlier message from the same sender",
         _HADZILACOS,
         needs=(_DELIVERY, _SEND, _TRANSFER, _FIFO_PAIR),
+        stricter=(_ONE_DELIVERY,),
         modifiers=("per_key",),
     ),
     _broadcast(
@@ -65,6 +83,7 @@ DECLARATIONS = (
         _HADZILACOS,
         ("fifo_order",),
         needs=(_DELIVERY, _SEND, _TRANSFER, _CAUSAL_PAIR),
+        stricter=(_ONE_DELIVERY,),
         modifiers=("per_key",),
     ),
     _broadcast(
@@ -73,6 +92,7 @@ DECLARATIONS = (
         "No two nodes first deliver two messages in opposite orders",
         _DEFAGO,
         needs=(_DELIVERY, _COMMON_PAIR),
+        stricter=(_NO_GAP,),
         modifiers=("per_key", "global"),
     ),
     _broadcast(
@@ -83,6 +103,7 @@ DECLARATIONS = (
         ("total_order",),
         # Two nodes can violate it with one delivery each, so it needs no pair at one node.
         needs=(_DELIVERY, _COMMON_MESSAGE, _TWO_MESSAGES),
+        stricter=(_ONE_DELIVERY,),
         modifiers=("per_key", "global"),
     ),
     _broadcast(Family.OTHER, "no_duplication", "No node delivers a message twice", _HADZILACOS),
@@ -96,6 +117,7 @@ DECLARATIONS = (
         _HADZILACOS,
         progress="Every correct group member has delivered every message that a correct node sent"
         " or delivered",
+        stricter=(_RECOVERED,),
         partly_needs=(_SEND,),
         modifiers=("recovered",),
     ),
@@ -106,6 +128,7 @@ DECLARATIONS = (
         _HADZILACOS,
         ("reliable",),
         progress="As `reliable`, but including messages delivered by nodes that crashed",
+        stricter=(_RECOVERED,),
         partly_needs=(_SEND,),
         modifiers=("recovered",),
     ),
@@ -115,6 +138,7 @@ DECLARATIONS = (
         "`no_duplication` and `no_creation`",
         _HADZILACOS,
         progress="As `uniform`",
+        stricter=(_RECOVERED,),
         modifiers=("recovered",),
     ),
     _broadcast(
@@ -124,14 +148,18 @@ DECLARATIONS = (
         "Gilbert and Lynch 2002",
         progress="A live node delivers each message that it sends to itself, under any partition",
         needs=(_SEND, _OWN_SEND),
+        stricter=(LASTING_PARTITION,),
         is_temporal=True,
     ),
     _commit(
         "atomicity",
         "All decisions agree and are final, and commit requires unanimous yes votes: ac1, ac2 and ac4",
         parts=("ac1", "ac2", "ac4"),
+        stricter=(_TERMINATION,),
     ),
-    _commit("atomic_commit", "ac1 to ac4", parts=("ac1", "ac2", "ac3", "ac4")),
+    _commit(
+        "atomic_commit", "ac1 to ac4", parts=("ac1", "ac2", "ac3", "ac4"), stricter=(_TERMINATION,)
+    ),
     _commit("atomic_commit ac1", "All decisions agree"),
     _commit("atomic_commit ac2", "Commit requires unanimous yes votes"),
     _commit(
@@ -142,7 +170,11 @@ DECLARATIONS = (
     ),
     _commit("atomic_commit ac4", "Decisions are final"),
     _commit(
-        "atomic_commit ac5", "", progress="All correct nodes have decided", modifiers=("recovered",)
+        "atomic_commit ac5",
+        "",
+        progress="All correct nodes have decided",
+        modifiers=("recovered",),
+        stricter=(_RECOVERED,),
     ),
     Declaration(
         Subject.REPLICAS,
@@ -152,6 +184,7 @@ DECLARATIONS = (
         " repetition",
         _SHAPIRO,
         needs=(_VALUE, _UPDATED_VALUE),
+        stricter=(_EVENTUAL_DELIVERY,),
     ),
     Declaration(
         Subject.REPLICAS,
@@ -169,6 +202,7 @@ DECLARATIONS = (
         "",
         "Gilbert and Lynch 2002",
         needs=(_UPDATE,),
+        stricter=(LASTING_PARTITION,),
         progress="A live node that requests an update gets one applied, under any partition",
         is_temporal=True,
     ),

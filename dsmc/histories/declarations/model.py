@@ -70,6 +70,37 @@ class Need(Frozen):
     per_key: bool = False
 
 
+class Premise(Enum):
+    """What a model must have for a stricter reading to make a difference."""
+
+    NONE = "nothing"
+    RESTART = "a fault that restarts a node"
+    #: Such a reading is checked under a partition that may last forever.
+    HEALING = "a partition that must heal"
+
+
+class Reading(Frozen):
+    """A stricter form of a guarantee. If only that form is violated, the report says what was excused."""
+
+    #: What happens in a run that only this form forbids. It completes "a run in which".
+    excused: str
+    #: The guarantee to state, if it is another one, and the words to add.
+    guarantee: str = ""
+    words: tuple[str, ...] = ()
+    premise: Premise = Premise.NONE
+    #: The code of a warning that suspects the same without a search.
+    warning: str = ""
+
+    def describe_run(self, clause: str = "") -> str:
+        """Describe an excused run, with the `clause` of its diagnosis if it has one."""
+        run = "a run with a restart" if self.premise is Premise.RESTART else "a run"
+        return f"{run} in which {clause or self.excused}"
+
+
+#: The stricter reading of every kind of availability.
+LASTING_PARTITION = Reading("a request waits until the partition heals", premise=Premise.HEALING)
+
+
 class Declaration(Frozen):
     """One guarantee, or one variant of it, such as `available(h, majority)`."""
 
@@ -106,6 +137,8 @@ class Declaration(Frozen):
     is_for_recordings: bool = False
     #: What replaces the progress part on a recorded history, which is finite.
     on_recordings: str = ""
+    #: The readings to check if it holds. The first that is violated is reported.
+    stricter: tuple[Reading, ...] = ()
 
     @property
     def name(self) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from dsmc.base.frozen import replace
-from dsmc.histories.declarations.model import Declaration, Family, Need, Subject
+from dsmc.histories.declarations.model import LASTING_PARTITION, Declaration, Family, Need, Subject
 
 _INVOCATION = Need("no operation begins", "begin")
 _RESULT = Need("no read ends", "end")
@@ -35,6 +35,7 @@ _availability = partial(
     safety="",
     needs=(_INVOCATION,),
     is_temporal=True,
+    stricter=(LASTING_PARTITION,),
 )
 _workload = partial(
     Declaration, Subject.OPERATIONS, Family.WORKLOAD, source="Jepsen", is_for_recordings=True

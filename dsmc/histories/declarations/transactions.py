@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.histories.declarations.model import Declaration, Family, Need, Subject
+from dsmc.histories.declarations.model import LASTING_PARTITION, Declaration, Family, Need, Subject
 
 _COMMIT = Need("no transaction commits", "does", ("commit",))
 _ACCESS = Need("no transaction reads or writes", "does", ("read", "write", "read_where"))
@@ -44,6 +44,7 @@ _availability = partial(
     source="Bailis et al. 2013",
     needs=(Need("no transaction begins", "does", ("begin",)),),
     is_temporal=True,
+    stricter=(LASTING_PARTITION,),
 )
 
 _ADYA = "Adya 1999"

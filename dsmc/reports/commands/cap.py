@@ -14,9 +14,9 @@ from dsmc.checker.cap.partitions import Scope
 from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.guarantees import write_guarantee
 from dsmc.frontend.lower.topology import list_nodes
 from dsmc.ir import system as y
-from dsmc.ir.history import Promise
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Alert, Cell, Document, Table, build_cell, title
 from dsmc.reports.json import describe_surprise, describe_vacuity_doubt, of_job
@@ -162,7 +162,10 @@ def as_data(table: cap.Table) -> dict[str, Any]:
         **table.partitions.topology.name_nodes().as_data(),
         "cut": _describe_scope(table),
         "keeps": [
-            {"declaration": _declare(one.promise), "faults": [f.text for f in one.faults if f.text]}
+            {
+                "declaration": write_guarantee(one.promise),
+                "faults": [f.text for f in one.faults if f.text],
+            }
             for one in table.keeps
         ],
         "notes": _list_notes(table),
@@ -187,7 +190,7 @@ def _describe_row(row: Row) -> dict[str, Any]:
     return {
         "property": row.name,
         "kind": "availability" if row.availability else "consistency",
-        "declaration": _declare(promise) if promise else None,
+        "declaration": write_guarantee(promise) if promise else None,
         "decides_class": row.requirement.is_decisive,
         "without": _describe_finding(row.baseline),
         "during": _describe_finding(row.partitioned),
@@ -208,7 +211,3 @@ def _describe_finding(finding: Finding) -> dict[str, Any]:
         **describe_vacuity_doubt(result.vacuity_doubt),
         "faults": [faults.text for faults in finding.faults if faults.text or is_violation],
     }
-
-
-def _declare(promise: Promise) -> str:
-    return f"guarantee {promise.guarantee}({', '.join((promise.history, *promise.words))})"

@@ -28,6 +28,9 @@ class Cell(Frozen):
     view: Data | None = None
     #: Whether it is a violation that the model expects.
     is_expected: bool = False
+    #: Whether it holds with a reservation, and the lines below it.
+    is_qualified: bool = False
+    notes: tuple[str, ...] = ()
 
 
 class Section(Frozen):
@@ -70,6 +73,8 @@ def pack_sections(sections: Sequence[Section]) -> Data:
         data: Data = {"text": cell.text, "status": cell.status}
         if cell.is_expected:
             data["expected"] = True
+        if cell.is_qualified:
+            data |= {"qualified": True, "notes": cell.notes}
         if cell.view is None:
             return data
         for number, view in seen.items():

@@ -131,6 +131,8 @@ class Diagnosis(Frozen):
     name: str
     sentence: str
     details: tuple[str, ...] = ()
+    #: The sentence without the anomaly's name, if another sentence can quote it.
+    clause: str = ""
 
 
 class Witness(Frozen):

@@ -97,7 +97,7 @@ def _list_steps(trace: TraceData) -> Iterator[dict[str, Any]]:
 
 def _describe_anomaly(trace: TraceData, diagnosis: Diagnosis) -> dict[str, Any]:
     return {
-        **_data(diagnosis),
+        **{key: value for key, value in _data(diagnosis).items() if key != "clause"},
         "steps": sorted({tag.step for tag in trace.tags if tag.emphasis and tag.step is not None}),
         "chain": sorted(set(trace.chain)),
         "missed": sorted(set(trace.missed)),

@@ -43,7 +43,7 @@ def partition(program: Program) -> Program:
         budget = Budget(fault, counted)
         budgets += list(budget.variables)
         steps.append(_split(name, fault, budget, cut, program, lasting))
-    if any(map(_heals, faults)):
+    if any(map(must_heal, faults)):
         steps.append(_heal(cut, lasting))
     return replace(
         program, variables=(*program.variables, cut, *budgets), steps=tuple(steps),
@@ -51,7 +51,8 @@ def partition(program: Program) -> Program:
     )  # fmt: skip
 
 
-def _heals(fault: Fault) -> bool:
+def must_heal(fault: Fault) -> bool:
+    """Return whether a fault is a partition that ends in every fair run."""
     return "heals" in fault.flags or fault.name == FLAP
 
 
@@ -59,14 +60,14 @@ class _Lasting:
     """Which partitions heal: where some do and some do not, a variable says it of the present one."""
 
     def __init__(self, faults: list[Fault]) -> None:
-        mixed = len(set(map(_heals, faults))) > 1
+        mixed = len(set(map(must_heal, faults))) > 1
         self.variables = (
             (internal(f"{CUT}.heals", t.BOOL, None, Purpose.PARTITION),) if mixed else ()
         )
 
     def made_by(self, fault: Fault) -> s.Block:
         """What a fault notes of itself."""
-        return tuple(assign(v, lit(_heals(fault), t.BOOL)) for v in self.variables)
+        return tuple(assign(v, lit(must_heal(fault), t.BOOL)) for v in self.variables)
 
     @property
     def healing(self) -> x.Expr:

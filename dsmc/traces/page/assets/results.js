@@ -3,8 +3,9 @@
 const MAX_TABS = 8;
 const SYMBOLS = { holds: "✓ ", violated: "✗ ", unknown: "? " };
 
-function badge({ text, status, expected }, href, isCurrent) {
-  const attributes = { class: classes("badge", status, expected && "expected"), href, "aria-current": isCurrent };
+function badge({ text, status, expected, qualified }, href, isCurrent) {
+  const style = classes("badge", status, expected && "expected", qualified && "qualified");
+  const attributes = { class: style, href, "aria-current": isCurrent };
   return html(href ? "a" : "span", attributes, SYMBOLS[status], text);
 }
 
@@ -14,12 +15,14 @@ const figure = (alt, svg) => html("img", { class: "figure", alt, src: `data:imag
 function showResults(sections, linkTo) {
   const isExpected = (section) => section.summary.status === "holds";
   const showCell = (cell) => (cell.status ? badge(cell, cell.view == null ? null : linkTo(cell.view)) : cell.text);
+  const showNotes = (cell) => (cell.notes ?? []).map((note) => sentence(note));
+  const isQualified = (section) => section.rows.flat().some((cell) => cell.qualified);
   const showSection = (section) =>
     html("details", { open: sections.length <= 3 || !isExpected(section) ? "" : null },
-      html("summary", {}, html("h2", {}, section.title), badge(section.summary)),
+      html("summary", {}, html("h2", {}, section.title), badge({ ...section.summary, qualified: isQualified(section) })),
       section.rows.length > 0 && html("table", {},
         html("tr", {}, section.head.map((title) => html("th", {}, title))),
-        section.rows.map((row) => html("tr", {}, row.map((cell) => html("td", {}, showCell(cell)))))),
+        section.rows.map((row) => html("tr", {}, row.map((cell) => html("td", {}, showCell(cell), showNotes(cell)))))),
       section.notes.map((note) => sentence(note, "muted")),
       section.figures.map(([alt, svg]) => figure(alt, svg)),
       section.roles ? figure("The roles, with their messages and calls", section.roles) : null,
@@ -45,7 +48,7 @@ function verdictTabs({ head, rows }, linkTo, current) {
     const tab = cell.view == null
       ? badge({ ...cell, text })
       : badge({ ...cell, text }, linkTo(cell.view), cell.view === current);
-    tab.title = cell.text;
+    tab.title = [cell.text, ...(cell.notes ?? [])].join("\n");
     return tab;
   }));
 }

@@ -79,7 +79,7 @@ def diagnose_events(
     return replace(
         trace,
         reasons=(*events, Phrase(Prose(breach.sentence))),
-        diagnosis=Diagnosis(breach.name, breach.sentence, details),
+        diagnosis=Diagnosis(breach.name, breach.sentence, details, breach.clause),
         tags=tuple(tags),
         chain=tuple(m.number for e in causes for m in _find_causes(trace, e, entries)),
         missed=tuple(m.number for m in missed),

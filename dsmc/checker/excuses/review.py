@@ -1,0 +1,142 @@
+"""Adds to each result that holds what it has excused."""
+
+from __future__ import annotations
+
+from dsmc.base.caching import cached_property
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
+from dsmc.checker.cache.store import Cache
+from dsmc.checker.excuses.search import Answer, ReadingSearch
+from dsmc.checker.nested import Check
+from dsmc.checker.options import Options, Report
+from dsmc.checker.plan import schedule
+from dsmc.checker.results import Excuse, Result, Vacuous
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.verdicts import add_details
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.progress import Watcher
+from dsmc.engine.stop import INTERRUPTED
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import list_properties, write_guarantee
+from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.readings import StatedReading, find_readings
+from dsmc.frontend.variants import JobVariant, derive
+from dsmc.histories.declarations.model import Premise, Reading
+from dsmc.ir.history import Promise
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Purpose
+
+#: The warnings that stand at a property and say what it excuses.
+_WARNED_RUNS = {
+    "D807": "a run in which a restarted node falls behind",
+    "D830": "a run that never comes to rest",
+    "D861": "every run with a partition",
+}
+
+
+def add_excuses(
+    report: Report, options: Options, watch: Watcher | None, cache: Cache | None
+) -> Report:
+    """Return a report whose results say what they excuse, without the warnings that were refuted."""
+    runner = Runner(options.limits, watch)
+    if report.interrupted:
+        runner.notice(INTERRUPTED)
+    check = Check(report.job, options, runner, cache, statistics=report.statistics)
+
+    review = _Review(check, report)
+    system = report.system
+    if system.observers or Purpose.PROGRESS.select(system.variables):
+        review.check_guarantees()
+    review.adopt_warnings()
+    report = add_details(report, tuple(map(review.complete, report.results)))
+    report = replace(report, warnings=tuple(review.warnings), interrupted=runner.interrupted)
+    return runner.add_log(report)
+
+
+class _Review:
+    """Collects the excuses of one report."""
+
+    def __init__(self, check: Check, report: Report) -> None:
+        self._job = report.job
+        self._results = report.results
+        self.warnings = list(report.warnings)
+
+        share = schedule.BUDGET * sum(entry.work for entry in report.attempts)
+        self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, share))
+        #: Several guarantees may have the same reading.
+        self._answers: dict[Promise, Answer] = {}
+        #: By the name of the property.
+        self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
+        self._doubts: dict[str, str] = {}
+
+    @cached_property
+    def _program(self) -> Program:
+        return unchosen(self._job)
+
+    def check_guarantees(self) -> None:
+        """Check the stricter readings of each guarantee that holds, and not just vacuously."""
+        for promise in self._program.promises:
+            names = list_properties(self._program, promise)
+            parts = [result for result in self._results if result.name in names]
+            holds = all(part.verdict is Verdict.HOLDS for part in parts)
+            if holds and any(part.vacuous is not Vacuous.YES for part in parts):
+                self._check_readings(promise, parts[0].name)
+
+    def _check_readings(self, promise: Promise, name: str) -> None:
+        """Check the readings of a guarantee until one is violated."""
+        for stated in find_readings(self._program, promise):
+            variant, statement = self._derive_variant(stated)
+            if stated.promise not in self._answers:
+                self._answers[stated.promise] = self._search.decide(variant)
+            answer = self._answers[stated.promise]
+            warning = self._find_warning(promise, stated.reading)
+
+            if answer.is_violated:
+                run = stated.reading.describe_run(answer.clause)
+                self._excuses[name].append(Excuse(run, statement, warning.code if warning else ""))
+                self._doubts.pop(name, None)
+                return
+            if answer.doubt:
+                doubt = f"the stricter check with `{statement}` was cut short: {answer.doubt}"
+                self._doubts.setdefault(name, doubt)
+            elif warning:
+                self.warnings.remove(warning)  # the search has refuted it
+
+    def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
+        """Return the variant that checks a reading, and the line with which a spec does the same."""
+        promise = stated.promise
+        names = list_properties(self._program, promise)
+        if stated.reading.premise is not Premise.HEALING:
+            variant = derive(self._job, properties=names, guarantees=[promise])
+            return variant, write_guarantee(promise)
+        from dsmc.checker.cap.partitions import find_partitions
+
+        # As in `dsmc cap`, each client keeps a server. Otherwise no design would be available.
+        topology = find_topology(self._program, [promise.history])
+        faults = find_partitions(self._job, self._program, topology).build_faults(heals=False)
+        lines = (*faults.others, *faults.partitions)
+        variant = derive(self._job, faults=lines, properties=names, guarantees=[promise])
+        return variant, f"faults {{ {faults.text} }}"
+
+    def _find_warning(self, promise: Promise, reading: Reading) -> Diagnostic | None:
+        for warning in self.warnings:
+            if warning.code == reading.warning and warning.span == promise.span:
+                return warning
+        return None
+
+    def adopt_warnings(self) -> None:
+        """Record an excuse for each warning that states one, unless a reading has done so."""
+        for warning in self.warnings:
+            parts = [result for result in self._results if result.prop.span == warning.span]
+            if warning.code not in _WARNED_RUNS or not parts:
+                continue
+            known = [excuse.warning for part in parts for excuse in self._excuses[part.name]]
+            progress = parts[-1]  # a guarantee's safety part comes first
+            if warning.code not in known and progress.verdict is Verdict.HOLDS:
+                excuse = Excuse(_WARNED_RUNS[warning.code], warning=warning.code)
+                self._excuses[progress.name].append(excuse)
+
+    def complete(self, result: Result) -> Result:
+        """Return a result with its excuses."""
+        excuses = tuple(self._excuses[result.name])
+        return replace(result, excuses=excuses, excuse_doubt=self._doubts.get(result.name, ""))

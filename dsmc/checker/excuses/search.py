@@ -1,0 +1,87 @@
+"""Checks stricter readings, within one budget for all of them."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.phases import phase
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.verdicts import find_named_result
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import Cause, catch_stop, cause_of
+from dsmc.frontend.variants import JobVariant
+
+_NO_BUDGET = "it needs a longer search"
+
+
+class Answer(NamedTuple):
+    """The result for a stricter reading. It holds if it is neither violated nor in doubt."""
+
+    is_violated: bool = False
+    #: What happens in the counterexample, if its diagnosis says that in one clause.
+    clause: str = ""
+    #: Why the reading is undecided.
+    doubt: str = ""
+
+
+class ReadingSearch:
+    """The searches for the readings of one check, which may do some `work` in all."""
+
+    def __init__(self, check: Check, work: float) -> None:
+        self._check = check
+        self._work = work
+
+    def decide(self, variant: JobVariant) -> Answer:
+        """Check the properties that a variant selects. A limit or Ctrl-C gives a doubt."""
+        runner = self._check.runner
+        with (
+            catch_stop(runner.notice) as caught,
+            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+            phase("checking stricter guarantees"),
+        ):
+            runner.raise_if_stopped()
+            try:
+                return self._recall_or_search(variant)
+            except Mistakes as mistakes:  # another observer may exceed a limit of the language
+                return Answer(doubt=mistakes.diagnostics[0].message)
+        return Answer(doubt=caught.reason)
+
+    def _recall_or_search(self, variant: JobVariant) -> Answer:
+        cache = self._check.cache
+        if cache is None:
+            return self._search(variant)
+        from dsmc.checker.cache.key import key_of
+
+        options = self._check.options
+        key = key_of("reading", variant.program, options.fair, options.engine, options.reductions)
+        match cache.answers.get(key):
+            case [bool(is_violated), str(clause), str(doubt)]:
+                return Answer(is_violated, clause, doubt)
+        answer = self._search(variant)
+        # The budget is counted, so it would run out again. The user's limits may be raised.
+        if answer.doubt in ("", _NO_BUDGET):
+            cache.answers.put(key, list(answer))
+        return answer
+
+    def _search(self, variant: JobVariant) -> Answer:
+        work_left = self._work - sum(entry.work for entry in self._check.runner.log)
+        if work_left <= 0:
+            return Answer(doubt=_NO_BUDGET)
+        compiled = ProgramVariant.compile(variant)._replace(deadline=Deadline(work_left))
+        report = run_nested(self._check, compiled, Purpose.READINGS)
+
+        doubt = ""
+        for name in compiled.properties:
+            result = find_named_result(report, name)
+            if result.verdict is Verdict.VIOLATED:
+                diagnosis = result.trace.diagnosis if result.trace else None
+                return Answer(is_violated=True, clause=diagnosis.clause if diagnosis else "")
+            if result.verdict is Verdict.UNKNOWN:
+                is_abandoned = cause_of(result.note) is Cause.ABANDONED
+                doubt = result.note if result.note and not is_abandoned else _NO_BUDGET
+        return Answer(doubt=doubt)

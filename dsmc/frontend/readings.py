@@ -1,0 +1,79 @@
+"""Finds the stricter readings of a guarantee that apply to a spec, and states each as a guarantee."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from dsmc.frontend.clauses import list_clauses
+from dsmc.frontend.guarantees import find_history, find_parts, find_subject
+from dsmc.frontend.lower.faults.partition import must_heal
+from dsmc.frontend.pitfalls.faults import list_restarting
+from dsmc.frontend.typecheck.objects import guarantees
+from dsmc.histories.declarations import list_implied, list_parts, list_readings
+from dsmc.histories.declarations.model import Premise, Reading
+from dsmc.ir.history import ANY_ORDER, PER_KEY, Promise
+from dsmc.ir.protocol import Program
+
+#: The name of a reading's property. No spec can declare it.
+_NAME = "stricter reading"
+#: The modifiers that make a guarantee weaker. All others make it stricter.
+_WEAKENING = {PER_KEY, ANY_ORDER}
+
+
+class StatedReading(NamedTuple):
+    """A stricter reading, and the guarantee whose check decides it."""
+
+    reading: Reading
+    promise: Promise
+
+
+def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]:
+    """Yield the stricter readings that the spec does not state itself, each followed by its own."""
+    history = find_history(program, promise)
+    for reading in list_readings(find_subject(history), promise.guarantee, promise.words):
+        stricter = _state_reading(program, promise, reading)
+        if stricter.guarantee not in guarantees(history) or not _is_met(reading.premise, program):
+            continue
+        if reading.premise is Premise.HEALING:
+            yield StatedReading(reading, stricter)
+        elif not any(_implies(program, known, stricter) for known in (promise, *program.promises)):
+            yield StatedReading(reading, stricter)
+            yield from find_readings(program, stricter)
+
+
+def _is_met(premise: Premise, program: Program) -> bool:
+    match premise:
+        case Premise.NONE:
+            return True
+        case Premise.RESTART:
+            return bool(list_restarting(program))
+        case Premise.HEALING:
+            return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
+
+
+def _state_reading(program: Program, promise: Promise, reading: Reading) -> Promise:
+    """Return the guarantee that a reading names, with those words of the original that it accepts."""
+    kept = promise.words
+    if reading.guarantee:
+        subject = find_subject(find_history(program, promise))
+        parts = list_parts(subject, reading.guarantee, reading.words)
+        kept = tuple(word for word in kept if word in parts[0].modifiers)
+    name = reading.guarantee or promise.guarantee
+    return Promise(_NAME, name, promise.history, (*kept, *reading.words)).at(promise.span)
+
+
+def _implies(program: Program, known: Promise, wanted: Promise) -> bool:
+    """Return whether one guarantee requires all that another does."""
+    if known.history != wanted.history:
+        return False
+    history = find_history(program, known)
+    titles = {clause.title for clause in list_clauses(known, history)}
+    for part in find_parts(program, known):
+        titles |= {part.title, *list_implied(part.subject, part.title)}
+
+    for part in find_parts(program, wanted):
+        missing = set(part.modifiers).intersection(wanted.words).difference(known.words)
+        if part.title not in titles or missing - _WEAKENING:
+            return False
+    return _WEAKENING.intersection(known.words).issubset(wanted.words)
