@@ -159,8 +159,18 @@ def is_recovery(event: Event) -> bool:
 
 def has_requests(program: Program, history: str) -> bool:
     """Return whether a spec records the requests for updates of some replicas."""
+    return any(map(is_update_request, list_events(program, history)))
+
+
+def list_events(program: Program, history: str) -> list[Event]:
+    """Return the statements that record an event in a history."""
     events = (one for block in code_of(program) for one in walk(block) if isinstance(one, Event))
-    return any(event.history == history and is_update_request(event) for event in events)
+    return [event for event in events if event.history == history]
+
+
+def has_destinations(event: Event) -> bool:
+    """Return whether an event of a broadcast is a `send` with `to:`."""
+    return event.method == "send" and len(event.args) > 1
 
 
 def list_updates(history: History) -> list[Method]:

@@ -6,7 +6,13 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from dsmc.frontend.clauses import list_clauses
-from dsmc.frontend.guarantees import find_history, find_parts, find_subject
+from dsmc.frontend.guarantees import (
+    find_history,
+    find_parts,
+    find_subject,
+    has_destinations,
+    list_events,
+)
 from dsmc.frontend.lower.faults.partition import must_heal
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.typecheck.objects import guarantees
@@ -33,7 +39,9 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
     history = find_history(program, promise)
     for reading in list_readings(find_subject(history), promise.guarantee, promise.words):
         stricter = _state_reading(program, promise, reading)
-        if stricter.guarantee not in guarantees(history) or not _is_met(reading.premise, program):
+        if stricter.guarantee not in guarantees(history):
+            continue
+        if not _is_met(reading.premise, program, history.name):
             continue
         if reading.premise is Premise.HEALING:
             yield StatedReading(reading, stricter)
@@ -42,12 +50,14 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
             yield from find_readings(program, stricter)
 
 
-def _is_met(premise: Premise, program: Program) -> bool:
+def _is_met(premise: Premise, program: Program, history: str) -> bool:
     match premise:
         case Premise.NONE:
             return True
         case Premise.RESTART:
             return bool(list_restarting(program))
+        case Premise.DESTINATIONS:
+            return any(map(has_destinations, list_events(program, history)))
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
 

@@ -76,7 +76,7 @@ def test_a_cached_check_has_the_excuse_without_a_search(run, tmp_path, monkeypat
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("code", ["D807", "D830", "D861"])
+@pytest.mark.parametrize("code", ["D807", "D830", "D861", "D883"])
 def test_a_warning_is_an_excuse_and_gets_no_second_line(run, code):
     report = run(CODES[code].wrong)
     assert [warning.code for warning in report.warnings] == [code]

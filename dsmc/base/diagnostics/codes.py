@@ -35,6 +35,15 @@ role Store {
   stable rows: partial_map<1..2, 0..1>
   on start { tx.begin; tx.write(1, 1); tx.commit; rows[1] := 1 }
 """
+_BROADCAST_TO_TWO = (
+    "history b: broadcast<bool>\nguarantee reliable(b)\nmessage M\n"
+    "role A { on start { b.send(true); send M to A; send M to B }; on M { b.deliver(true) } }\n"
+)
+_SIDE_CHANNEL = (
+    "history b: broadcast<1..3>\nguarantee causal_order(b)\nmessage M(m: 1..2)\nmessage Go\n"
+    "role A[2] {\n  on M(m) { b.deliver(m) }\n"
+    "  on start { if self == A.1 { b.send(1); broadcast M(1) to A; "
+)
 _ANY_REPLICA = """history h: register<bool>
 message Get
 message Got
@@ -1531,6 +1540,23 @@ CODES: dict[str, Page] = {
         "role R { process { kv.put(0, true) } }\ninvariant unchanged { kv.revision == 1 }",
         _KV_STORE
         + "role R { process { kv.put(0, true) } }\ninvariant unchanged { kv.revision == 1 }",
+    ),
+    "D883": Page(
+        "a receiver is outside the group of a broadcast",
+        "`reliable`, `uniform` and `exactly_once` require deliveries only from the roles that contain a"
+        " `deliver`, unless `send` names the destinations. A role that receives the messages, and neither"
+        " delivers nor forwards them, is not checked.",
+        _BROADCAST_TO_TWO + "role B { on M { skip } }",
+        _BROADCAST_TO_TWO + "role B { on M { b.deliver(true) } }",
+    ),
+    "D884": Page(
+        "a dependency travels outside a broadcast history",
+        "`causal_order` relates two messages only through recorded events. If a node broadcasts, and then"
+        " tells another node to broadcast, the two messages count as concurrent. Record the direct"
+        " message too, with a value of its own.",
+        _SIDE_CHANNEL + "send Go to A.2 } }\n  on Go { b.send(2); broadcast M(2) to A }\n}",
+        _SIDE_CHANNEL + "b.send(3, to: A.2); send Go to A.2 } }\n"
+        "  on Go { b.deliver(3); b.send(2); broadcast M(2) to A }\n}",
     ),
 }
 

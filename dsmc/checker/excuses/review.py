@@ -31,6 +31,8 @@ _WARNED_RUNS = {
     "D807": "a run in which a restarted node falls behind",
     "D830": "a run that never comes to rest",
     "D861": "every run with a partition",
+    "D883": "a run in which a role outside the group never delivers",
+    "D884": "a run in which a dependency travels outside the history",
 }
 
 

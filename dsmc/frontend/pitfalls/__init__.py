@@ -13,6 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
     aborts,
+    broadcasts,
     constants,
     databases,
     effects,
@@ -61,6 +62,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
         yield from quorums.check_repeats(program, code, written)
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
+    yield from map(Suspect, broadcasts.check_broadcasts(program, written))
     yield from liveness.check_undefined(program)
     yield from map(Suspect, recovery.check_writes(program))
     yield from map(Suspect, recovery.check_missing_rows(program))

@@ -50,6 +50,9 @@ _RECOVERED = Reading(
 )
 _ONE_DELIVERY = Reading("a node delivers a message twice", "no_duplication")
 _NO_GAP = Reading("a node skips a message that another has delivered", "uniform_total_order")
+_NO_CYCLE = Reading(
+    "the orders of several nodes form a cycle", words=("global",), premise=Premise.DESTINATIONS
+)
 _TERMINATION = Reading("a voter never decides", "atomic_commit", ("ac5",))
 _EVENTUAL_DELIVERY = Reading("the replicas end with different values", "convergent")
 
@@ -103,7 +106,7 @@ DECLARATIONS = (
         ("total_order",),
         # Two nodes can violate it with one delivery each, so it needs no pair at one node.
         needs=(_DELIVERY, _COMMON_MESSAGE, _TWO_MESSAGES),
-        stricter=(_ONE_DELIVERY,),
+        stricter=(_NO_CYCLE, _ONE_DELIVERY),
         modifiers=("per_key", "global"),
     ),
     _broadcast(Family.OTHER, "no_duplication", "No node delivers a message twice", _HADZILACOS),

@@ -75,6 +75,7 @@ class Premise(Enum):
 
     NONE = "nothing"
     RESTART = "a fault that restarts a node"
+    DESTINATIONS = "a `send` that names its destinations"
     #: Such a reading is checked under a partition that may last forever.
     HEALING = "a partition that must heal"
 

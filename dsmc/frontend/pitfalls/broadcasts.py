@@ -1,0 +1,141 @@
+"""Receivers and messages that a broadcast history does not record, so that its guarantees miss them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.guarantees import (
+    find_history,
+    find_subject,
+    has_destinations,
+    has_quiescent_part,
+    list_events,
+)
+from dsmc.frontend.lower.recorders import list_recorders, note_recorders
+from dsmc.frontend.lower.routines import list_kinds
+from dsmc.frontend.pitfalls.traffic import receives
+from dsmc.histories.declarations import Subject
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.fresh import list_blocks
+from dsmc.ir.history import Promise
+from dsmc.ir.names import SELF
+from dsmc.ir.protocol import Program, RoleCode
+
+
+class _Receipt(NamedTuple):
+    """A handler, or an arm of a `receive`."""
+
+    pattern: s.Pattern
+    body: s.Block
+
+
+def check_broadcasts(program: Program, written: Program) -> Iterator[Diagnostic]:
+    """Yield the warnings about the guarantees of broadcast. `program` has its procedures inlined."""
+    for promise in program.promises:
+        if find_subject(find_history(program, promise)) is not Subject.BROADCAST:
+            continue
+        if has_quiescent_part(program, promise):
+            yield from _check_group(program, written, promise)
+        if promise.guarantee == "causal_order":
+            yield from _check_side_channels(program, promise)
+
+
+def _check_group(program: Program, written: Program, promise: Promise) -> Iterator[Diagnostic]:
+    """A role without a `deliver` is outside the group, although the group's messages may end there."""
+    history = promise.history
+    sends = [event for event in list_events(program, history) if event.method == "send"]
+    if all(map(has_destinations, sends)):
+        return
+    recorders = list_recorders(note_recorders(written), history)
+    group = {recorder.nodes for recorder in recorders if recorder.method == "deliver"}
+    carriers = _find_triggers(program, history, "deliver")
+
+    for code in program.codes:
+        received = carriers.intersection(receipt.pattern.kind for receipt in _list_receipts(code))
+        if received and code.role not in group and not _may_relay(code, carriers):
+            role = code.role.name
+            yield Diagnostic(
+                "D883",
+                f"`{promise.property}` excuses `{role}`, which receives `{min(received)}`"
+                " but never delivers",
+                promise.span,
+                f"covers only the roles that contain `{history}.deliver`",
+                f"record `{history}.deliver` in `{role}`, or name the destinations with"
+                f" `{history}.send(m, to: …)`",
+            )
+
+
+def _may_relay(code: RoleCode, carriers: set[str]) -> bool:
+    """Return whether a role sends anything but acknowledgements, as a broker or a sequencer does."""
+    for block in list_blocks(code):
+        for statement in s.walk(block):
+            if not isinstance(statement, s.Send | s.Broadcast):
+                continue
+            if _goes_onwards(statement, code) or carriers & set(list_kinds(statement.message)):
+                return True
+    return False
+
+
+def _check_side_channels(program: Program, promise: Promise) -> Iterator[Diagnostic]:
+    """A message that follows one broadcast and triggers another links them, unseen by the history."""
+    history = promise.history
+    carriers = _find_triggers(program, history, "deliver")
+    if not carriers:
+        return  # deliveries come from a buffer, so any message may be the broadcast itself
+    triggers = _find_triggers(program, history, "send") - carriers
+
+    for kind in sorted(triggers.intersection(_list_sent_after_events(program, history))):
+        yield Diagnostic(
+            "D884",
+            f"`{promise.property}` excuses a dependency that travels in `{kind}`",
+            promise.span,
+            f"follows only `{history}.send` and `{history}.deliver`",
+            f"record `{kind}` too, with `{history}.send(m, to: node)` and `{history}.deliver(m)`",
+        )
+
+
+def _list_sent_after_events(program: Program, history: str) -> Iterator[str]:
+    """Yield the kinds of message that some code sends onwards after it has recorded an event."""
+    for code in program.codes:
+        for block in list_blocks(code):
+            has_event = False
+            for statement in s.walk(block):
+                match statement:
+                    case s.Event() if statement.history == history:
+                        has_event = True
+                    case s.Send() | s.Broadcast() if has_event and _goes_onwards(statement, code):
+                        yield from list_kinds(statement.message)
+
+
+def _goes_onwards(send: s.Send | s.Broadcast, code: RoleCode) -> bool:
+    """Return whether a message is neither a reply nor sent to the node itself."""
+    names = {SELF, *(receipt.pattern.sender for receipt in _list_receipts(code))}
+    receiver = send.to.of if isinstance(send.to, x.Convert) else send.to
+    return not (isinstance(receiver, x.Local) and receiver.name in names)
+
+
+def _find_triggers(program: Program, history: str, method: str) -> set[str]:
+    """Return the kinds of message on whose receipt some node records an event."""
+    return {
+        receipt.pattern.kind
+        for code in program.codes
+        for receipt in _list_receipts(code)
+        if _records(receipt.body, history, method)
+    }
+
+
+def _list_receipts(code: RoleCode) -> Iterator[_Receipt]:
+    for handler in code.handlers:
+        yield _Receipt(handler.pattern, handler.body)
+    for receive in receives(code):
+        for arm in receive.arms:
+            if arm.pattern is not None:
+                yield _Receipt(arm.pattern, arm.body)
+
+
+def _records(block: s.Block, history: str, method: str) -> bool:
+    events = (statement for statement in s.walk(block) if isinstance(statement, s.Event))
+    return any((event.history, event.method) == (history, method) for event in events)
