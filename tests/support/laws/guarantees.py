@@ -1,16 +1,20 @@
-"""Laws about guarantees: their implications and clauses, and the claims of `classify` and `cap`."""
+"""Laws about guarantees: their implications, clauses and excuses, and the claims of `classify` and `cap`."""
 
 from __future__ import annotations
+
+import re
 
 from dsmc import Mistakes
 from dsmc.analyses.families import find_named_result
 from dsmc.checker.api import check_variant, program_of
 from dsmc.checker.clauses.inference import find_observer
 from dsmc.frontend.clauses import state_clause
-from dsmc.frontend.guarantees import find_subject
+from dsmc.frontend.guarantees import find_subject, write_guarantee
+from dsmc.frontend.readings import find_readings
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Family, list_implied
+from dsmc.histories.declarations.model import Premise
 from tests.support.laws.budgets import list_limits
 from tests.support.laws.extras import ENDLESS_HISTORY
 from tests.support.laws.faults import join_lines, list_lines
@@ -85,6 +89,28 @@ def check_clauses(subject, _):
             yield confirm(claimed.word, plain.word, promise.property)
 
 
+def check_excuses(subject, _):
+    """Writing the line that an excuse names gives a violation. Without an excuse, no reading does."""
+    program = program_of(subject.job)
+    for promise in program.promises:
+        results = [r for r in subject.ordinary_report.results if r.name in promise.list_names()]
+        lines = [excuse.statement for r in results for excuse in r.excuses if excuse.statement]
+        for line in lines:
+            yield confirm("violated", _judge_line(subject, promise, line), line)
+        if all(result.word == "holds" and not result.is_qualified for result in results):
+            for reading, stricter in find_readings(program, promise):
+                if reading.premise is not Premise.HEALING:
+                    line = write_guarantee(stricter)
+                    yield confirm("holds", _judge_line(subject, promise, line), line)
+
+
+def _judge_line(subject, promise, line):
+    """Return the verdict on the guarantee that a line states, or on `promise` under its faults."""
+    if faults := re.fullmatch(r"faults \{ (.*) \}", line):
+        return list_verdicts(subject.check(faults=faults[1]))[promise.property]
+    return _judge_declaration(subject, line)
+
+
 def _is_tabulated(subject):
     return subject.report.statistics.states <= _MOST_STATES and _list_histories(subject)
 
@@ -132,7 +158,11 @@ def cap(subject, rng):
 def _judge_row(subject, row, faults):
     if not row["declaration"]:
         return list_verdicts(subject.check(faults=faults))[row["property"]]
-    name, _, arguments = row["declaration"].removeprefix("guarantee ").partition("(")
+    return _judge_declaration(subject, row["declaration"], faults)
+
+
+def _judge_declaration(subject, line, faults=None):
+    name, _, arguments = line.removeprefix("guarantee ").partition("(")
     history, *words = arguments.removesuffix(")").split(", ")
     return _judge_guarantee(subject, history, " ".join((name, *words)), faults)
 
@@ -140,6 +170,7 @@ def _judge_row(subject, row, faults):
 LAWS = (
     Law("implication", check_implications, rate=0.5),
     Law("clauses", check_clauses),
+    Law("excuses", check_excuses),
     Law("classify", classify, rate=0.15),
     Law("cap", cap, rate=0.15),
 )
