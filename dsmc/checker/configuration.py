@@ -12,6 +12,7 @@ from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.lower.requests import Inference, is_majority, list_inferences
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import NodeNames, find_topology
+from dsmc.frontend.pitfalls.disks import describe_disk_assumptions
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.syntax import ast
@@ -67,6 +68,8 @@ class Configuration(Frozen):
     uncalled: frozenset[str] = frozenset()
     #: How the fault `partition servers` regards each node, if the model has it.
     partitioned_nodes: NodeNames | None = None
+    #: What the crashes assume about `buffered` variables.
+    disk: tuple[str, ...] = ()
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -89,6 +92,7 @@ class Configuration(Frozen):
             **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
             **{one.property: one.nodes.describe() for one in self.majorities},
             **dict(line for one in self.inferences for line in _describe_inference(one)),
+            "disk": "; ".join(self.disk),
             "punctual": self._describe_punctual(),
             "network": self._summarise_network(),
             "detector": self.detector,
@@ -131,6 +135,7 @@ class Configuration(Frozen):
         # These are too long for a row of a table.
         parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
         parts.pop("nodes", None)
+        parts.pop("disk", None)
         return "; ".join(f"{name}: {text}" for name, text in parts.items())
 
 
@@ -143,7 +148,8 @@ def evaluate_configuration(job: Job) -> Configuration:
     punctual = tuple((thread.role.name, thread.name) for thread in threads)
     if checked.program:
         inferences = list_inferences(checked.program, checked.program.promises)
-        found = replace(found, inferences=inferences)
+        disk = tuple(describe_disk_assumptions(checked.program))
+        found = replace(found, inferences=inferences, disk=disk)
         if any(SERVERS in fault.flags for fault in checked.program.faults):
             nodes = find_cap_topology(checked.program).name_nodes()
             found = replace(found, partitioned_nodes=nodes)

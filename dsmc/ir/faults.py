@@ -54,25 +54,27 @@ class FaultForm(Frozen):
     verb: str = ""
 
 
+#: The modifier of a crash that may leave any unsynced writes on the disk.
+TORN = "with torn writes"
 _OF_NODE = Trait.IMMEDIATE | Trait.SCRIPTED | Trait.MONOTONE
 FAULTS: dict[str, FaultForm] = {
     "crash": FaultForm(
         Takes.ROLE,
-        ("between steps",),
+        ("between steps", TORN),
         "A node stops permanently and loses its volatile state.",
         ("crash", "crashes"),
         _OF_NODE | Trait.STOPS | Trait.PERMANENT | Trait.IN_ROUNDS,
     ),
     "restart": FaultForm(
         Takes.ROLE,
-        ("between steps",),
+        ("between steps", TORN),
         "A node stops, loses its volatile state, and recovers later.",
         ("restart", "restarts"),
         _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,
     ),
     "outage": FaultForm(
         Takes.ROLE,
-        ("between steps",),
+        ("between steps", TORN),
         "All nodes of a role stop at once and recover later.",
         ("outage", "outages"),
         _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,

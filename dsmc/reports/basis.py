@@ -57,6 +57,7 @@ class Basis(Frozen):
             "majorities": {one.property: one.nodes.as_data() for one in configuration.majorities},
             "partitioned_nodes": partitioned.as_data() if partitioned else None,
             "inferred": {one.history: _describe_inference(one) for one in configuration.inferences},
+            "disk_assumptions": list(configuration.disk),
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,
             "detector": configuration.detector or None,

@@ -54,6 +54,7 @@ from dsmc.traces.record.stretches import expand_stretches, find_stretches
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_node, find_thread
 from dsmc.traces.record.timers import is_tick, list_ticking
+from dsmc.traces.record.torn import list_unsynced
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
 from dsmc.traces.runs.ticks import count_leaped, is_plain_tick
@@ -332,6 +333,7 @@ class _Teller:
             thread=find_thread(self._system, step), starts_thread=bool(step.action.origin.starts),
             operations=tuple(list_operations(self._system, step, before, after)),
             is_server_step=step.action.origin.is_server_step,
+            unsynced=tuple(list_unsynced(self._system, step.events)),
         )  # fmt: skip
         world = make_world(self._system, before)
         found = add_title(self._lanes, step, found, self._ledger.messages, world)

@@ -5,7 +5,7 @@ import pytest
 from dsmc import check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.frontend.compile import compile_job, warnings
-from dsmc.ir.faults import FAULTS, Takes
+from dsmc.ir.faults import FAULTS, TORN, Takes
 
 STORAGE = ("stable", "buffered", "ghost")
 FAIRNESS = ("fair", "strong fair")
@@ -133,6 +133,8 @@ def list_for_faults():
         limited = FAULTY + f"faults {{ {line} at most 1 @ }}"
         groups = ["{1} | {2}"] if form.groups else []
         conditions = [] if name == "drift" else ["when R.1.v"]
+        if TORN in form.words:
+            limited = limited.replace("stable v:", "buffered v:")
         yield limited, "", [*form.words, *groups, *conditions]
         yield FAULTY + f"faults {{ {line} at most @ }}", "1", ["2"]
         if form.takes is Takes.MESSAGE:

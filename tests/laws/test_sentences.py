@@ -47,6 +47,8 @@ SPECS = {
         action add when n < 3 { if NO and YES and n >= 1 { return }; n += 1 } }
         invariant p { W.n <= 1 }""",
     "push": PUSH % ("send Push(cell) to R.3", "{ if v > cell { cell := v } }"),
+    "torn writes": """role W { buffered x: map<0..1, 0..9>; on start { x := [0: 7, 1: 8] } }
+        faults { restart W with torn writes }\ninvariant p { W.x[0] <= W.x[1] }""",
     "count": "var s: set<0..4> = {1, 2}\ninvariant p { count(i for i in 0..4 if i in s) < 2 }",
     "exists": "var s: set<0..4> = {}\ninvariant p { exists i in 0..4: i in s }",
     "locks": """var a: mutex\nvar b: mutex\nrole A { process { lock a { lock b { skip } } } }
@@ -253,6 +255,15 @@ def test_the_test_of_a_receiver_is_not_accepted_as_the_senders(monkeypatch, tmp_
     monkeypatch.setattr(evaluations, "_attribute", lambda _, line: line)
     outcomes = confirm_report(*check_spec(SPECS["push"], tmp_path))
     assert list_kinds(outcomes) == {"a quoted condition is false"}
+
+
+def test_a_false_survivor_of_torn_writes_is_rejected(explain):
+    job, trace = explain("torn writes")
+    *earlier, crash = trace.steps
+    kept, lost = crash.unsynced
+    for false in (replace(kept, now="0"), replace(lost, now="8"), replace(lost, was="9")):
+        steps = (*earlier, replace(crash, unsynced=(false,)))
+        assert list_kinds(confirm_sentences(job, replace(trace, steps=steps))) == {FALSE}
 
 
 def test_a_race_on_a_variable_that_the_moved_step_would_not_write_is_rejected(

@@ -1,12 +1,11 @@
 """Faults of nodes, messages, links and statements (faults.md). Time is in `timing.py`."""
 
-from itertools import product
-
 from dsmc.frontend.syntax import ast
 from dsmc.ir import faults as table
 from dsmc.ir.ops import RangeError
 from tests.reference import (
     datatypes,
+    disks,
     expressions,
     histories,
     processes,
@@ -28,10 +27,11 @@ from tests.reference.state import (
     make_fault_step,
     put,
 )
-from tests.reference.values import Bag, Map, Seq, Variant, as_node, as_nodes, list_elements
+from tests.reference.values import as_node, as_nodes, list_elements
 
 MODIFIERS = (
     "between steps",
+    "with torn writes",
     "servers",
     "asymmetric",
     "heals",
@@ -67,6 +67,7 @@ class Clause:
                 self.modifiers.add(modifier)
             else:
                 self.targets.append(words.pop(0))
+        self.tears = "with torn writes" in self.modifiers
         if self.kind is None:
             raise Unsupported("an unknown fault")
         self.names = {name for word in self.targets for name in scope.qualify(word.text)}
@@ -148,6 +149,10 @@ def prepare(spec):
         if "between steps" not in clause.modifiers
         for node in clause.nodes
     }
+    for clause in spec.clauses:
+        for node in clause.nodes if clause.tears else ():
+            for variable in node.group.variables:
+                variable.may_tear = True
     for clause in list_clauses(spec, "misconfigure"):
         spec.misconfigured |= {clause.scope.find(word.text) for word in clause.targets}
     is_replayed = any("replaying" in clause.modifiers for clause in spec.clauses)
@@ -214,70 +219,17 @@ def is_volatile(variable):
     return variable.storage not in ("stable", "buffered", "ghost")  # "var" or "volatile"
 
 
-def list_sequences(value, path=()):
-    """Yield each sequence in a value that no collection holds as an element, with its position."""
-    if isinstance(value, Seq):
-        yield path, value
-    else:
-        for position, part in list_parts(value):
-            yield from list_sequences(part, (*path, position))
-
-
-def list_parts(value):
-    """Return the entries of a map or the fields of a value. A field's position includes its case."""
-    if isinstance(value, Map):
-        return list(value)
-    if not isinstance(value, tuple) or isinstance(value, Bag):
-        return []
-    case = value[0] if isinstance(value, Variant) else None
-    return [((case, index), part) for index, part in enumerate(value)]
-
-
-def put_sequences(value, sequences, path=()):
-    """Return a value with other sequences at the positions that `list_sequences` gives."""
-    if path in sequences:
-        return sequences[path]
-    parts = [(at, put_sequences(part, sequences, (*path, at))) for at, part in list_parts(value)]
-    if not parts:
-        return value
-    return Map(parts) if isinstance(value, Map) else type(value)(part for _, part in parts)
-
-
-def write(state, variable, node, value):
-    """Assign a variable. For a buffered one, keep the sequences that a crash may leave."""
-    if variable.storage == "buffered":
-        slot = variable.durable_slots[node]
-        synced, survivors = state.values[slot]
-        durable = dict(list_sequences(synced))
-        for path, now in list_sequences(value):
-            if path in durable and now[: len(durable[path])] == durable[path]:
-                ends = range(len(durable[path]), len(now) + 1)
-                survivors |= {(path, Seq(now[:end])) for end in ends}
-        state = state.store(slot, (synced, survivors))
-    return state.store(variable.find_slot(node), value)
-
-
-def sync(state, variable, node):
-    if variable.storage != "buffered":
-        return state
-    value = state.values[variable.find_slot(node)]
-    return state.store(variable.durable_slots[node], (value, frozenset(list_sequences(value))))
-
-
-def list_survivors(synced, survivors):
-    """Return the values that a crash may leave of a buffered variable. Its sequences are independent."""
-    each = ([one for one in survivors if one[0] == path] for path, _ in list_sequences(synced))
-    return [put_sequences(synced, dict(chosen)) for chosen in product(*each)]
-
-
-def lose_memory(state, node):
+def lose_memory(state, node, tears):
     """Yield the states in which a node's variables are as a crash leaves them."""
     states = [state]
     for variable in node.group.variables:
         slot = variable.slots[node]
         if variable.storage == "buffered":
-            survivors = list_survivors(*state.values[variable.durable_slots[node]])
-            states = [sync(s.store(slot, v), variable, node) for s in states for v in survivors]
+            disk = state.values[variable.durable_slots[node]]
+            survivors = disks.list_survivors(disk, variable.type, tears)
+            states = [
+                disks.sync(s.store(slot, v), variable, node) for s in states for v in survivors
+            ]
         elif is_volatile(variable):
             states = [one.store(slot, UNSET) for one in states]
     places = [(variable, node) for variable in node.group.variables if is_volatile(variable)]
@@ -289,7 +241,7 @@ def lose_memory(state, node):
 _STATUS = {"crash": "crashed", "cascade": "crashed", "byzantine": "byzantine"}
 
 
-def stop(run, node, kind, has_hook=True):
+def stop(run, node, kind, has_hook=True, tears=False):
     """Return the runs in which a node goes down, as the last part of a step."""
     hooks = node.group.list_hooks("crash") if has_hook else []
     inner = processes.Run(run.spec, run.state, node).fork(callers=(node,))
@@ -315,7 +267,7 @@ def stop(run, node, kind, has_hook=True):
             state = state.set_network(one for one in state.network if one.receiver is not node)
         if kind == "byzantine":  # it can send them again at any time
             state = state.set_network(one for one in state.network if one.sender is not node)
-        runs += [after.fork(state=one) for one in lose_memory(state, node)]
+        runs += [after.fork(state=one) for one in lose_memory(state, node, tears)]
     return runs
 
 
@@ -335,7 +287,7 @@ def list_crashes(clause, spec, state):
 
 def crash(clause, run, node):
     if state := clause.strike(run.state, node):
-        yield from make_steps(stop(run.fork(state=state), node, clause.kind))
+        yield from make_steps(stop(run.fork(state=state), node, clause.kind, tears=clause.tears))
 
 
 def interrupt(cut):
@@ -377,7 +329,9 @@ def cut_power(clause, run, role):
     if state and any(clause.holds(run.state, node) for node in nodes):
         runs, known = [run.fork(state=state)], len(run.later)
         for node in nodes:
-            runs = roles.extend(runs, lambda one, node=node: stop(one, node, "outage"))
+            runs = roles.extend(
+                runs, lambda one, node=node: stop(one, node, "outage", tears=clause.tears)
+            )
         for one in runs:
             one.later = (*one.later[:known], sum(one.later[known:], ()))
         yield from make_steps(runs)

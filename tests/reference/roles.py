@@ -8,7 +8,16 @@ from itertools import count
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import declarations, expressions, faults, histories, messages, scopes, timing
+from tests.reference import (
+    declarations,
+    disks,
+    expressions,
+    faults,
+    histories,
+    messages,
+    scopes,
+    timing,
+)
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import UNSET, Context, ReadsState, evaluate
 from tests.reference.processes import Frame, Mark, Run, Running, advance, resume
@@ -95,7 +104,7 @@ def initialise(state, places):
         except ReadsState:
             continue
         for value in values:
-            after = faults.sync(state.store(variable.find_slot(node), value), variable, node)
+            after = disks.sync(state.store(variable.find_slot(node), value), variable, node)
             yield from initialise(after, [other for other in places if other != place])
         return
     raise Unsupported("cyclic initialisers")

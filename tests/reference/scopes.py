@@ -297,6 +297,7 @@ class Variable:
         if role:
             self.name = self.name.removeprefix(role.scope.prefix)
         self.slots, self.durable_slots = {}, {}
+        self.may_tear = False
 
     @cached_property
     def type(self):

@@ -11,6 +11,7 @@ from tests.reference import (
     calls,
     databases,
     datatypes,
+    disks,
     expressions,
     faults,
     histories,
@@ -116,7 +117,7 @@ def assign(run, place, value):
         position = find_local(run, place.root)
         run.locals = put(run.locals, position, run.locals[position]._replace(value=value))
     else:
-        run.state = faults.write(run.state, place.root, place.node, value)
+        run.state = disks.write(run.state, place.root, place.node, value)
     return [run]
 
 
@@ -340,7 +341,7 @@ def run_sync(run, node, context):
         prefix = context.scope.prefix if context.scope.instance else ""
         variables = [v for v in context.role.variables if v.scope.prefix.startswith(prefix)]
     for variable in variables:
-        run.state = faults.sync(run.state, variable, run.node)
+        run.state = disks.sync(run.state, variable, run.node)
     return [run]
 
 

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, Self
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.faults import DELAY, STOPPING
+from dsmc.ir.faults import DELAY, STOPPING, TORN
 from dsmc.ir.history import DATABASE, RECOVERED
 from dsmc.ir.types import Type, Value
 
@@ -178,6 +178,25 @@ class Stopped(NodeEvent):
     """A fault stops a node within a step. `kind` names the fault, and `text` the interrupted code."""
 
 
+class Torn(NodeEvent):
+    """A crash with torn writes finds an unsynced entry of the variable that `text` names."""
+
+    @property
+    def keys(self) -> tuple[TypedValue, ...]:
+        """The keys of the entry; none if the variable is no map."""
+        return self.typed_values[1:-2]
+
+    @property
+    def written(self) -> TypedValue:
+        """Its value just before the crash."""
+        return self.typed_values[-2]
+
+    @property
+    def kept(self) -> TypedValue:
+        """Its value after the crash."""
+        return self.typed_values[-1]
+
+
 class Purged(NodeEvent):
     """The network drops all messages to a node (`forget`), or all from it (`disown`)."""
 
@@ -294,6 +313,7 @@ _KINDS: dict[type[Event], Iterable[str]] = {
     MessageEvent: ["lose", "drop", "duplicate", "reorder", DELAY],
     NodeEvent: [STARTS],
     Stopped: STOPPING,
+    Torn: (TORN,),
     Purged: ["forget", "disown"],
     Emitted: [s.EMIT],
     Recorded: ["begin", "end", "refused", "unknown", "does", DATABASE, RECOVERED],

@@ -16,6 +16,7 @@ from dsmc.frontend.pitfalls import (
     broadcasts,
     constants,
     databases,
+    disks,
     effects,
     faults,
     isolation,
@@ -44,6 +45,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     yield from map(Suspect, constants.check_conditions(inlined))
     yield from map(Suspect, transactions.check_transactions(written))
     yield from map(Suspect, databases.check_direct_writes(written))
+    yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, stores.check_stores(written))
     yield from map(Suspect, isolation.check_boundaries(written))
     yield from map(Suspect, (*threads.check_sessions(inlined), *threads.check_holders(inlined)))

@@ -11,6 +11,7 @@ from dsmc.frontend.typecheck.ineffective import report_ineffective
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
+from dsmc.ir.faults import TORN
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import LabelTest, Program, RoleCode
 from dsmc.ir.system import Scenario, Storage, Take, map_property
@@ -21,10 +22,12 @@ def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]
 
     The write still matters if the hook reads it, or if it is in a procedure that other code calls.
     """
+    tears = any(fault.role == code.role and TORN in fault.flags for fault in program.faults)
     lost = {
         v.name: v.storage.value
         for v in program.variables
-        if v.storage is Storage.VOLATILE or (v.storage is Storage.BUFFERED and not has_log(v.type))
+        if v.storage is Storage.VOLATILE
+        or (v.storage is Storage.BUFFERED and not tears and not has_log(v.type))
     }
     functions = {function.name: function for function in program.functions}
     others = (*code.start, *blocks(code), *(hook.body for hook in code.on_restart))

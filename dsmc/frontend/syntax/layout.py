@@ -138,6 +138,8 @@ class Layout:
         begins = self._previous in ("_SEP", "_LBRACE")
         if kind in CONTEXTUAL and following == "DOT":
             return True
+        if kind == "WITH":  # a word of a fault line, unless it updates a record or a map
+            return self._open[-1:] == ["faults"] and following not in ("LBRACE", "LSQB")
         if kind in ("REFINES", "COMPONENT"):
             return not begins or bool(self._open) or following == "COLON"
         if kind == "USE" and not self._open:

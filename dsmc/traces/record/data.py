@@ -287,6 +287,8 @@ class Step(Frozen):
     absences: tuple[str, ...] = ()
     #: Whether a component takes it by itself, as when a store lets a lease expire.
     is_server_step: bool = False
+    #: Of a crash with torn writes: each unsynced value, and what the disk has in its place.
+    unsynced: tuple[Change, ...] = ()
 
     @property
     def plain_title(self) -> str:

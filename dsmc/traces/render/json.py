@@ -35,7 +35,7 @@ _KEYS: dict[type, list[str]] = {
     Diagnosis: "name sentence details".split(),
     AbstractStep: "spec actions state hidden allowed".split(),
     Step: "number lane title sort fault action place sent received lost dropped changes labels"
-    " crashed restarted cut error said emits abstract picks calculations leap".split(),
+    " crashed restarted cut error said emits abstract picks calculations leap unsynced".split(),
     Need: "fault steps most verdict text".split(),
     Dependency: "before after kind key because steps".split(),
 }
@@ -50,6 +50,7 @@ _OPTIONAL = (
     "calculations",
     "iteration",
     "leap",
+    "unsynced",
 )
 
 

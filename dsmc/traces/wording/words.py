@@ -141,6 +141,7 @@ def marks(trace: TraceData, step: Step, *, has_bars: bool = False) -> list[str]:
     is_evident = step.fault not in _DOWN and {*step.crashed, *step.restarted} == {step.lane}
     if not (has_bars and is_evident):
         found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
+    found += [_describe_unsynced(trace, write, step.lane) for write in step.unsynced]
     if step.erases:
         found.append(f"the crash erases this step's write to volatile {join(', ', step.erases)}")
     if step.cut is not None and step.cut.groups:
@@ -148,6 +149,13 @@ def marks(trace: TraceData, step: Step, *, has_bars: bool = False) -> list[str]:
         free = [lane.name for n, lane in enumerate(trace.lanes) if n not in cut_off]
         found += [Phrase(join(", ", free), " can still reach every node")] if free else []
     return found
+
+
+def _describe_unsynced(trace: TraceData, write: Change, lane: int | None) -> str:
+    written = equate(name_change(trace, write, lane), write.was)
+    if write.was == write.now:
+        return fill("unsynced {} survives", written)
+    return fill("unsynced {} is lost; the disk has {}", written, write.now)
 
 
 def describe_abstract(step: Step) -> list[str]:

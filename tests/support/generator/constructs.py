@@ -148,9 +148,14 @@ def add_ghost(draft):
 @construct(1)
 def add_buffered(draft):
     site = draft.choose(site for site in draft.sites if site.owner.name)
-    code, of = Code(draft, site.owner, site.names), draft.choose(("int", "seq"))
+    writes = {
+        "int": "@int := $int",
+        "seq": "if @seq.len < 2 { @seq += $bit }",
+        "map": "@map[$bit] := $int; @map[$bit] := $int",
+    }
+    code, of = Code(draft, site.owner, site.names), draft.choose(writes)
     name = code.declare(of, "buffered")
-    write = "@int := $int" if of == "int" else "if @seq.len < 2 { @seq += $bit }"
+    write = writes[of]
     sync = draft.choose(("sync", f"sync {name}", "if $bool { sync }"))
     statements = code.expand(f"{write}; {sync}", **{of: name})
     draft.insert(site.node.body.span.start + 1, f" {statements};")

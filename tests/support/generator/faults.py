@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir.faults import FAULTS, SERVERS, Takes
+from dsmc.ir.faults import FAULTS, SERVERS, TORN, Takes
 from tests.support.generator import constructs
 from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
@@ -48,7 +48,8 @@ def add_fault(draft, name=None):
     is_unlimited = name in _UNLIMITED and draft.chance(0.2)
     clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
     # Added code or properties can change which roles are servers, so that word has a shape of its own.
-    clause += [word for word in form.words if word != SERVERS and draft.chance(0.35)]
+    omitted = (SERVERS,) if "buffered" in draft.text else (SERVERS, TORN)
+    clause += [word for word in form.words if word not in omitted and draft.chance(0.35)]
     if name != "drift" and not is_unlimited:
         if draft.risk and draft.chance(0.4):
             clause.append(f"when {code.write_hazard()}")

@@ -25,6 +25,7 @@ from dsmc.frontend.lower.faults.byzantine import lies_of, track_powers
 from dsmc.frontend.lower.faults.cuts import STOP, Cutter, find_nested, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
+from dsmc.frontend.lower.faults.torn import TornDisk
 from dsmc.frontend.lower.faults.tried import Tried, refused_later, stopped, without_asserts
 from dsmc.frontend.lower.roles import set_first
 from dsmc.ir import expr as x
@@ -32,7 +33,16 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
 from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
-from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, MISCONFIGURE, STOPPING, Trait
+from dsmc.ir.faults import (
+    BYZANTINE,
+    CASCADE,
+    FAULTS,
+    FROM_START,
+    MISCONFIGURE,
+    STOPPING,
+    TORN,
+    Trait,
+)
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, NETWORK, SELF, TO, own
@@ -69,7 +79,7 @@ def crash(program: Program) -> Program:
 
 
 def _without_sync(program: Program, role: t.Role) -> Program:
-    """Where nothing is lost, nothing needs to be made lasting."""
+    """Remove `Sync`, which has been carried out by now if the role can lose anything."""
 
     def rewrite(block: s.Block) -> s.Block:
         kept = tuple(st for st in block if not (isinstance(st, s.Sync) and st.node.type == role))
@@ -89,6 +99,11 @@ class _Fault(Frozen):
     def lasts(self) -> bool:
         """Does the node stay down for ever?"""
         return Trait.PERMANENT in FAULTS[self.fault.name].traits
+
+    @property
+    def disk(self) -> type[Disk]:
+        """The kind of disk that decides what is left of buffered variables."""
+        return TornDisk if TORN in self.fault.flags else Disk
 
     @property
     def title(self) -> str:
@@ -117,7 +132,8 @@ class _Crashing:
         self._up = up_of(role)
         self._tried = Tried(role, program.variables)
         self._gone = status_of(role, "gone")
-        self._disk = Disk(role, program, self._fresh)
+        # If only some faults tear, the others must not see early writes, so each kind has its own disk.
+        self._disks = {f.disk: f.disk(role, program, self._fresh) for f in self._faults}
 
     # ------------------------------------------------------------ the program
 
@@ -126,7 +142,7 @@ class _Crashing:
         others = tuple(v for v in program.variables if v.name != self._up.name)
         steps: list[Step] = []
         for step in map(self._guarded, program.steps):
-            marked = replace(step, body=self._disk.mark_overwrites(step.body))
+            marked = replace(step, body=self._mark_overwrites(step.body))
             steps += [marked, *self._cut_steps(marked)]
         steps += [self._fault_step(f) for f in self._faults if FROM_START not in f.fault.flags]
         if self._passing:
@@ -134,11 +150,12 @@ class _Crashing:
             steps += [restart, *self._cut_steps(restart)]
         return replace(
             program,
-            variables=(*others, self._up, *self._gone_variable(), *self._lies, *self._disk.variables,
+            variables=(*others, self._up, *self._gone_variable(), *self._lies,
+                       *(v for disk in self._disks.values() for v in disk.variables),
                        *self._tried.variables,
                        *(v for f in self._faults for v in f.budget.variables)),
-            steps=tuple(replace(step, body=self._disk.syncing(step.body)) for step in steps),
-            init=self._disk.syncing(self._turn_at_start(self._disk.mark_overwrites(program.init))),
+            steps=tuple(replace(step, body=self._carry_out_syncs(step.body)) for step in steps),
+            init=self._carry_out_syncs(self._turn_at_start(self._mark_overwrites(program.init))),
             awake=conj(program.awake, self._of_this_role(read(self._up, self._there), True)),
             gone=self._or_gone(program.gone),
         )  # fmt: skip
@@ -181,7 +198,25 @@ class _Crashing:
             return step
         return restrict(step, read(self._up, me(self._role)), self._program)
 
+    def _mark_overwrites(self, block: s.Block) -> s.Block:
+        for disk in self._disks.values():
+            block = disk.mark_overwrites(block)
+        return block
+
+    def _carry_out_syncs(self, block: s.Block) -> s.Block:
+        for disk in self._disks.values():
+            block = disk.syncing(block)
+        return block
+
     # ------------------------------------------------------------ what a crash does
+
+    def _revert_buffered(self, node: x.Expr, fault: _Fault) -> s.Block:
+        """Load the buffered variables from the fault's disk. What has survived counts as synced."""
+        code = self._disks[fault.disk].back(node)
+        for kind, disk in self._disks.items():
+            if kind is not fault.disk:
+                code += disk.sync_all(node)
+        return code
 
     def _hooks(self, node: x.Expr, fault: _Fault) -> s.Block:
         """What is done as a node stops. Who says anything may seem to have stopped, or not."""
@@ -190,7 +225,7 @@ class _Crashing:
 
     def _join(self, hooks: tuple[Hook, ...]) -> s.Block:
         code = tuple(st for hook in hooks for st in self._fresh.apart(_hooked(hook)))
-        return self._disk.mark_overwrites(code)
+        return self._mark_overwrites(code)
 
     def _stops(self, node: x.Expr, fault: _Fault) -> s.Block:
         """A node stops."""
@@ -202,7 +237,7 @@ class _Crashing:
             *told,
             assign(self._up, x.FALSE, node),
             *((assign(self._gone, x.TRUE, node),) if fault.lasts and self._gone_variable() else ()),
-            *self._disk.back(node),
+            *self._revert_buffered(node, fault),
             *(st for v in lost for st in self._fresh.apart(_reset(v, node))),
         )
         return (*body, s.Forget(as_node(self._program, node))) if fault.lasts else body

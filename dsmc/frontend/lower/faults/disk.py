@@ -15,19 +15,21 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, Start, Storage, Variable
 
-#: The kind of the mark after an assignment to a sequence in a buffered variable.
-_OVERWRITTEN = own("overwritten")
-
 
 class Disk:
     """The buffered variables of a role, and for each what would be left of it: `x.synced`."""
+
+    #: The suffix of a variable's copy on the disk.
+    _COPY = own("synced")
+    #: The kind of the mark after an assignment whose old value may be on the disk.
+    _OVERWRITTEN = own("overwritten")
 
     def __init__(self, role: t.Role, program: Program, fresh: Fresh) -> None:
         self._role = role
         self._fresh = fresh
         self._has_nested_logs = not program.keeps_earlier_states
         mine = [v for v in program.variables if v.owner == role and v.storage is Storage.BUFFERED]
-        self._buffered = {v.name: (v, _synced(v)) for v in mine}
+        self._buffered = {v.name: (v, _synced(v, self._COPY)) for v in mine}
 
     @property
     def variables(self) -> tuple[Variable, ...]:
@@ -44,7 +46,7 @@ class Disk:
         """A buffered variable keeps what was synced; a sequence perhaps some of what was appended."""
         now, kept = read(variable, node), read(synced, node)
         if not isinstance(now.type, t.Seq):
-            appended = self._keep_appended(_place(synced, node), now, None)
+            appended = self._keep_appended(locate(synced, node), now, None)
             return (*appended, assign(variable, kept, node))
         is_longer, choice, cut = self._pick_written(now, kept)
         keep = (choice, assign(variable, cut, node), assign(synced, cut, node))
@@ -63,7 +65,7 @@ class Disk:
             return ()
         if isinstance(of, t.Seq):
             is_longer, choice, cut = self._pick_written(written, disk.value)
-            is_removed = x.TRUE if after is None else x.negation(_extends(after, written))
+            is_removed = x.TRUE if after is None else x.negation(extends(after, written))
             return (s.If(conj(is_longer, is_removed), (choice, s.Assign(disk, cut))),)
         if isinstance(of, t.Map):
             key = x.Local(f"key{self._fresh.suffix()}", of.key)
@@ -106,10 +108,10 @@ class Disk:
         choice = s.Pick(
             until.name, until.type, x.Apply(Op.RANGE, (least, length), t.Set(until.type))
         )
-        return _extends(now, kept), choice, _prefix(now, until)
+        return extends(now, kept), choice, _prefix(now, until)
 
     def mark_overwrites(self, block: s.Block) -> s.Block:
-        """Mark each assignment that may remove entries of a buffered sequence, with its old value."""
+        """Mark each assignment whose old value may have reached the disk."""
         if not self._buffered:
             return block
 
@@ -119,21 +121,30 @@ class Disk:
                 or statement.place.base.name not in self._buffered
             ):
                 return s.map_parts(statement, lambda e: e, self.mark_overwrites)
-            whole = replace(statement.place, path=statement.place.path[:1])
-            has_sequence = all(self._may_keep_appends(one.type) for one in (whole, statement.place))
-            if not has_sequence or _appends(statement.value, statement.place.value):
-                return statement
-            old, (node,) = x.Local(f"old{self._fresh.suffix()}", whole.type), whole.path
-            assert isinstance(node, s.Key)
-            mark = s.Mark(_OVERWRITTEN, (node.key, old), whole.base.name)
-            return s.Atomic((s.Let(old.name, whole.value), statement, mark))
+            return self._mark_overwrite(statement)
 
         return tuple(map(visit, block))
 
-    def _flush(self, name: str, node: x.Expr, old: x.Expr) -> s.Block:
+    def _mark_overwrite(self, statement: s.Assign) -> s.Statement:
+        """Mark an assignment if it may remove entries of a sequence."""
+        whole = replace(statement.place, path=statement.place.path[:1])
+        has_sequence = all(self._may_keep_appends(one.type) for one in (whole, statement.place))
+        if not has_sequence or appends(statement.value, statement.place.value):
+            return statement
+        old, (node,) = x.Local(f"old{self._fresh.suffix()}", whole.type), whole.path
+        assert isinstance(node, s.Key)
+        mark = s.Mark(self._OVERWRITTEN, (node.key, old), whole.base.name)
+        return s.Atomic((s.Let(old.name, whole.value), statement, mark))
+
+    def _flush(self, overwrite: s.Mark) -> s.Block:
         """Appended entries may have reached the disk before they are removed. Choose now how many did."""
-        variable, synced = self._buffered[name]
-        return self._keep_appended(_place(synced, node), old, read(variable, node))
+        variable, synced = self._buffered[overwrite.text]
+        node, old = overwrite.args
+        return self._keep_appended(locate(synced, node), old, read(variable, node))
+
+    def sync_all(self, node: x.Expr) -> s.Block:
+        """Return code that writes all buffered variables of a node to the disk."""
+        return tuple(assign(synced, read(v, node), node) for v, synced in self._buffered.values())
 
     def syncing(self, block: s.Block) -> s.Block:
         """The block with `Sync` of this role's variables, and their marked overwrites, carried out."""
@@ -144,8 +155,9 @@ class Disk:
                     variable, synced = self._buffered[name]
                     now = read(variable, statement.node)
                     found.append(assign(synced, now, statement.node).at(statement.span))
-            elif isinstance(statement, s.Mark) and statement.kind == _OVERWRITTEN:
-                found += self._flush(statement.text, *statement.args)
+                found.append(statement)  # the role may have a second disk
+            elif isinstance(statement, s.Mark) and statement.kind == self._OVERWRITTEN:
+                found += self._flush(statement)
             else:
                 found.append(s.map_parts(statement, lambda e: e, self.syncing))
         return tuple(found)
@@ -158,31 +170,34 @@ def has_log(of: t.Type) -> bool:
     return isinstance(of, t.Seq) or (isinstance(of, t.VARIANTS) and any(map(has_log, t.parts(of))))
 
 
-def _place(variable: Variable, node: x.Expr) -> s.Place:
-    return s.Place(x.Global(variable.name, variable.type), (s.Key(node),))
+def locate(variable: Variable, *keys: x.Expr) -> s.Place:
+    """Return the place of a variable's entry. The first key is the node."""
+    return s.Place(x.Global(variable.name, variable.type), tuple(map(s.Key, keys)))
 
 
-def _synced(variable: Variable) -> Variable:
+def _synced(variable: Variable, suffix: str) -> Variable:
     """What would be left of a buffered variable: at first its first value, the same one if there are many."""
     start = variable.start
     if start.domain is not None:
         node = start.node or SELF
         assert variable.owner is not None
         start = Start(read(variable, x.Local(node, variable.owner)), None, node)
-    name = f"{variable.name}.{own('synced')}"
+    name = f"{variable.name}.{suffix}"
     return replace(
         variable, name=name, storage=Storage.INTERNAL, start=start, purpose=Purpose.AUXILIARY
     )
 
 
-def _appends(value: x.Expr, now: x.Expr) -> bool:
+def appends(value: x.Expr, now: x.Expr) -> bool:
+    """Return whether a value is written as `now` with nothing but appends."""
     match value:
         case x.Convert(inner) | x.Apply(Op.CONCAT, (inner, _)):
-            return _appends(inner, now)
+            return appends(inner, now)
     return value == now
 
 
-def _extends(sequence: x.Expr, start: x.Expr) -> x.Expr:
+def extends(sequence: x.Expr, start: x.Expr) -> x.Expr:
+    """Return the condition that a sequence begins with another."""
     assert isinstance(sequence.type, t.Seq)
     lengths = t.Int(0, _longest(sequence.type))
     length, least = (x.Apply(Op.LEN, (e,), lengths) for e in (sequence, start))

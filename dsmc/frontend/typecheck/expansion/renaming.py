@@ -25,7 +25,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     Renamed,
     kinds,
 )
-from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS
+from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS, TORN
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN
 
@@ -49,7 +49,7 @@ _OPERATORS = frozenset((*(word for _, word in WRITTEN), "network", "signed", "su
 _RECORD = "transaction.record_"
 _FAULT_WORDS = frozenset(
     word for name, form in FAULTS.items() for words in (name, *form.words) for word in words.split()
-) - {SERVERS}  # outside a partition, this may be the name of a role or a message
+) - {SERVERS, *TORN.split()}  # elsewhere in a line, these may be the name of a target
 
 
 class FieldOrVariable(ast.Ident):
@@ -476,6 +476,8 @@ class Renamer:
             scope.add(end, ast.Ident(end))
         has_targets = clause.parts[0] not in [ast.Word(name) for name in SEPARATING]
         for place, word in enumerate(clause.parts):
+            if word == ast.Word("with"):
+                break  # only modifiers follow
             if (
                 place
                 and has_targets

@@ -69,7 +69,7 @@ def write_log(either: Either) -> str:
   }}
   on restart {{ found := log.len }}
 }}
-faults {{ restart Broker at most 1 {either("", "between steps")} }}
+faults {{ restart Broker at most 1 {either("", "between steps", "with torn writes")} }}
 reachable one_found {{ Broker.found == 1 }}
 reachable two_found {{ Broker.found == 2 }}
 invariant counted {{ Broker.found <= Broker.count }}

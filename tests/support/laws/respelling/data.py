@@ -112,8 +112,13 @@ def _list_starts(group: list[_Movable]) -> list[str]:
 
 def move_into_record(outline: Outline) -> Iterator[Change]:
     """One or two variables, but no timers, become the fields of a record."""
+
+    def classify(variable: ast.Variable) -> str | None:
+        may_tear = variable.storage == "buffered" and outline.mentions("torn")  # a record would not
+        return None if may_tear or isinstance(variable, ast.Timer) else "any"
+
     name, record = outline.new_name, outline.new_name.capitalize()
-    for group in _list_groups(outline, lambda one: None if isinstance(one, ast.Timer) else "any"):
+    for group in _list_groups(outline, classify):
         fields = ", ".join(f"{one.name}: {one.declaration.type.span.text} " for one in group)
         start = f"{record}({', '.join(_list_starts(group))})"
         change = _move(group, name, record, start, [f"{name}.{one.name}" for one in group])

@@ -188,6 +188,23 @@ def erases(scene, names):
     return run.stops_a_node(scene.number) and lost.issuperset(names)
 
 
+@MARK("unsynced {value} = {value} survives")
+def survives(scene, place, text):
+    run = scene.run
+    history = run.find_history(place, run.find_actor(scene.number))
+    return run.stops_a_node(scene.number) and history and history[scene.number] == parse(text)
+
+
+@MARK("unsynced {value} = {value} is lost; the disk has {value}")
+def is_lost(scene, place, written, kept):
+    """Only a crash between steps has a state with the written value."""
+    run = scene.run
+    if written == kept or not survives(scene, place, kept):
+        return False
+    before = run.find_history(place, run.find_actor(scene.number))[scene.number - 1]
+    return before == parse(written) or run.steps[scene.number].action.origin.is_interrupted
+
+
 @CHOICE("picks {name} = {rest}")
 def picks(scene, name, text):
     """The interpreter must reach the step's result with that value. A thread also reports it."""

@@ -1,0 +1,105 @@
+"""The disk of a fault `with torn writes`, which may write back any page before its `sync`.
+
+A *page* is what the disk writes at once: an entry of a buffered map, or else a whole buffered
+variable. After `rows[1] := 5; rows[2] := 5`, a crash may thus leave either row, both or neither.
+
+The state has one disk copy of each page, not all values since the last `sync`. Whether a value has
+reached the disk is chosen at the last possible moment: when it is overwritten, or in the crash. So a
+page that is assigned once between two syncs adds no states until the node crashes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.lower.faults.disk import Disk, extends, locate
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import assign, get, read
+from dsmc.ir.faults import TORN
+from dsmc.ir.names import own
+from dsmc.ir.system import Variable
+
+
+class TornDisk(Disk):
+    """The buffered variables of a role, and for each what the disk has written back: `x.flushed`."""
+
+    _COPY = own("flushed")
+    _OVERWRITTEN = own("page overwritten")
+
+    def _cut_back(self, variable: Variable, synced: Variable, node: x.Expr) -> s.Block:
+        """Choose the fate of each unsynced page, and mark it for the trace."""
+
+        def settle(page: s.Place, latest: x.Expr) -> s.Block:
+            keys = _list_keys(page)
+            mark = s.Mark(TORN, (*keys, latest, page.value), variable.name)
+            is_unsynced = x.negation(x.equal(latest, page.value))
+            return (s.If(is_unsynced, (*self._write_back(page, latest, None), mark)),)
+
+        pages = self._visit_pages(locate(synced, node), read(variable, node), settle)
+        return (*pages, assign(variable, read(synced, node), node))
+
+    def _mark_overwrite(self, statement: s.Assign) -> s.Statement:
+        """Mark an assignment with the keys of the pages that it writes, and their old value."""
+        # The assignment may change what its own keys evaluate to, so they are saved first.
+        saved: list[s.Statement] = []
+        keys: list[x.Expr] = []
+        pages: x.Expr = statement.place.base
+        for key in _list_keys(statement.place):
+            name = f"key{self._fresh.suffix()}"
+            saved.append(s.Let(name, key))
+            keys.append(x.Local(name, key.type))
+            pages = get(pages, key)
+
+        old = x.Local(f"old{self._fresh.suffix()}", pages.type)
+        mark = s.Mark(self._OVERWRITTEN, (*keys, old), statement.place.base.name)
+        return s.Atomic((*saved, s.Let(old.name, pages), statement, mark))
+
+    def _flush(self, overwrite: s.Mark) -> s.Block:
+        """Choose which of the overwritten values had reached the disk."""
+        variable, flushed = self._buffered[overwrite.text]
+        *keys, old = overwrite.args
+
+        def flush_page(page: s.Place, before: x.Expr) -> s.Block:
+            after = read(variable, *_list_keys(page))
+            is_changed = x.negation(x.equal(before, after))
+            return (s.If(is_changed, self._write_back(page, before, after)),)
+
+        return self._visit_pages(locate(flushed, *keys), old, flush_page)
+
+    def _visit_pages(
+        self, disk: s.Place, value: x.Expr, visit: Callable[[s.Place, x.Expr], s.Block]
+    ) -> s.Block:
+        """Return code that visits each page below a place on the disk, with its part of a value."""
+        if not isinstance(disk.type, t.Map):
+            return visit(disk, value)
+        key = x.Local(f"key{self._fresh.suffix()}", disk.type.key)
+        entry = replace(disk, path=(*disk.path, s.Key(key)))
+        body = self._visit_pages(entry, get(value, key), visit)
+        return (s.For(key.name, key.type, x.whole(key.type), body),)
+
+    def _write_back(self, page: s.Place, written: x.Expr, after: x.Expr | None) -> s.Block:
+        """Let the disk take all of a written value, or only what an ordinary disk may take of it.
+
+        `after` is the value that has replaced `written`, if any.
+        """
+        appends = self._keep_appended(page, written, after)
+        whole = (s.Assign(page, written),)
+        if isinstance(page.type, t.Seq):
+            return (s.If(extends(written, page.value), appends, (s.Choose(((), whole)),)),)
+        is_unsynced = x.negation(x.equal(written, page.value))
+        return (s.If(is_unsynced, (s.Choose((appends, whole)),)),)
+
+
+def _list_keys(place: s.Place) -> list[x.Expr]:
+    """Return the node and the map keys with which a place begins. The rest lies within one page."""
+    keys = []
+    of = place.base.type
+    for part in place.path:
+        if not (isinstance(of, t.Map) and isinstance(part, s.Key)):
+            break
+        keys.append(part.key)
+        of = of.value
+    return keys

@@ -1,0 +1,77 @@
+"""What a model assumes about the disk behind its `buffered` variables."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.lower.faults.disk import appends
+from dsmc.frontend.typecheck.ineffective import report_ineffective
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.faults import FAULTS, TORN
+from dsmc.ir.fresh import code_of
+from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.system import Storage, Variable
+
+
+def describe_disk_assumptions(program: Program) -> Iterator[str]:
+    """Yield a sentence for each way in which the model's crashes are kinder than a real disk."""
+    crashes = [f for f in program.faults if TORN in FAULTS[f.name].words and f.limit != 0]
+    untorn = []
+    whole = []
+    for variable in _list_overwritten(program):
+        faults = [fault for fault in crashes if fault.role == variable.owner]
+        if any(TORN not in fault.flags for fault in faults):
+            untorn.append(f"`{variable.name}`")
+        elif faults and _has_map_in_page(variable.type):
+            whole.append(f"`{variable.name}`")
+
+    if untorn:
+        yield (
+            f"only an atomic `sync` overwrites buffered {', '.join(untorn)} on disk;"
+            f" to drop this assumption, add `{TORN}` to the fault"
+        )
+    if whole:
+        yield (
+            f"a map inside another value of {', '.join(whole)} never tears;"
+            " to drop this assumption, make it a variable of its own"
+        )
+
+
+def _list_overwritten(program: Program) -> list[Variable]:
+    """Return the buffered variables, except logs that only grow. Torn writes add nothing to those."""
+    buffered = [variable for variable in program.variables if variable.storage is Storage.BUFFERED]
+    if not buffered:
+        return []
+    overwritten = set()
+    for block in code_of(program):
+        for statement in s.walk(block):
+            if not isinstance(statement, s.Assign):
+                continue
+            if not appends(statement.value, statement.place.value):
+                overwritten.add(statement.place.base.name)
+    return [variable for variable in buffered if variable.name in overwritten]
+
+
+def _has_map_in_page(of: t.Type) -> bool:
+    """Return whether a map lies in a record, tuple or option, which the disk writes at once."""
+    if isinstance(of, t.Map):
+        return _has_map_in_page(of.value)
+    fields = t.parts(of) if isinstance(of, t.VARIANTS) else ()
+    return any(isinstance(field, t.Map) or _has_map_in_page(field) for field in fields)
+
+
+def check_torn_writes(program: Program) -> Iterator[Diagnostic]:
+    """Warn of each fault line `with torn writes` whose roles have nothing that could tear."""
+    owners = {v.owner for v in program.variables if v.storage is Storage.BUFFERED}
+    lines: dict[object, list[Fault]] = {}
+    for fault in program.faults:
+        if TORN in fault.flags:
+            lines.setdefault(fault.shared or fault.span, []).append(fault)
+
+    for faults in lines.values():
+        if owners.isdisjoint(fault.role for fault in faults):
+            reason = "these nodes have no `buffered` variable"
+            help = "an assignment to a `stable` variable never tears; declare it `buffered`, and `sync` it"
+            yield report_ineffective(f"`{TORN}`", faults[-1].span, reason, help)

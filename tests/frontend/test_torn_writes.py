@@ -1,0 +1,148 @@
+"""What a crash `with torn writes` leaves, and what reports say about the disk."""
+
+from pathlib import Path
+
+import pytest
+
+from dsmc.frontend.syntax.format import format_source
+from dsmc.reports.basis import get_basis
+from dsmc.traces.render.text import render
+from dsmc.traces.scenarios.export import export_scenario, reproduces
+from tests.support.common import words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+pytestmark = pytest.mark.slow
+
+TORN = "restart P at most 1 with torn writes"
+REDO_LOG = Path(__file__).parents[2] / "specs" / "guide" / "redo_log.dsm"
+ROWS = "map<0..1, 0..2>"
+
+
+def write_store(declaration, code):
+    return f"""record Pair {{ a: 0..2, b: 0..2 }}
+    role P {{
+      buffered x: {declaration}
+      stable done: bool = false
+      on start {{ {code}; done := true }}
+    }}
+    """
+
+
+@pytest.mark.verdicts
+@pytest.mark.parametrize(
+    ("declaration", "code", "survivors"),
+    [
+        ("0..3", "x := 1; x := 3", ["0", "1", "3"]),
+        ("0..3", "x := 1; x := 2; sync; x := 3", ["2", "3"]),
+        (ROWS, "x := [0: 1, 1: 2]", ["[0: 0, 1: 0]", "[0: 1, 1: 0]", "[0: 0, 1: 2]", "[0: 1, 1: 2]"]),
+        (ROWS, "x[0] := 1; x[x[0] - 1] := 2", ["[0: 0, 1: 0]", "[0: 1, 1: 0]", "[0: 2, 1: 0]"]),
+        ("Pair", "x := Pair(1, 1); x.b := 2", ["Pair(0, 0)", "Pair(1, 1)", "Pair(1, 2)"]),
+        ("seq<0..2, 3> = [0]", "x := [0, 1, 2]", ["[0]", "[0, 1]", "[0, 1, 2]"]),
+        ("seq<0..2, 3> = [0]", "x := []; x := [1, 2]", ["[0]", "[]", "[1]", "[1, 2]"]),
+        ("option<seq<0..2, 2>>", "x := some([]); x := some([1, 2])",
+            ["none", "some([])", "some([1])", "some([1, 2])"]),
+    ],
+)  # fmt: skip
+def test_exactly_these_values_survive(checked, declaration, code, survivors):
+    tests = [f"P.x == {value}" for value in survivors]
+    text = write_store(declaration, code)
+    text += f"invariant no_other {{ P.done and not P.up implies ({' or '.join(tests)}) }}\n"
+    for number, test in enumerate(tests):
+        text += f"reachable left_{number} {{ P.done and not P.up and {test} }}\n"
+    assert set(words(checked(text, TORN)).values()) == {"holds", "reachable"}
+
+
+@pytest.mark.parametrize(
+    ("declaration", "writes"),
+    [
+        ("0..2 in 0..1", ["x := 1", "x := 2; x := 0; require x == 0"]),
+        ("map<bool, map<bool, bool>>", ["x[true][false] := true", "x[false] := x[true]"]),
+        ("partial_map<0..1, 0..2>", ["x[0] := 1", "x[1] := 2; x.remove(0)"]),
+        ("map<bool, seq<0..1, 2>>", ["x[true] := [0, 1]", "x[false] := x[true]; x[true] := []"]),
+        ("(bool, seq<0..1, 2>)", ["x := (true, [])", "x := (false, [0, 1])"]),
+    ],
+)
+def test_the_reference_interpreter_agrees(declaration, writes):
+    branches = " or ".join(f"{{ {code} }}" for code in (*writes, "sync"))
+    text = f"""role P {{
+      buffered x: {declaration}
+      stable turn: 0..3 = 0
+      action write when turn < 3 {{ turn += 1; either {branches} }}
+    }}
+    faults {{ {TORN}; outage P at most 1 }}"""
+    with open_text(text) as sample:
+        outcome = compare(sample, 5000)
+    assert not outcome.skipped
+    assert not outcome.differences
+
+
+def test_only_the_fault_with_the_modifier_tears(checked):
+    text = write_store("0..2", "x := 1; x := 2").replace("role P", "role P[2]")
+    text += "reachable first { P.1.x == 1 }\nreachable second { P.2.x == 1 }\n"
+    text += "transition stays { old(P.1.x) == 1 implies P.1.x == 1 }"
+    report = checked(text, "restart P.1 at most 1 with torn writes; restart P at most 1")
+    assert words(report) == {"first": "reachable", "second": "unreachable", "stays": "holds"}
+
+
+@pytest.mark.parametrize("storage", ["stable", "buffered"])
+def test_the_log_of_the_guide_must_be_written_before_its_rows(checked, storage):
+    faults = "restart Bank at most 2 with torn writes"
+    text = REDO_LOG.read_text().replace("stable rows", f"{storage} rows")
+    report = checked(text, faults)
+    assert set(words(report).values()) == {"holds"}
+    assert not report.warnings
+
+    update = "for a in Account { rows[a] := updated[a] }\n"
+    rows_first = text.replace(update, "").replace("log += updated", f"{update} log += updated")
+    assert words(checked(rows_first, faults))["atomicity"] == "violated"
+
+
+def test_the_trace_says_what_survived(checked):
+    text = write_store(ROWS, "x := [0: 1, 1: 2]; sync") + "invariant p { P.x[0] <= P.x[1] }"
+    report = checked(text, TORN)
+    trace = report.results[0].trace
+    assert "unsynced x[0] = 1 survives" in render(trace)
+    assert "unsynced x[1] = 2 is lost; the disk has 0" in render(trace)
+    assert reproduces(report.job, export_scenario(report.job, trace, "spec.dsm"))
+
+
+@pytest.mark.parametrize(
+    ("declaration", "code", "faults", "assumed"),
+    [
+        (ROWS, "x[0] := 1", "restart P", "add `with torn writes`"),
+        (ROWS, "x[0] := 1", "restart P at most 0", None),
+        (ROWS, "x[0] := 1", TORN, None),
+        ("seq<bool, 1>", "x += true", "restart P", None),
+        ("seq<bool, 1>", "x += true; x := []", "outage P", "add `with torn writes`"),
+        (f"option<{ROWS}>", "x := some([0: 1, 1: 1])", TORN, "never tears"),
+    ],
+)
+def test_the_report_states_its_assumption(checked, declaration, code, faults, assumed):
+    basis = get_basis(checked(write_store(declaration, code), faults))
+    sentences = basis.as_data()["disk_assumptions"]
+    if assumed:
+        assert assumed in sentences[0]
+        assert any(line.startswith("disk: ") for line in basis.render_lines())
+    else:
+        assert sentences == []
+
+
+def test_a_line_with_nothing_to_tear_gets_a_warning(checked):
+    text = write_store("bool", "x := true") + "role Q { on start { skip } }"
+    assert [w.code for w in checked(text, "restart Q with torn writes").warnings] == ["D840"]
+    assert not checked(text, "restart P, Q with torn writes").warnings
+
+
+def test_no_word_is_reserved(checked, tmp_path):
+    text = """const torn = 1
+role writes {
+  buffered x: map<0..1, bool>
+  on start { x[0] := true }
+}
+faults { restart writes at most torn with torn writes when x with [0: false] != x }
+reachable kept { not writes.up and writes.x[0] }
+"""
+    assert format_source("store.dsm", text) == text
+    (tmp_path / "store.dsm").write_text(text)
+    assert words(checked('import "store.dsm" as store')) == {"store.kept": "reachable"}
