@@ -27,6 +27,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children
+from dsmc.frontend.unpartitioned import list_unpartitioned
 from dsmc.ir.faults import SERVERS
 from dsmc.ir.names import written
 from dsmc.ir.protocol import NetworkKind, Program
@@ -34,6 +35,7 @@ from dsmc.ir.show import show
 
 #: A constant with a longer value is given by its definition.
 _LONGEST_VALUE = 80
+UNPARTITIONED = "both sides of a partition reach"
 
 
 class MajorityNodes(Frozen):
@@ -70,6 +72,8 @@ class Configuration(Frozen):
     partitioned_nodes: NodeNames | None = None
     #: What the crashes assume about `buffered` variables.
     disk: tuple[str, ...] = ()
+    #: The nodes, components and variables that both sides of every partition reach.
+    unpartitioned: tuple[str, ...] = ()
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -89,6 +93,7 @@ class Configuration(Frozen):
             "constants": ", ".join(f"{name} = {value}" for name, value in constants),
             "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
             "nodes": self.partitioned_nodes.describe() if self.partitioned_nodes else "",
+            UNPARTITIONED: ", ".join(self.unpartitioned),
             **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
             **{one.property: one.nodes.describe() for one in self.majorities},
             **dict(line for one in self.inferences for line in _describe_inference(one)),
@@ -136,6 +141,7 @@ class Configuration(Frozen):
         parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
         parts.pop("nodes", None)
         parts.pop("disk", None)
+        parts.pop(UNPARTITIONED, None)
         return "; ".join(f"{name}: {text}" for name, text in parts.items())
 
 
@@ -149,7 +155,8 @@ def evaluate_configuration(job: Job) -> Configuration:
     if checked.program:
         inferences = list_inferences(checked.program, checked.program.promises)
         disk = tuple(describe_disk_assumptions(checked.program))
-        found = replace(found, inferences=inferences, disk=disk)
+        unpartitioned = list_unpartitioned(checked.program)
+        found = replace(found, inferences=inferences, disk=disk, unpartitioned=unpartitioned)
         if any(SERVERS in fault.flags for fault in checked.program.faults):
             nodes = find_cap_topology(checked.program).name_nodes()
             found = replace(found, partitioned_nodes=nodes)

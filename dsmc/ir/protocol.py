@@ -215,7 +215,7 @@ class ComponentInstance(Node):
 
 
 class QuorumClient(Frozen):
-    """A role of clients that send one request to all nodes of some server roles."""
+    """A role of clients that may use several nodes of some server roles for one operation."""
 
     role: Role
     servers: tuple[Role, ...]

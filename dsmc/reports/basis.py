@@ -56,6 +56,7 @@ class Basis(Frozen):
             "component_assumptions": configuration.group_assumptions(),
             "majorities": {one.property: one.nodes.as_data() for one in configuration.majorities},
             "partitioned_nodes": partitioned.as_data() if partitioned else None,
+            "unpartitioned": list(configuration.unpartitioned),
             "inferred": {one.history: _describe_inference(one) for one in configuration.inferences},
             "disk_assumptions": list(configuration.disk),
             "punctual_threads": configuration.list_punctual(),

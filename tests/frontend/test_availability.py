@@ -397,7 +397,7 @@ def test_servers_and_clients(spec, design):
         ("for b in B { send Get to b }", True),
         ("send Get to B.1; send Get to B.2", True),
         ("either { send Get to B.1 } or { send Get to B.2 }", False),
-        ("send Get to B.1; receive { Got {} }; send Get to B.2", False),
+        ("send Get to B.1; receive { Got {} }; send Get to B.2", True),
     ],
 )
 def test_quorum_clients(spec, request_, is_quorum):

@@ -8,7 +8,7 @@ import pytest
 from dsmc import Mistakes, Options, Overrides, Reductions, check, load
 from dsmc.frontend.compile import compile_job, warnings
 from dsmc.reduce.plan import NO_REDUCTIONS
-from tests.support.generator.shapes.stores import write_faultless_store, write_store
+from tests.support.generator.shapes.stores import asks_all, write_faultless_store, write_store
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
@@ -60,8 +60,8 @@ def test_one_reduced_search_agrees_with_a_search_of_each_cut(spec, seed):
     if "Replica[1]" in text:
         cuts = list_cuts(["Writer", "Replica", "Reader"], [])
     else:
-        requests = {"Writer": "broadcast Put", "Reader": "broadcast Get"}
-        quorum_clients = [client for client, request in requests.items() if request in text]
+        requests = {"Writer": "Put", "Reader": "Get"}
+        quorum_clients = [client for client, request in requests.items() if asks_all(text, request)]
         cuts = list_cuts(["Replica.1", "Replica.2"], quorum_clients)
 
     path, expected = spec(text), set()

@@ -30,7 +30,10 @@ def _sort_nodes(spec):
 
     quorum_clients = set()
     for role in clients:
-        if _find(role, ast.Broadcast):
+        if len(_find(role, ast.Send | ast.Broadcast)) > 1:
+            raise Unsupported("it is not evident how many servers a client needs")
+        in_loops = [part for loop in _find(role, ast.ForStatement) for part in walk(loop)]
+        if _find(role, ast.Broadcast) or any(isinstance(part, ast.Send) for part in in_loops):
             quorum_clients.update(role.values)
     return frozenset(others[0].values), frozenset(quorum_clients)
 

@@ -18,7 +18,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.frontend.lower.requests import list_inferences
 from dsmc.frontend.project import Job
-from dsmc.ir.system import Storage
+from dsmc.frontend.unpartitioned import list_shared_state
 
 __all__ = ["Class", "Row", "Table", "cap"]
 
@@ -42,7 +42,6 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
             assert lost is not None
             remainders.append(find_remainder(search, program, lost, found.partitions, watch))
 
-    shared = [v.name for v in program.variables if not v.owner and v.storage is not Storage.GHOST]
     promises = [row.requirement.promise for row in found.rows if row.requirement.promise]
     return Table(
         job,
@@ -50,7 +49,7 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
         reports,
         found.partitions,
         remainders=tuple(remainders),
-        shared=tuple(shared),
+        shared=list_shared_state(program),
         interrupted=search.is_interrupted,
         one_way=found.one_way,
         inferences=list_inferences(program, promises),

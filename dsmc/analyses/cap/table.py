@@ -52,7 +52,7 @@ class Table(Frozen):
     reports: tuple[Report, ...]
     partitions: Partitions
     remainders: tuple[Remainder, ...] = ()
-    #: The variables through which nodes can communicate despite a partition.
+    #: The components and variables through which nodes can communicate despite a partition.
     shared: tuple[str, ...] = ()
     interrupted: bool = False
     #: The broadcasts whose senders do not deliver their own messages.

@@ -276,6 +276,10 @@ def _infers_availability(job: Job, system: System) -> bool:
     return not {Subject.TRANSACTIONS, Subject.REPLICAS}.isdisjoint(kinds)
 
 
+def _splits_servers(job: Job, _: System) -> bool:
+    return unchosen(job).server_split is not None
+
+
 def _infers_refusals(job: Job, system: System) -> bool:
     return "abort" in _list_words(job) and _infers_availability(job, system)
 
@@ -577,6 +581,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         lost_paths.stores_first_name,
         is_in_system=False,
         switches=("symmetry", "any_order"),
+    ),
+    Correction(
+        "client-on-both-sides",
+        "`partition servers` let a client that needs several servers reach both sides",
+        _splits_servers,
     ),
     FAILED_OBSERVER,
 )

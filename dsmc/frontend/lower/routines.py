@@ -13,10 +13,11 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import ON_START
 from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleAction, RoleCode
-from dsmc.ir.simplify import simplify_block
+from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Fairness
 
 Sending = s.Send | s.Broadcast
+_ONE = x.number(1)
 
 
 class Routine(Frozen):
@@ -27,6 +28,11 @@ class Routine(Frozen):
     guards: tuple[x.Expr, ...] = ()
     #: The messages that start it, if it is a handler.
     trigger: s.Pattern | None = None
+    #: Whether it starts new work, as a process or a plain action does. A handler or timeout continues some.
+    is_initiative: bool = False
+    threads: int = 1
+    #: From how many nodes it needs the `trigger`.
+    quorum: x.Expr = _ONE
 
     @cached_property
     def sends(self) -> list[Sending]:
@@ -46,6 +52,19 @@ class Routine(Frozen):
             if isinstance(statement, s.Receive):
                 found += [arm.pattern for arm in statement.arms if arm.pattern]
         return found
+
+    @property
+    def awaits_quorum(self) -> bool:
+        """Whether it may wait for messages from several nodes at once."""
+        counts = [self.quorum]
+        for statement in s.walk(self.body):
+            if isinstance(statement, s.Receive):
+                counts += [arm.count for arm in statement.arms if isinstance(arm, s.Collect)]
+        return not all(isinstance(count, x.Lit) and count.value <= 1 for count in counts)
+
+    def is_reply(self, send: Sending) -> bool:
+        """Return whether one of its sends goes to the sender of a message that it has received."""
+        return any(send.to == simplify(x.Local(p.sender, p.sender_type)) for p in self.patterns)
 
     def accepts(self, send: Sending) -> bool:
         """Return whether it may receive the message of a statement."""
@@ -108,6 +127,25 @@ def list_kinds(message: x.Expr) -> list[str]:
     return names
 
 
+def find_receiver(send: Sending) -> x.Expr | None:
+    """Return the node to which a statement sends, or None if there may be several."""
+    if isinstance(send, s.Send):
+        return send.to
+    assert isinstance(send.to.type, t.Set)
+    nodes = send.to.type.of
+    match send.to:
+        case x.Make(_, (node,)):
+            return node
+        case x.Lit(members) if len(members) == 1:
+            return x.Lit(min(members), nodes)
+    return x.Lit(0, nodes) if t.size(nodes) == 1 else None
+
+
+def is_wait(statement: s.Statement) -> bool:
+    """Return whether a statement waits for a message or a condition."""
+    return isinstance(statement, s.Receive | s.Await)
+
+
 def is_message(value: x.Expr) -> bool:
     """Return whether a value is a message."""
     return isinstance(value.type, t.Message)
@@ -137,16 +175,19 @@ def _may_coincide(one: t.Type | None, other: t.Type | None) -> bool:
 def _list_routines(code: RoleCode) -> Iterator[Routine]:
     role = code.role
     for block in code.start:
-        yield Routine(role, block)
+        yield Routine(role, block, is_initiative=True)
     handlers: tuple[Handler | QuorumHandler, ...] = (*code.handlers, *code.quorum_handlers)
     for handler in handlers:
         pattern = handler.pattern
         guards = (handler.when, *pattern.expressions)
-        yield Routine(role, handler.body, guards, pattern)
+        quorum = simplify(handler.count) if isinstance(handler, QuorumHandler) else _ONE
+        yield Routine(role, handler.body, guards, pattern, quorum=quorum)
     for action in code.actions:
         domains = [e for param in action.params for e in (param.domain, param.where)]
-        yield Routine(role, action.body, (action.when, *domains))
+        guards = (action.when, *domains)
+        yield Routine(role, action.body, guards, is_initiative=not is_periodic(action))
     for hook in (*code.on_crash, *code.on_restart):
         yield Routine(role, hook.body, (hook.when,))
     for process in code.processes:
-        yield Routine(role, process.body)
+        is_initiative = not is_periodic(process.action) if process.action else not process.is_task
+        yield Routine(role, process.body, is_initiative=is_initiative, threads=process.count)

@@ -5,9 +5,18 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from dsmc.base.frozen import Frozen
-from dsmc.frontend.guarantees import is_recovery, is_update_request
+from dsmc.frontend.guarantees import find_subject, is_recovery, is_update_request
 from dsmc.frontend.lower.clients import is_invocation
-from dsmc.frontend.lower.routines import Routine, Routines, Sending, list_kinds
+from dsmc.frontend.lower.contacts import ContactProof
+from dsmc.frontend.lower.routines import (
+    Routine,
+    Routines,
+    Sending,
+    find_receiver,
+    is_wait,
+    list_kinds,
+)
+from dsmc.histories.declarations import Subject
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -68,12 +77,30 @@ def find_topology(
     involved = [role for role in program.roles if roles.list_routines(role)]
     clients = roles.find_clients(involved)
     servers = tuple(role for role in involved if role not in clients)
+
     quorum_clients = []
     for client in clients:
-        if addressed := tuple(role for role in servers if roles.addresses_all(client, role)):
-            quorum_clients.append(QuorumClient(client, addressed))
+        if roles.may_wait(client) and _needs_answers(program, client, histories, observed):
+            used = roles.list_jointly_needed(client, servers)
+        else:
+            used = [role for role in servers if roles.addresses_all(client, role)]
+        if used:
+            quorum_clients.append(QuorumClient(client, tuple(used)))
     bystanders = tuple(role for role in program.roles if role not in involved)
     return Topology(servers, tuple(clients), bystanders, tuple(quorum_clients))
+
+
+def _needs_answers(
+    program: Program, client: t.Role, histories: Collection[str], observed: Collection[str]
+) -> bool:
+    """Return whether a verdict may depend on the answers that a client gets.
+
+    Updates of replicas and broadcasts are judged at the servers, so each request stands alone.
+    """
+    if any(v.owner == client and v.name in observed for v in program.variables):
+        return True
+    subjects = {find_subject(history) for history in program.histories if history.name in histories}
+    return not subjects or not subjects <= {Subject.REPLICAS, Subject.BROADCAST}
 
 
 class _Roles:
@@ -104,7 +131,7 @@ class _Roles:
         return found if len(found) < len(involved) else []
 
     def addresses_all(self, client: t.Role, role: t.Role) -> bool:
-        """Return whether a client sends a message to every node of a role without waiting in between."""
+        """Return whether a client may send a message to every node of a role without waiting in between."""
         blocks = [routine.body for routine in self.list_routines(client)]
         for block in blocks:
             if role.size > 1 and _sends_to_all(block, role):
@@ -112,6 +139,27 @@ class _Roles:
             for statement in block:
                 blocks += s.blocks_of(statement)
         return False
+
+    def may_wait(self, client: t.Role) -> bool:
+        """Return whether a client may wait for a server, instead of only injecting requests."""
+        return self._receives(client) or bool(self._list_events(client))
+
+    def list_jointly_needed(self, client: t.Role, servers: Collection[t.Role]) -> list[t.Role]:
+        """Return the roles that a client asks, unless it provably needs one node for each operation."""
+        own = self.list_routines(client)
+        serving = [routine for routine in self._relevant if routine.role in servers]
+        answering = _list_answering(serving, own)
+        requests = []
+        asked = set()
+        for send in self._list_sends(client):
+            if roles := {routine.role for routine in answering if routine.accepts(send)}:
+                requests.append(send)
+                asked |= roles
+
+        proof = ContactProof(self._routines, own, requests, self._histories)
+        if not any(routine.awaits_quorum for routine in own) and proof.uses_one_server():
+            return []
+        return [role for role in servers if role in asked] or list(servers)
 
     def _list_events(self, role: t.Role) -> list[s.Event]:
         events = [event for routine in self.list_routines(role) for event in routine.events]
@@ -142,7 +190,7 @@ class _Roles:
         """Does a routine get a result for an operation before it waits for anything?"""
         is_immediate = False
         for statement in s.walk(routine.body):
-            if _waits(statement) or self._routines.is_synchronous(statement):
+            if is_wait(statement) or self._routines.is_synchronous(statement):
                 is_immediate = False
             elif isinstance(statement, s.Event) and statement.history in self._histories:
                 is_immediate = is_immediate or is_invocation(statement)
@@ -163,8 +211,16 @@ class _Roles:
         return any(send.sender.type == role for send in unsolicited)
 
 
-def _waits(statement: s.Statement) -> bool:
-    return isinstance(statement, s.Receive | s.Await)
+def _list_answering(serving: list[Routine], client: list[Routine]) -> list[Routine]:
+    """Return the servers' routines whose receipt of a message may lead to an answer to a client."""
+    replying = []
+    for routine in serving:
+        answers = [send for send in routine.sends if any(own.accepts(send) for own in client)]
+        if routine.events or not all(map(routine.is_reply, answers)):
+            return serving  # any message may be the cause of such an answer
+        if answers:
+            replying.append(routine)
+    return replying or serving
 
 
 def _has_result(event: s.Event) -> bool:
@@ -183,28 +239,22 @@ def _list_initiatives(routine: Routine) -> Iterator[Sending]:
 
 
 def _sends_to_all(block: s.Block, role: t.Role) -> bool:
-    """Do the statements of a block broadcast to a role, loop over it, or name each of its nodes?"""
+    """Do the statements of a block broadcast to nodes of a role, loop over them, or name each?"""
     receivers: dict[tuple[str, ...], set[x.Expr]] = {}
     for statement in block:
         match statement:
-            case s.Broadcast(_, _, to) if _is_whole(to, role):
+            case s.Broadcast(_, _, to) if to.type == t.Set(role) and not find_receiver(statement):
                 return True
-            case s.For(name, _, domain, body) if _is_whole(domain, role):
+            case s.For(name, nodes, _, body) if nodes == role:
                 inner = list(s.walk(body))
                 sends = any(isinstance(st, s.Send) and st.to == x.Local(name, role) for st in inner)
-                if sends and not any(map(_waits, inner)):
+                if sends and not any(map(is_wait, inner)):
                     return True
             case s.Send(message, _, to) if to.type == role:
                 named = receivers.setdefault(tuple(list_kinds(message)), set())
                 named.add(to)
                 if len(named) == role.size:
                     return True
-            case _ if any(map(_waits, s.walk((statement,)))):
+            case _ if any(map(is_wait, s.walk((statement,)))):
                 receivers.clear()
     return False
-
-
-def _is_whole(nodes: x.Expr, role: t.Role) -> bool:
-    if isinstance(nodes, x.Lit) and nodes.type == t.Set(role):
-        return isinstance(nodes.value, frozenset) and len(nodes.value) == role.size
-    return nodes == x.whole(role)

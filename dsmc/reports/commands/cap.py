@@ -14,8 +14,12 @@ from dsmc.checker.cap.partitions import Scope
 from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import write_guarantee
 from dsmc.frontend.lower.topology import list_nodes
+from dsmc.frontend.syntax.ast import FaultClause
+from dsmc.frontend.unpartitioned import list_unpartitioned
+from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Alert, Cell, Document, Table, build_cell, title
@@ -63,7 +67,7 @@ def _describe_scope(table: cap.Table) -> str:
     partitions = table.partitions
     nodes = ", ".join(list_nodes(one.role for one in partitions.topology.quorum_clients))
     if partitions.scope is Scope.SERVERS and nodes:
-        return f"{partitions.scope.value}, but one that sends to all is on either side ({nodes})"
+        return f"{partitions.scope.value}, but one that may need several is on one side ({nodes})"
     return partitions.scope.value
 
 
@@ -92,7 +96,7 @@ def _list_notes(table: cap.Table) -> list[str]:
     for name in table.perhaps_one_way:
         notes.append(f"it is unknown whether senders deliver their own messages in {name}")
     if table.shared and table.cap_class in (Class.AP, Class.BOTH):
-        notes.append(f"a partition does not cut access to {', '.join(table.shared)}")
+        notes.append(f"this class may rest on shared access to {', '.join(table.shared)}")
     if table.cap_class is Class.BOTH and table.partitions.scope is not Scope.DECLARED:
         notes.append(
             "no replicated object can have both: check that one side can write what the other reads,"
@@ -146,8 +150,15 @@ def _explain_remainder(remainder: cap.Remainder, found: Class | None) -> Iterato
 def find_cap_basis(table: cap.Table) -> Basis:
     """State the faults of a check of availability, in which a partition never heals."""
     basis = find_basis(table.job, reports=table.reports, list_own_warnings=table.list_warnings)
-    faults = table.partitions.build_faults(heals=False).lines
-    configuration = replace(basis.configuration, faults=faults, inferences=table.inferences)
+    faults = table.partitions.build_faults(heals=False)
+    lines: list[FaultClause | str] = [*faults.others, *faults.partitions]
+    unpartitioned = list_unpartitioned(program_of(derive(table.job, faults=lines).job))
+    configuration = replace(
+        basis.configuration,
+        faults=faults.lines,
+        inferences=table.inferences,
+        unpartitioned=unpartitioned,
+    )
     return replace(basis, configuration=configuration)
 
 

@@ -47,9 +47,12 @@ def add_fault(draft, name=None):
     clause = [name, target, f"over {draft.choose('01')}" * (name == "cascade")]
     is_unlimited = name in _UNLIMITED and draft.chance(0.2)
     clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
-    # Added code or properties can change which roles are servers, so that word has a shape of its own.
-    omitted = (SERVERS,) if "buffered" in draft.text else (SERVERS, TORN)
-    clause += [word for word in form.words if word not in omitted and draft.chance(0.35)]
+    words = [word for word in form.words if word != TORN or "buffered" in draft.text]
+    if SERVERS in words and (target or len(draft.roles) > 1):
+        # Properties that are added later can change which of several roles are servers.
+        # The shape `stores` covers such specs.
+        words.remove(SERVERS)
+    clause += [word for word in words if draft.chance(0.35)]
     if name != "drift" and not is_unlimited:
         if draft.risk and draft.chance(0.4):
             clause.append(f"when {code.write_hazard()}")

@@ -8,6 +8,22 @@ _FAULTS = (
     "partition servers asymmetric at most 1",
     "flap servers at most 1",
 )
+_TO_ALL = (
+    "broadcast {request} to Replica",
+    "let targets = Replica; broadcast {request} to targets",
+    "for r in Replica {{ send {request} to r }}",
+    "for i in 0..Replica.len - 1 {{ send {request} to Replica[i] }}",
+)
+_TO_ONE = (
+    "send {request} to Replica.{node}",
+    "let home = Replica.{node}; send {request} to home",
+    "pick r in Replica; send {request} to r",
+)
+
+
+def asks_all(text, request):
+    """Return whether a store sends a request to every replica."""
+    return any(spelling.format(request=request) in text for spelling in _TO_ALL)
 
 
 def write_store(rng):
@@ -23,10 +39,11 @@ def write_faultless_store(rng):
 
     def ask(request):
         node = rng.randint(1, size)
-        return rng.choice((f"broadcast {request} to Replica", f"send {request} to Replica.{node}"))
+        spellings = rng.choice((_TO_ALL, _TO_ONE))
+        return rng.choice(spellings).format(request=request, node=node)
 
     put = ask("Put")
-    acknowledgements = rng.randint(1, size) if put.startswith("broadcast") else 1
+    acknowledgements = rng.randint(1, size) if asks_all(put, "Put") else 1
     return f"""spec store
 message Put
 message Copy
