@@ -263,7 +263,7 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
     if observer.refines:
         return Tracker(observer.refines, build_machine(observer.refines.abstract))
     if observer.history.is_database:
-        return DatabaseObserver(observer.promise.guarantee)
+        return DatabaseObserver(observer.promise.guarantee, has_searches=observer.has_searches)
     match observer.history.object, observer.promise.guarantee:
         case "broadcast", other:
             is_global = GLOBAL in observer.promise.words

@@ -341,6 +341,12 @@ class Observer(Frozen):
         """The names of what it is asked of every state, and of states at rest."""
         return self.promise.list_names()
 
+    @property
+    def has_searches(self) -> bool:
+        """Whether a client of a `Database` tests which rows exist, as a scan does."""
+        methods = [occasion.method for occasion in self.occasions]
+        return self.history.is_database and "search" in methods
+
 
 class Invariant(Node):
     """In every reachable state."""

@@ -11,7 +11,7 @@ from dsmc.histories import model
 from dsmc.histories.isolation import levels
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.verdict import Violated
-from tests.reference import scopes
+from tests.reference import scopes, searches
 from tests.reference.expressions import evaluate
 from tests.reference.state import put
 from tests.reference.values import export
@@ -58,6 +58,8 @@ def check_log(log, guarantee):
     ends = [end for end, entry in enumerate(log, 1) if entry[1] in COMMITS]
     if guarantee == "write_skew":
         return not _has_write_skew(_list_committed(log))
+    if guarantee in searches.VIOLATIONS and any(entry[1] == "search" for entry in log):
+        return not any(searches.VIOLATIONS[guarantee](_list_committed(log[:end])) for end in ends)
     return all(_holds(build_history(log[:end]), guarantee) for end in ends)
 
 

@@ -31,6 +31,7 @@ from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children, inside
 from dsmc.histories.declarations import Family, Subject, list_parts
+from dsmc.histories.observing.database.cycles import SEARCH_RULES
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
@@ -226,6 +227,11 @@ def _may_wait_for_fault(job: Job, system: System) -> bool:
     words = _list_words(job)
     may_only_throw = _has_fault(job, *THROWING) and not words.isdisjoint({"require", "pick"})
     return {"emit", "fault"} <= words or may_only_throw
+
+
+def _judges_searches_as_reads(_: Job, system: System) -> bool:
+    names = [observer.promise.guarantee for observer in system.observers if observer.has_searches]
+    return any(list_parts(Subject.TRANSACTIONS, name)[0].name in SEARCH_RULES for name in names)
 
 
 def _observes_anomaly(_: Job, system: System) -> bool:
@@ -588,6 +594,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         _splits_servers,
     ),
     FAILED_OBSERVER,
+    Correction(
+        "missed-row",
+        "some guarantees of a database ignored that a scan had found a row absent",
+        _judges_searches_as_reads,
+        is_in_system=False,
+    ),
 )
 
 

@@ -44,6 +44,7 @@ _DATA = _FLOW | ANTI
 _SESSIONS = _DATA | {Kind.SESSION}
 _REAL_TIME = _DATA | {Kind.REAL_TIME}
 _CAUSAL = _READS_FROM | {Kind.SESSION}
+_AS_READ = {Kind.EXISTENCE_RW: Kind.RW, Kind.EXISTENCE_WR: Kind.WR}
 
 #: Stands for a path about which a rule needs to know nothing more.
 _PLAIN_PATH = (Edge(Kind.RW), Edge(Kind.WR))
@@ -54,6 +55,10 @@ class Rule(ABC):
 
     def __init__(self, kinds: frozenset[Kind]) -> None:
         self.kinds = kinds
+
+    def classify(self, edge: Edge) -> Edge:
+        """Return a dependency as this rule regards it."""
+        return edge
 
     @abstractmethod
     def join(self, first: Edges, second: Edges) -> Edges | None:
@@ -185,6 +190,26 @@ class _LongFork(Rule):
         return sum(edge.kind is Kind.RW for edge in cycle) == 1
 
 
+class _SearchesAsReads(Rule):
+    """Applies a rule about reads to searches too, which read whether a row exists."""
+
+    def __init__(self, of_reads: Rule) -> None:
+        super().__init__(of_reads.kinds)
+        self._of_reads = of_reads
+
+    def classify(self, edge: Edge) -> Edge:
+        return Edge(_AS_READ.get(edge.kind, edge.kind), edge.row)
+
+    def join(self, first: Edges, second: Edges) -> Edges | None:
+        return self._of_reads.join(first, second)
+
+    def forbids(self, cycle: Edges) -> bool:
+        return self._of_reads.forbids(cycle)
+
+    def excludes_reader(self, cycle: Edges) -> bool:
+        return self._of_reads.excludes_reader(cycle)
+
+
 #: The rule of the guarantees that every level of the database provides, because it installs writes at
 #: the commit, and a later read never sees an earlier state. No cycle lacks an anti-dependency.
 _READ_COMMITTED = _AnyCycle(_FLOW)
@@ -217,4 +242,16 @@ RULES: dict[str, Rule] = {
     "g2_item": _AnyCycle(_ITEMS),
     "phantom": _Phantom(_DATA),
     "g2": _AnyCycle(_DATA),
+}
+
+#: The rules that replace those above if the spec has a search. Without one, they would only add states.
+#: `repeatable_read` and `g2_item` are missing because Adya defines them to allow phantoms.
+SEARCH_RULES: dict[str, Rule] = {
+    "causal": _SearchesAsReads(RULES["causal"]),
+    "read_atomic": _SearchesAsReads(RULES["read_atomic"]),
+    "non_repeatable_read": _SearchesAsReads(RULES["non_repeatable_read"]),
+    "read_skew": _SearchesAsReads(RULES["read_skew"]),
+    "long_fork": _SearchesAsReads(RULES["long_fork"]),
+    # Only a search that finds no row counts here: see `DependencyGraph.note_absence`.
+    "lost_update": _LostUpdate(RULES["lost_update"].kinds | {Kind.EXISTENCE_RW}),
 }

@@ -88,6 +88,17 @@ class DependencyGraph:
         self._copy_incoming(_Placeholder(_READERS, item), reader)
         self._add_edge(reader, next_writer, item.anti_dependency)
 
+    def note_absence(self, row: str) -> None:
+        """Count the searches for a row that is about to be inserted as reads of the same version.
+
+        Only the insert shows that they found no row, and so learnt all that a read would have.
+        """
+        if Kind.SAME_READ not in self._rule.kinds:
+            return
+        inserter = _Placeholder(_NEXT_WRITER, Item(row, is_existence=True))
+        for search in self._list_incoming(inserter):
+            self.read(search.source, Item(row))
+
     def write(self, writer: Node, item: Item) -> None:
         """Install the next version of an item, for a transaction that is about to commit."""
         next_writer = _Placeholder(_NEXT_WRITER, item)
@@ -151,8 +162,9 @@ class DependencyGraph:
             self._add(path._replace(target=node), self.paths[path])
 
     def _add_edge(self, source: Node, target: Node, edge: Edge) -> None:
-        if edge.kind in self._rule.kinds:
-            self._add(Path(source, target, (edge,)), Evidence((edge,)))
+        regarded = self._rule.classify(edge)
+        if regarded.kind in self._rule.kinds:
+            self._add(Path(source, target, (regarded,)), Evidence((edge,)))
 
     def _add(self, path: Path, evidence: Evidence) -> None:
         if path.source == path.target and len(path.edges) == 1:

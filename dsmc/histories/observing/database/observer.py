@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from dsmc.histories.declarations import Subject, list_parts
 from dsmc.histories.model import Value
-from dsmc.histories.observing.database.cycles import RULES, Rule
+from dsmc.histories.observing.database.cycles import RULES, SEARCH_RULES, Rule
 from dsmc.histories.observing.database.graph import DependencyGraph, Evidence, Item, Path
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 
@@ -47,6 +47,10 @@ class _Transaction(NamedTuple):
     #: The row that its statement has found, and waits to lock.
     awaited: frozenset[str] = frozenset()
 
+    def list_inserted(self) -> list[str]:
+        """Return the rows that its commit will create."""
+        return [row for row in self.present if Item(row, is_existence=True) in self.written]
+
 
 class _OldVersion(NamedTuple):
     """A node with the dependencies that a transaction gets if it reads a stale item of its snapshot."""
@@ -63,10 +67,11 @@ class _State(NamedTuple):
 class DatabaseObserver:
     """Checks an isolation level, or the absence of an anomaly, at each commit."""
 
-    def __init__(self, guarantee: str) -> None:
+    def __init__(self, guarantee: str, *, has_searches: bool = True) -> None:
         self.initial: ObserverState = _State()
         self.undecided_reason = ""
-        self._rule = RULES[list_parts(Subject.TRANSACTIONS, guarantee)[0].name]
+        rules = RULES | SEARCH_RULES if has_searches else RULES
+        self._rule = rules[list_parts(Subject.TRANSACTIONS, guarantee)[0].name]
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`. The value of the event is a `DatabaseEvent`."""
@@ -147,13 +152,13 @@ class _Tracker:
         for waiter, row in waiters.items():
             if row in transaction.present:
                 self._graph.read(waiter, Item(row))
+        inserted = transaction.list_inserted()
+        for row in inserted:
+            self._graph.note_absence(row)
         for item in transaction.written:
             self._graph.write(event.connection, item)
         for waiter, row in waiters.items():
-            is_new = (
-                row in transaction.present and Item(row, is_existence=True) in transaction.written
-            )
-            if not is_new:
+            if row not in inserted:
                 self._graph.read(waiter, Item(row))
 
         return self._graph.commit(event.connection, time)

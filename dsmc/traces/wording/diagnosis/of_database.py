@@ -66,7 +66,7 @@ def diagnose_database(trace: AnyTrace, observer: Observer, story: Story) -> AnyT
     edges = tuple(
         Edge(Kind.RW, edge.row) if edge.kind is Kind.SAME_READ else edge for edge in cycle.edges
     )
-    dependencies = tuple(map(_explain, edges, members, successors))
+    dependencies = tuple(map(_explain, cycle.edges, members, successors))
 
     name = _name_anomaly(edges)
     breach = Breach(name, join("; ", [dependency.because for dependency in dependencies]))
@@ -118,7 +118,7 @@ def _explain(edge: Edge, before: _Transaction, after: _Transaction) -> Dependenc
         accesses = after.select(method, row)
         return next((entry for entry in accesses if entry.step > commit.step), accesses[-1])
 
-    match edge.kind:
+    match _find_kind(edge, before, after):
         case Kind.RW:
             kind = graph.RW
             source, target = before.select("read", row)[0], after.select("write", row)[-1]
@@ -141,6 +141,18 @@ def _explain(edge: Edge, before: _Transaction, after: _Transaction) -> Dependenc
             source, target = commit, after.entries[0]
             because = f"{after.name} began after {before.name} had committed"
     return Dependency(before.name, after.name, kind, row, because, (source.step, target.step))
+
+
+def _find_kind(edge: Edge, before: _Transaction, after: _Transaction) -> Kind:
+    """Return the kind of an edge. For a lost update, tell whether a read or a search missed the write."""
+    if edge.kind is not Kind.SAME_READ:
+        return edge.kind
+    reads, searches = before.select("read", edge.row), before.select("search", edge.row)
+    if not reads:
+        return Kind.EXISTENCE_RW
+    commit = after.entries[-1]
+    is_only_search_early = searches and searches[0].step < commit.step < reads[0].step
+    return Kind.EXISTENCE_RW if is_only_search_early else Kind.RW
 
 
 def _name_write(write: _Entry) -> str:

@@ -70,7 +70,7 @@ def misses_write(history, first, row, second, noun, methods=("read", "wait")):
     return is_missed and (first, second)
 
 
-@DEPENDENCY("{client}'s search missed {client}'s <insert|delete> of {value}")
+@DEPENDENCY("{client}'s search missed {client}'s " + _WRITE + " of {value}")
 def misses_row(history, first, second, noun, row):
     return misses_write(history, first, row, second, noun, methods=("search",))
 
