@@ -7,7 +7,7 @@ decided on one dependency graph (Adya, 1999). Real time is recorded only for the
 from __future__ import annotations
 
 import functools
-from collections.abc import Container
+from collections.abc import Collection, Container
 from typing import NamedTuple, TypeAlias
 
 from dsmc.base.caching import cached_property
@@ -94,6 +94,16 @@ class TransactionLog(NamedTuple):
         """Return the versions of a key, oldest first. Aborted and intermediate writes are *withdrawn*."""
         return dict(self.versions).get(key, ())
 
+    def find_latest(self, client: _Client) -> Tx:
+        """Return the newest transaction of a client that has one."""
+        own = [tx for tx in self.transactions if tx.client == client]
+        return max(own, key=lambda tx: tx.number)
+
+    def list_interrupted(self) -> set[_Client]:
+        """Return the clients whose newest transaction a crash has left open."""
+        clients = {tx.client for tx in self.transactions if tx.status is Status.INFO}
+        return {client for client in clients if self.find_latest(client).status is Status.INFO}
+
     def find_writers(self, key: Value, values: Container[Value]) -> dict[Value, Tx]:
         """Return the writes of some values to a key, each with its transaction."""
         writers = {}
@@ -145,6 +155,8 @@ class TransactionRecorder:
             return log
         own = [tx for tx in log.transactions if tx.client == event.client]
         current = next((tx for tx in own if tx.status is None), None)
+        if current is None and (client := find_decided(event, log.list_interrupted())):
+            return self._step(self._reopen(log, client), replace(event, client=client))
         reject_out_of_turn(event, is_open=current is not None)
         if current is None:
             return self._begin(log, event.client, len(own))
@@ -165,6 +177,14 @@ class TransactionRecorder:
     def _update(self, log: TransactionLog, tx: Tx, **changes: Value) -> TransactionLog:
         others = log.transactions - {tx}
         return TransactionLog(others | {self._replace(tx, **changes)}, log.versions)
+
+    def _reopen(self, log: TransactionLog, client: _Client) -> TransactionLog:
+        """Undo the crash of a transaction. It had not ended, so it precedes no other in real time."""
+        interrupted = log.find_latest(client)
+        log = self._update(log, interrupted, status=None)
+        for tx in log.transactions:
+            log = self._update(log, tx, predecessors=tx.predecessors - {interrupted.name})
+        return log
 
     def _begin(self, log: TransactionLog, client: _Client, number: int) -> TransactionLog:
         ended = frozenset(tx.name for tx in log.transactions if self._timed and tx.status)
@@ -290,6 +310,25 @@ class TransactionObserver:
         """Return the history after an event, and its verdict."""
         assert isinstance(state, TransactionLog)
         return self._check(self._recorder.build_history(self._recorder.step(state, event)))
+
+
+def find_decided(event: HistoryEvent, interrupted: Collection[_Client]) -> _Client | None:
+    """Return the client whose interrupted transaction a restarted node commits or aborts, if it does.
+
+    The event must be outside a transaction. Recovery may run in another thread than the transaction did.
+    """
+    if event.method not in ("commit", "abort"):
+        return None
+    if event.client in interrupted:
+        return event.client
+    node, _ = event.client
+    of_node = [client for client in interrupted if client[0] == node]
+    if len(of_node) > 1:
+        raise MisuseError(
+            f"a crash has left several transactions open, so `{event.method}` must name one,"
+            f" as in `tx[(self, n)].{event.method}`"
+        )
+    return of_node[0] if of_node else None
 
 
 def reject_out_of_turn(event: HistoryEvent, *, is_open: bool) -> None:

@@ -142,13 +142,22 @@ def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
     """The transactions among the events of one history, in the order in which they began."""
     found: list[tuple[str, list[Entry]]] = []
     begun: Counter[object] = Counter()
-    current: dict[object, list[Entry]] = {}
+    current: dict[tuple[object, int], list[Entry]] = {}
     for entry in entries:
         client = (entry.node, entry.thread)
         if (entry.kind, entry.method) == (DOES, "begin"):
+            current.pop(client, None)  # keeps the oldest first, as a crash has interrupted those
             current[client] = []
             found.append((Tx(client, begun[client]).name, current[client]))
             begun[client] += 1
+        if entry.method in ("commit", "abort") and not _is_open(current.get(client)):
+            # A restarted node decides the transaction of another thread.
+            of_node = (other for other in current if other[0] == entry.node)
+            client = next((other for other in of_node if _is_open(current[other])), client)
         if client in current and entry.method != RECOVER:
             current[client].append(entry)
     return [Transaction(name, tuple(events)) for name, events in found]
+
+
+def _is_open(events: list[Entry] | None) -> bool:
+    return events is not None and events[-1].method not in ("commit", "abort")
