@@ -213,12 +213,12 @@ DECLARATIONS = (
     ),
     _recovery(
         "atomicity",
-        "Each recovery reflects all or none of each transaction's writes, and none of an aborted one",
+        "The stores have all or none of each transaction's writes, and none of one that was rolled back",
         needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
     ),
     _recovery(
         "durability",
-        "Each recovery reflects every transaction that has committed",
+        "The stores keep every transaction that has committed, or whose writes have been relied on",
         needs=(_RECOVERY, _WRITE, _COMMIT, _RECOVERY_AFTER_COMMIT),
     ),
     _recovery(

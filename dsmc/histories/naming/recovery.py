@@ -29,10 +29,13 @@ class RecordedWrite(Frozen):
 class Recovery(Frozen):
     """The rows that a node has recovered, and the writes that were recorded before, oldest first."""
 
+    #: Empty for the rows at rest.
     node: str
     rows: Mapping[Value, Value]
     writes: Sequence[RecordedWrite]
     initial_value: Value
+    #: Its number among the events of the history.
+    position: int = 0
 
     def list_writes(self, key: Value) -> list[RecordedWrite]:
         """Return the writes of a key, oldest first."""
@@ -40,12 +43,32 @@ class Recovery(Frozen):
 
     def describe(self, key: Value) -> str:
         """Say which value was recovered for a key."""
-        return f"{self.node} recovered {words.key(key)} = {words.value(self.rows[key])}"
+        subject = f"{self.node} recovered" if self.node else "the run ends with"
+        return f"{subject} {words.key(key)} = {words.value(self.rows[key])}"
+
+    def is_explained(self) -> bool:
+        """Return whether some set of transactions, without an aborted one, leaves these rows."""
+        missing = find_missing_writes(self)
+        return all(_is_explained(self, key, missing) for key in self.rows)
+
+    def lacks_commit(self) -> bool:
+        """Return whether the rows rule out a committed transaction."""
+        return any(write.status is Status.OK for write in find_missing_writes(self).values())
+
+    def list_shown(self) -> list[RecordedWrite]:
+        """Return the writes without which the recovered value of their key has no explanation."""
+        missing = find_missing_writes(self)
+        shown = []
+        for key in self.rows:
+            last = _find_last_write(self, key, missing)
+            if last is not None and not _is_explained(self, key, {*missing, last.transaction}):
+                shown.append(last)
+        return shown
 
 
 def name_atomicity_breach(recovery: Recovery) -> Breach:
     """Return why no set of transactions explains a recovery."""
-    missing = _find_missing_writes(recovery)
+    missing = find_missing_writes(recovery)
     key = next(key for key in recovery.rows if not _is_explained(recovery, key, missing))
     sources = [write for write in recovery.list_writes(key) if write.value == recovery.rows[key]]
     if not sources:
@@ -60,7 +83,7 @@ def name_atomicity_breach(recovery: Recovery) -> Breach:
 
     lost = missing[kept.transaction]
     clause = (
-        f"{kept.transaction} wrote {_describe_write(kept)} and {_describe_write(lost)},"
+        f"{kept.transaction} wrote {describe_write(kept)} and {describe_write(lost)},"
         f" but {recovery.describe(key)}"
     )
     if lost.key != key:
@@ -70,11 +93,11 @@ def name_atomicity_breach(recovery: Recovery) -> Breach:
 
 def name_durability_breach(recovery: Recovery) -> Breach:
     """Return a committed write that a recovery does not reflect."""
-    missing = _find_missing_writes(recovery).values()
+    missing = find_missing_writes(recovery).values()
     committed = [write for write in missing if write.status is Status.OK]
     lost = _find_rolled_back_commit(recovery) or committed[0]
     clause = (
-        f"{lost.transaction} wrote {_describe_write(lost)} and committed,"
+        f"{lost.transaction} wrote {describe_write(lost)} and committed,"
         f" but {recovery.describe(lost.key)}"
     )
     return Breach("lost commit", clause, (lost.position,))
@@ -91,7 +114,7 @@ def _find_rolled_back_commit(recovery: Recovery) -> RecordedWrite | None:
     return None
 
 
-def _find_missing_writes(recovery: Recovery) -> dict[str, RecordedWrite]:
+def find_missing_writes(recovery: Recovery) -> dict[str, RecordedWrite]:
     """Map each transaction that is ruled out to a write of it that the recovery lacks."""
     missing: dict[str, RecordedWrite] = {}
     while True:
@@ -119,5 +142,6 @@ def _is_explained(recovery: Recovery, key: Value, ruled_out: Container[str]) -> 
     return recovery.rows[key] == expected
 
 
-def _describe_write(write: RecordedWrite) -> str:
+def describe_write(write: RecordedWrite) -> str:
+    """Return a write as an assignment."""
     return f"{words.key(write.key)} := {words.value(write.value)}"

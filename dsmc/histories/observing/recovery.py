@@ -1,4 +1,4 @@
-"""The observers of atomicity and durability, which judge the values that a store has after recovery.
+"""Judges the atomicity and durability of each recovery alone. `outcomes` also compares the recoveries.
 
 A set of transactions *explains* a recovery if applying their writes to the initial values, in the order
 in which they were recorded, gives the recovered value of each listed key.
@@ -97,6 +97,16 @@ class RecoveryObserver(ABC):
                 return _abort(state, client)
         return state
 
+    def close(self, state: ObserverState, client: _Client, *, may_count: bool) -> ObserverState:
+        """End a client's transaction, which has recorded no outcome."""
+        assert isinstance(state, _State)
+        return _close(state, client, state.candidates) if may_count else _abort(state, client)
+
+    def explains(self, state: ObserverState, rows: Rows) -> bool:
+        """Return whether some set of transactions, without an aborted one, leaves these rows."""
+        assert isinstance(state, _State)
+        return bool(self._list_explanations(state, rows))
+
     @abstractmethod
     def _accepts(self, state: _State, recovered: Rows) -> bool:
         """Return whether the guarantee allows a store to recover these rows."""
@@ -145,7 +155,7 @@ class Atomicity(RecoveryObserver):
     """A recovery reflects all or none of each transaction's writes, and none of an aborted one."""
 
     def _accepts(self, state: _State, recovered: Rows) -> bool:
-        return bool(self._list_explanations(state, recovered))
+        return self.explains(state, recovered)
 
 
 class Durability(RecoveryObserver):

@@ -1,0 +1,191 @@
+"""Names a violation of atomicity or durability, including one that takes several recoveries to see.
+
+The observers forget the transactions, so this module reads the whole history. It collects the evidence
+that each transaction counts and that it does not, and looks for a transaction that has both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from dsmc.histories import words
+from dsmc.histories.model import Status, Value
+from dsmc.histories.naming import Breach
+from dsmc.histories.naming.recovery import (
+    RecordedWrite,
+    Recovery,
+    describe_write,
+    find_missing_writes,
+    name_atomicity_breach,
+    name_durability_breach,
+)
+
+_STATUSES = {"commit": Status.OK, "abort": Status.FAIL}
+
+
+class RecordedEvent(NamedTuple):
+    """An event of a transaction, or a recovery."""
+
+    method: str
+    #: The node of the client or of the store. Empty for the rows at rest.
+    node: str
+    transaction: str = ""
+    #: The row that is read or written, or all recovered rows.
+    rows: Mapping[Value, Value] = {}
+
+
+class _Sighting(NamedTuple):
+    """A recovery that has or lacks a write."""
+
+    recovery: Recovery
+    write: RecordedWrite
+
+    def describe(self) -> str:
+        return self.recovery.describe(self.write.key)
+
+    @property
+    def cited(self) -> tuple[int, int]:
+        return self.write.position, self.recovery.position
+
+
+def name_breach(guarantee: str, events: Sequence[RecordedEvent], initial_value: Value) -> Breach:
+    """Return how the last event of a history violates a guarantee. The breach cites positions of events."""
+    evidence = _Evidence(events, initial_value)
+    if guarantee == "atomicity":
+        breaches = evidence.list_atomicity_breaches()
+    else:
+        breaches = evidence.list_durability_breaches()
+    # If values recur, no single transaction need be to blame.
+    clause = "no choice of one outcome for each transaction explains the whole run"
+    return next(breaches, Breach("conflicting outcomes", clause, is_specific=False))
+
+
+class _Evidence:
+    """What the recoveries of a history say about its transactions."""
+
+    def __init__(self, events: Sequence[RecordedEvent], initial_value: Value) -> None:
+        self._events = events
+        self._last = events[-1]
+        self._recoveries = [
+            Recovery(event.node, event.rows, _list_writes(events[:place]), initial_value, place)
+            for place, event in enumerate(events)
+            if event.method == "recover"
+        ]
+        #: The recovery that violates the guarantee, unless another kind of event does.
+        self._culprit = self._recoveries[-1] if self._last.method == "recover" else None
+
+        self._shown: list[_Sighting] = []
+        self._lacked: list[_Sighting] = []
+        for recovery in reversed(self._recoveries):
+            missing = find_missing_writes(recovery).values()
+            self._shown += [_Sighting(recovery, write) for write in recovery.list_shown()]
+            self._lacked += [_Sighting(recovery, write) for write in missing]
+
+    def list_atomicity_breaches(self) -> Iterator[Breach]:
+        """Yield the ways in which the last event contradicts the earlier ones, the plainest first."""
+        if self._culprit is None:
+            yield from self._list_late_events()
+            yield from self._list_lost_sources("revived transaction")
+            return
+        if not self._culprit.is_explained():
+            yield name_atomicity_breach(self._culprit)
+
+        for shown, lacked in self._list_conflicts():
+            stores = {shown.recovery.node, lacked.recovery.node}
+            if len(stores) > 1 and (
+                "" not in stores or shown.write.key not in lacked.recovery.rows
+            ):
+                yield _describe_conflict("split outcome", shown, lacked)
+            elif shown.recovery is self._culprit:
+                yield _describe_conflict("revived transaction", shown, lacked)
+
+    def list_durability_breaches(self) -> Iterator[Breach]:
+        """Yield the transactions that had to count and are missing, the plainest first."""
+        if self._culprit is not None and self._culprit.lacks_commit():
+            yield name_durability_breach(self._culprit)
+
+        for lacked in self._lacked:
+            if lacked.write.transaction == self._last.transaction:
+                clause = f"{_introduce(lacked.write)}, and committed after {lacked.describe()}"
+                yield Breach("lost commit", clause, lacked.cited)
+        for shown, lacked in self._list_conflicts():
+            if lacked.recovery is self._culprit:
+                yield _describe_conflict("vanished transaction", shown, lacked)
+        yield from self._list_lost_sources("lost dependency")
+
+    def _list_conflicts(self) -> Iterator[tuple[_Sighting, _Sighting]]:
+        """Yield the pairs in which the last recovery and an earlier one disagree about a transaction."""
+        for shown in self._shown:
+            for lacked in self._lacked:
+                is_same = shown.write.transaction == lacked.write.transaction
+                returns = shown.recovery is self._culprit and self._is_final(lacked)
+                if is_same and (returns or lacked.recovery is self._culprit):
+                    yield shown, lacked
+
+    def _is_final(self, lacked: _Sighting) -> bool:
+        """Return whether a recovery that lacks a write cannot just have preceded a late request."""
+        is_own = self._events[lacked.write.position].node == lacked.recovery.node
+        return is_own or lacked.write.status is Status.OK
+
+    def _list_late_events(self) -> Iterator[Breach]:
+        """Yield a breach if a transaction aborts or goes on writing after a recovery has shown it."""
+        for shown in self._shown:
+            if shown.write.transaction != self._last.transaction:
+                continue
+            if self._last.method == "abort":
+                clause = f"{_introduce(shown.write)}, and aborted after {shown.describe()}"
+                yield Breach("aborted write", clause, shown.cited)
+            elif self._last.method == "write":
+                late = describe_write(_list_writes(self._events)[-1])
+                clause = f"{_introduce(shown.write)}, and {late} only after {shown.describe()}"
+                yield Breach("torn transaction", clause, shown.cited)
+
+    def _list_lost_sources(self, name: str) -> Iterator[Breach]:
+        """Yield a breach for each committed read from a transaction that a recovery lacks."""
+        committed = {event.transaction for event in self._events if event.method == "commit"}
+        for lacked in self._lacked:
+            if lacked.recovery is not self._culprit and not self._is_final(lacked):
+                continue
+            for place, source in self._list_reads(lacked.write.transaction):
+                reader = self._events[place].transaction
+                if reader in committed:
+                    clause = (
+                        f"{_introduce(source, lacked.write)}, and {reader} read"
+                        f" {words.key(source.key)} = {words.value(source.value)} and committed,"
+                        f" but {lacked.describe()}"
+                    )
+                    yield Breach(name, clause, (source.position, place, *lacked.cited))
+
+    def _list_reads(self, writer: str) -> Iterator[tuple[int, RecordedWrite]]:
+        """Yield the position of each read by others of a value that a transaction wrote, and that write."""
+        for place, event in enumerate(self._events):
+            if event.method in ("read", "read_where") and event.transaction != writer:
+                for write in _list_writes(self._events[:place]):
+                    if write.transaction == writer and event.rows == {write.key: write.value}:
+                        yield place, write
+
+
+def _list_writes(events: Sequence[RecordedEvent]) -> list[RecordedWrite]:
+    last_methods = {event.transaction: event.method for event in events}
+    writes = []
+    for position, event in enumerate(events):
+        if event.method == "write":
+            ((key, value),) = event.rows.items()
+            status = _STATUSES.get(last_methods[event.transaction], Status.INFO)
+            writes.append(RecordedWrite(position, event.transaction, status, key, value))
+    return writes
+
+
+def _introduce(*writes: RecordedWrite) -> str:
+    assignments = dict.fromkeys(map(describe_write, writes))
+    return f"{writes[0].transaction} wrote {' and '.join(assignments)}"
+
+
+def _describe_conflict(name: str, shown: _Sighting, lacked: _Sighting) -> Breach:
+    first, second = sorted((shown, lacked), key=lambda sighting: sighting.recovery.position)
+    clause = (
+        f"{_introduce(first.write, second.write)}, and {first.describe()},"
+        f" but then {second.describe()}"
+    )
+    return Breach(name, clause, (*first.cited, *second.cited))

@@ -1,0 +1,316 @@
+"""An explanation is one guess at which transactions of a run count, and at what the stores then contain.
+
+Example: two dead clients have each written x := 1, and a store recovers x = 1. Either of them may count,
+so there are several explanations. A later recovery with x = 0 fits none of them.
+
+A guess is made only when an event depends on it, and is never changed. A transaction that has ended is
+folded into the rows and forgotten, so there are finitely many explanations, however long the run is.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from enum import Enum, auto
+from itertools import combinations
+from typing import NamedTuple, TypeAlias
+
+from dsmc.histories.model import Value
+from dsmc.histories.observing.recovery import Rows
+
+#: A node and a thread.
+Client: TypeAlias = tuple[Value, Value]
+
+
+class Outcome(Enum):
+    """What an explanation assumes of a transaction that has recorded no commit or abort."""
+
+    UNDECIDED = auto()
+    COUNTED = auto()
+    ROLLED_BACK = auto()
+
+
+class TransactionId(NamedTuple):
+    """Identifies an unfinished transaction without a counter, which would grow forever."""
+
+    client: Client
+    #: Its writes if it is *abandoned*: a crash has left it open, and its client has begun another.
+    abandoned: Rows = frozenset()
+
+
+class Transaction(NamedTuple):
+    """An unfinished transaction."""
+
+    id: TransactionId
+    outcome: Outcome = Outcome.UNDECIDED
+    written: Rows = frozenset()
+    #: The clients whose open transactions have read one of its writes.
+    readers: frozenset[Client] = frozenset()
+    #: Whether a committed transaction has read one of its writes.
+    is_required: bool = False
+    #: Whether it has read a write that will never count.
+    has_read_lost_write: bool = False
+    #: The rows that stores have recovered since it counts.
+    shown: Rows = frozenset()
+
+
+class PendingWrite(NamedTuple):
+    """A write that would change the rows if its transaction counted."""
+
+    key: Value
+    value: Value
+    writer: TransactionId
+
+
+class Recovery(NamedTuple):
+    """What a store has after a recovery. The rows at rest have no `store`, and speak for all stores."""
+
+    store: Value | None
+    rows: Rows
+
+
+class Explanation(NamedTuple):
+    """One guess. A method for an event yields each way to explain that too, which may be none."""
+
+    initial_value: Value
+    #: What the transactions that count leave. It has only the keys that differ from the initial value.
+    rows: Rows = frozenset()
+    #: Grouped by key, and oldest first for each key.
+    pending: tuple[PendingWrite, ...] = ()
+    transactions: frozenset[Transaction] = frozenset()
+    #: The writes of forgotten transactions that count although they have not committed.
+    readable: Rows = frozenset()
+
+    def get(self, name: TransactionId) -> Transaction:
+        """Return an unfinished transaction."""
+        return next(tx for tx in self.transactions if tx.id == name)
+
+    def is_rolled_back(self, client: Client) -> bool:
+        """Return whether a client's node has recovered without its transaction."""
+        return self.get(TransactionId(client)).outcome is Outcome.ROLLED_BACK
+
+    # ------------------------------------------------------------ the events of a transaction
+
+    def begin(self, client: Client) -> Explanation:
+        """Add a transaction."""
+        return self._put(Transaction(TransactionId(client)))
+
+    def resume(self, client: Client) -> Explanation:
+        """Withdraw the rollback of a transaction that turns out to have outlived its client's crash."""
+        tx = self.get(TransactionId(client))
+        if tx.outcome is Outcome.ROLLED_BACK:
+            return self._put(tx._replace(outcome=Outcome.UNDECIDED))
+        return self
+
+    def write(self, client: Client, key: Value, value: Value) -> Iterator[Explanation]:
+        """Add the newest write of a key."""
+        tx = self.get(TransactionId(client))
+        if dict(tx.shown).get(key, value) != value:
+            return  # a recovery has shown the transaction without this write
+
+        pending = [write for write in self.pending if (write.key, write.writer) != (key, tx.id)]
+        pending.append(PendingWrite(key, value, tx.id))
+        pending.sort(key=lambda write: repr(write.key))
+        after = self._replace(pending=tuple(pending))
+        after = after._put(tx._replace(written=tx.written | {(key, value)}))
+        yield after._count(tx.id) if tx.outcome is Outcome.COUNTED else after
+
+    def read(self, client: Client, key: Value, value: Value) -> Iterator[Explanation]:
+        """Guess the source of a value that only unfinished transactions have written."""
+        reader = self.get(TransactionId(client))
+        sources = [tx for tx in self.transactions if (key, value) in tx.written]
+        if (key, value) in self.readable or reader in sources:
+            yield self
+        elif not sources:
+            yield self._put(reader._replace(has_read_lost_write=True))
+        else:
+            for source in sources:
+                yield self._put(source._replace(readers=source.readers | {client}))
+
+    def rests_on_lost_write(self, client: Client) -> bool:
+        """Return whether a client's transaction has read a write that will never count."""
+        outcomes = {tx.outcome for tx in self.transactions if client in tx.readers}
+        reader = self.get(TransactionId(client))
+        return reader.has_read_lost_write or Outcome.ROLLED_BACK in outcomes
+
+    def commit(self, client: Client) -> Iterator[Explanation]:
+        """End a transaction that must count, as must those whose writes it has read."""
+        if self.is_rolled_back(client) or self.rests_on_lost_write(client):
+            return
+        name = TransactionId(client)
+        after = self
+        for source in self.transactions:
+            if client in source.readers:
+                after = after._put(source._replace(is_required=True))
+        yield after._forget_reads(client)._count(name)._remove(name)
+
+    def abort(self, client: Client) -> Iterator[Explanation]:
+        """End a transaction that must not count. A read of its write is a matter of isolation."""
+        tx = self.get(TransactionId(client))
+        if tx.outcome is not Outcome.COUNTED:
+            yield self._forget_reads(client)._remove(tx.id)
+
+    # ------------------------------------------------------------ transactions that never end
+
+    def can_abandon(self, client: Client) -> bool:
+        """Return whether a client's transaction can replace any abandoned one with the same writes."""
+        tx = self.get(TransactionId(client))
+        twin = TransactionId(client, tx.written)
+        if twin not in self.list_abandoned():
+            return True
+        if self.get(twin).readers or self.get(twin).is_required:
+            return False
+
+        # The two are interchangeable if each write of the twin directly precedes its repetition.
+        repetitions = {
+            (place + 1, write._replace(writer=tx.id))
+            for place, write in enumerate(self.pending)
+            if write.writer == twin
+        }
+        own = {(place, write) for place, write in enumerate(self.pending) if write.writer == tx.id}
+        return repetitions == own
+
+    def list_abandoned(self) -> list[TransactionId]:
+        """Return the abandoned transactions that have not been forgotten."""
+        return [tx.id for tx in self.transactions if tx.id.abandoned]
+
+    def abandon(self, client: Client) -> Explanation:
+        """Keep a client's transaction under another name, as it may still take effect."""
+        tx = self.get(TransactionId(client))
+        after = self._forget_reads(client)._remove(tx.id)
+        if not tx.written:
+            return after
+
+        name = TransactionId(client, tx.written)
+        pending = [
+            write._replace(writer=name) if write.writer == tx.id else write
+            for write in self.pending
+            if write.writer != name
+        ]
+        renamed = tx._replace(id=name, has_read_lost_write=False)
+        return after._put(renamed)._replace(pending=tuple(pending))
+
+    def decide_abandoned(self) -> Iterator[Explanation]:
+        """Guess now which of the abandoned transactions count, and forget them."""
+        names = self.list_abandoned()
+        if not names:
+            yield self
+            return
+        tx = self.get(names[0])
+        if tx.outcome is not Outcome.ROLLED_BACK:
+            yield from self._keep_for_good(tx).decide_abandoned()
+        if tx.outcome is not Outcome.COUNTED and not tx.is_required:
+            yield from self._drop_for_good(tx).decide_abandoned()
+
+    def forget_decided(self) -> Explanation:
+        """Forget the abandoned transactions that can no longer change the rows."""
+        writers = {write.writer for write in self.pending}
+        after = self
+        for tx in map(self.get, self.list_abandoned()):
+            if tx.outcome is Outcome.ROLLED_BACK:
+                after = after._drop_for_good(tx)
+            elif tx.id not in writers:
+                after = after._keep_for_good(tx)
+        return after
+
+    def _keep_for_good(self, tx: Transaction) -> Explanation:
+        after = self._count(tx.id)._remove(tx.id)
+        return after._replace(readable=self.readable | tx.written)
+
+    def _drop_for_good(self, tx: Transaction) -> Explanation:
+        after = self._remove(tx.id)
+        for client in tx.readers:
+            reader = after.get(TransactionId(client))
+            after = after._put(reader._replace(has_read_lost_write=True))
+        return after
+
+    # ------------------------------------------------------------ recoveries
+
+    def recover(self, recovery: Recovery, interrupted: frozenset[Client]) -> Iterator[Explanation]:
+        """Guess which of the undecided transactions a recovery shows."""
+        recovered = dict(recovery.rows)
+        undecided = {write.writer for write in self.list_undecided() if write.key in recovered}
+        required = {name for name in undecided if self.get(name).is_required}
+        own = {name for name in undecided if _is_interrupted_at(name, recovery.store, interrupted)}
+
+        found: list[set[TransactionId]] = []
+        for further in _list_subsets(undecided - required):
+            shown = required | further
+            # The transaction of another node can count later, so it need not count without a reason.
+            if any(fewer <= shown and own.isdisjoint(shown - fewer) for fewer in found):
+                continue
+            after = self
+            for name in shown:
+                after = after._count(name)
+            if not after._has_rows(recovery.rows):
+                continue
+
+            found.append(shown)
+            for name in own - shown:
+                after = after._put(after.get(name)._replace(outcome=Outcome.ROLLED_BACK))
+            yield after._note_shown(recovery.rows)
+
+    def list_undecided(self) -> list[PendingWrite]:
+        """Return the writes that may still take effect."""
+        undecided = {tx.id for tx in self.transactions if tx.outcome is Outcome.UNDECIDED}
+        return [write for write in self.pending if write.writer in undecided]
+
+    def _has_rows(self, recovered: Rows) -> bool:
+        rows = dict(self.rows)
+        return all(rows.get(key, self.initial_value) == value for key, value in recovered)
+
+    def _note_shown(self, recovered: Rows) -> Explanation:
+        after = self
+        for tx in self.transactions:
+            if tx.outcome is Outcome.COUNTED:
+                shown = dict(recovered) | dict(tx.shown)
+                after = after._put(tx._replace(shown=frozenset(shown.items())))
+        return after
+
+    # ------------------------------------------------------------ single changes
+
+    def _count(self, name: TransactionId) -> Explanation:
+        """Apply a transaction's pending writes, each of which hides the older writes of its key."""
+        rows = dict(self.rows)
+        pending: list[PendingWrite] = []
+        for write in self.pending:
+            if write.writer == name:
+                rows[write.key] = write.value
+                pending = [older for older in pending if older.key != write.key]
+            else:
+                pending.append(write)
+
+        changed = {(key, value) for key, value in rows.items() if value != self.initial_value}
+        after = self._put(self.get(name)._replace(outcome=Outcome.COUNTED))
+        return after._replace(rows=frozenset(changed), pending=tuple(pending))
+
+    def _put(self, tx: Transaction) -> Explanation:
+        others = frozenset(other for other in self.transactions if other.id != tx.id)
+        return self._replace(transactions=others | {tx})
+
+    def _remove(self, name: TransactionId) -> Explanation:
+        others = frozenset(tx for tx in self.transactions if tx.id != name)
+        pending = tuple(write for write in self.pending if write.writer != name)
+        return self._replace(transactions=others, pending=pending)
+
+    def _forget_reads(self, client: Client) -> Explanation:
+        transactions = [tx._replace(readers=tx.readers - {client}) for tx in self.transactions]
+        return self._replace(transactions=frozenset(transactions))
+
+
+def extend_each(
+    explanations: Iterable[Explanation], step: Callable[[Explanation], Iterable[Explanation]]
+) -> frozenset[Explanation]:
+    """Return all alternatives that a step gives for some explanations."""
+    return frozenset(after for before in explanations for after in step(before))
+
+
+def _is_interrupted_at(name: TransactionId, store: Value, interrupted: frozenset[Client]) -> bool:
+    """Return whether a transaction is a store's own, and a crash of that store has left it open."""
+    node, _ = name.client
+    return node == store and (bool(name.abandoned) or name.client in interrupted)
+
+
+def _list_subsets(names: set[TransactionId]) -> Iterator[set[TransactionId]]:
+    """Yield all subsets, the smallest first."""
+    for size in range(len(names) + 1):
+        yield from map(set, combinations(names, size))

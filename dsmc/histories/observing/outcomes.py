@@ -1,0 +1,270 @@
+"""The observers of atomicity and durability, which give each transaction one outcome for the whole run.
+
+- A transaction counts, at every store, once it has committed, a recovery has shown it, or a committed
+  transaction has read its write.
+- It never counts if it aborts, or if its node's crash interrupts it and that node recovers without it.
+- Until one of these happens, it may still take effect, like the request of a dead client.
+
+An observer keeps the `explanations` that follow these rules. If an event leaves none, one of the two
+guarantees is violated. It is atomicity if the stores disagree, or if a transaction is torn or returns.
+Otherwise a whole transaction has vanished, which violates durability.
+
+Each recovery is also judged alone (`recovery`), so a torn commit violates both guarantees.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.histories.model import Value
+from dsmc.histories.observing.explanations import (
+    Client,
+    Explanation,
+    Recovery,
+    TransactionId,
+    extend_each,
+)
+from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.recovery import Atomicity, RecoveryObserver, Rows
+from dsmc.histories.observing.transacting import find_decided
+
+_READS = ("read", "read_where")
+_TOO_LATE = (
+    "a client's crashes leave transactions with recurring values open, and one may take effect late;"
+    " let each transaction write its own values"
+)
+
+
+class _RecoveredRow(NamedTuple):
+    store: Value
+    key: Value
+    value: Value
+
+
+class _State(NamedTuple):
+    #: The state of the observer that judges each recovery alone.
+    alone: ObserverState
+    #: Empty once the other guarantee is violated.
+    explanations: frozenset[Explanation]
+    running: frozenset[Client] = frozenset()
+    #: The clients whose transaction a crash has left open.
+    interrupted: frozenset[Client] = frozenset()
+    #: If the history has reads: all writes, and those of the transactions that have ended.
+    written: Rows = frozenset()
+    settled: Rows = frozenset()
+    #: If there are several stores: the rows of their latest recoveries that no write can have changed.
+    recovered: frozenset[_RecoveredRow] = frozenset()
+    #: False once explanations may be missing, so that a lack of them proves nothing.
+    is_exact: bool = True
+
+    @property
+    def doubtful(self) -> Rows:
+        """The writes that only unfinished transactions have made. Reading one makes its writer count."""
+        return self.written - self.settled
+
+    def is_rolled_back(self, client: Client) -> bool:
+        """Return whether it is certain that a client's transaction never counts."""
+        return {guess.is_rolled_back(client) for guess in self.explanations} == {True}
+
+
+class OutcomeObserver:
+    """Checks the guarantee of `alone` over all recoveries. `methods` are the events that the spec records.
+
+    In a history that `is_delegated`, other nodes may continue a transaction after its client's crash.
+    """
+
+    def __init__(
+        self,
+        alone: RecoveryObserver,
+        methods: Collection[str],
+        *,
+        has_shards: bool = True,
+        has_rows_at_rest: bool = False,
+        is_delegated: bool = False,
+    ) -> None:
+        first = Explanation(alone.initial_value)
+        self.initial: ObserverState = _State(alone.initial, frozenset({first}))
+        self.undecided_reason = ""
+        self._alone = alone
+        self._has_reads = any(method in methods for method in _READS)
+        self._has_recoveries = "recover" in methods
+        self._has_shards = has_shards
+        self._has_rows_at_rest = has_rows_at_rest
+        self._is_delegated = is_delegated
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, _State)
+        if event.kind == "crash":
+            node, _ = event.client
+            stopped = {client for client in state.running if client[0] == node}
+            interrupted = state.interrupted | stopped
+            return state._replace(running=state.running - stopped, interrupted=interrupted)
+
+        if event.method != "recover" and event.client not in state.running:
+            state, event = self._continue_after_crash(state, event)
+        if self._has_rows_at_rest and not state.is_exact:
+            return self._give_up(_TOO_LATE)  # at rest, it could only answer yes or no
+        alone = self._alone.step(state.alone, event)
+        if alone is UNDECIDED:
+            return self._give_up(self._alone.undecided_reason)
+        if alone is VIOLATED:
+            return VIOLATED
+
+        after = _simplify(self._follow(state._replace(alone=alone), event))
+        if after.explanations:
+            return after
+        if not state.is_exact:
+            return self._give_up(_TOO_LATE)
+
+        if isinstance(self._alone, Atomicity):
+            is_violated = self._violates_atomicity(state, event)
+        else:
+            is_violated = bool(state.explanations) and not self._violates_atomicity(state, event)
+        return VIOLATED if is_violated else after
+
+    def _violates_atomicity(self, state: _State, event: HistoryEvent) -> bool:
+        """Return whether an event that has no explanation shows more than the loss of transactions."""
+        if event.method == "recover":
+            return not self._fits_other_stores(state, _get_recovery(event))
+        if not state.explanations:
+            return False  # an earlier event was the faulty one
+        if event.method == "commit":
+            return all(guess.rests_on_lost_write(event.client) for guess in state.explanations)
+        return True  # a transaction aborts or writes, although a recovery has shown it
+
+    def _fits_other_stores(self, state: _State, recovery: Recovery) -> bool:
+        """Return whether whole transactions explain a recovery and the latest ones of the other stores."""
+        rows = {(row.key, row.value) for row in _remove_superseded(state.recovered, recovery)}
+        alone = state.alone
+        for client in filter(state.is_rolled_back, state.interrupted):
+            alone = self._alone.close(alone, client, may_count=False)
+        return self._alone.explains(alone, recovery.rows | rows)
+
+    def _give_up(self, reason: str) -> ObserverState:
+        # The least reason is the same in any order of threads.
+        self.undecided_reason = min(self.undecided_reason or reason, reason)
+        return UNDECIDED
+
+    def _continue_after_crash(
+        self, state: _State, event: HistoryEvent
+    ) -> tuple[_State, HistoryEvent]:
+        """Prepare for the event of a client without a running transaction. It may have an interrupted one."""
+        client = event.client
+        if self._is_delegated:
+            if client in state.interrupted:
+                resumed = frozenset(before.resume(client) for before in state.explanations)
+                state = _reopen(state._replace(explanations=resumed), client)
+        elif decided := find_decided(event, state.interrupted):
+            return _reopen(state, decided), replace(event, client=decided)
+        elif client in state.interrupted:
+            state = self._abandon(state, client)
+        return state, event
+
+    def _abandon(self, state: _State, client: Client) -> _State:
+        """Leave a client's interrupted transaction unfinished for good.
+
+        It usually stays undecided, because it may take effect late. But an endless run could collect any
+        number of such transactions. So once their writes recur in turns, each is decided at once.
+        """
+        explanations = state.explanations
+        is_exact = state.is_exact and all(guess.can_abandon(client) for guess in explanations)
+        if not is_exact:
+            explanations = extend_each(explanations, Explanation.decide_abandoned)
+
+        explanations = frozenset(guess.abandon(client) for guess in explanations)
+        # Without recoveries, nothing can show when it took effect, so an early guess loses nothing.
+        if not (is_exact and self._has_recoveries):
+            explanations = extend_each(explanations, Explanation.decide_abandoned)
+
+        may_count = not state.is_rolled_back(client)
+        return state._replace(
+            alone=self._alone.close(state.alone, client, may_count=may_count),
+            explanations=explanations,
+            interrupted=state.interrupted - {client},
+            is_exact=is_exact,
+        )
+
+    def _follow(self, state: _State, event: HistoryEvent) -> _State:
+        """Return the state after a well-formed event."""
+        client = event.client
+        before = state.explanations
+        match event.method, event.value:
+            case "begin", _:
+                after = frozenset(explanation.begin(client) for explanation in before)
+                state = state._replace(running=state.running | {client})
+            case "write", (key, value):
+                after = extend_each(before, lambda guess: guess.write(client, key, value))
+                state = self._note_write(state, key, value)
+            case "read" | "read_where", (key, value, *_) if (key, value) in state.doubtful:
+                after = extend_each(before, lambda guess: guess.read(client, key, value))
+            case "commit", _:
+                after = extend_each(before, lambda guess: guess.commit(client))
+                state = _note_end(state, client)
+            case "abort", _:
+                after = extend_each(before, lambda guess: guess.abort(client))
+                state = _note_end(state, client)
+            case "recover", _:
+                return self._recover(state, _get_recovery(event))
+            case _:
+                return state
+        return state._replace(explanations=after)
+
+    def _recover(self, state: _State, recovery: Recovery) -> _State:
+        before = state.explanations
+        after = extend_each(before, lambda guess: guess.recover(recovery, state.interrupted))
+
+        recovered = _remove_superseded(state.recovered, recovery)
+        if self._has_shards and before:
+            changing = {write.key for guess in after or before for write in guess.list_undecided()}
+            for key, value in recovery.rows:
+                if key not in changing:
+                    recovered.add(_RecoveredRow(recovery.store, key, value))
+        return state._replace(explanations=after, recovered=frozenset(recovered))
+
+    def _note_write(self, state: _State, key: Value, value: Value) -> _State:
+        state = state._replace(
+            recovered=frozenset(row for row in state.recovered if row.key != key)
+        )
+        # A read of the initial value needs no writer.
+        if not self._has_reads or value == self._alone.initial_value:
+            return state
+        return state._replace(written=state.written | {(key, value)})
+
+
+def _get_recovery(event: HistoryEvent) -> Recovery:
+    assert isinstance(event.value, frozenset)
+    node, _ = event.client
+    return Recovery(None if event.kind == "rest" else node, event.value)
+
+
+def _remove_superseded(rows: frozenset[_RecoveredRow], recovery: Recovery) -> set[_RecoveredRow]:
+    """Return the rows of earlier recoveries of which a new recovery says nothing."""
+    keys = dict(recovery.rows)
+    return {row for row in rows if row.key not in keys or recovery.store not in (row.store, None)}
+
+
+def _reopen(state: _State, client: Client) -> _State:
+    return state._replace(
+        running=state.running | {client}, interrupted=state.interrupted - {client}
+    )
+
+
+def _note_end(state: _State, client: Client) -> _State:
+    state = state._replace(running=state.running - {client})
+    if not state.explanations:
+        return state
+    # All explanations agree on what the transaction wrote.
+    own = next(iter(state.explanations)).get(TransactionId(client)).written
+    return state._replace(settled=state.settled | (own & state.written))
+
+
+def _simplify(state: _State) -> _State:
+    """Remove what no later event can depend on, so that more runs lead to equal states."""
+    simplified = []
+    for explanation in state.explanations:
+        shorter = explanation.forget_decided()
+        simplified.append(shorter._replace(readable=shorter.readable & state.doubtful))
+    return state._replace(explanations=frozenset(simplified))

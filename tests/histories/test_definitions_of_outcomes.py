@@ -1,0 +1,126 @@
+"""The observers that compare recoveries agree with the definition, and stay finite in endless runs."""
+
+from collections import Counter
+from random import Random
+
+import pytest
+
+from dsmc.histories.naming.outcomes import RecordedEvent, name_breach
+from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent
+from dsmc.histories.observing.outcomes import OutcomeObserver
+from dsmc.histories.observing.recovery import Atomicity, Durability
+from tests.support.definitions import outcomes, recovery
+
+CLIENTS = (("a", 0), ("b", 0))
+STORES = (("a", 0), ("store", 0))
+METHODS = ("read", "recover")
+
+
+def make_event(client, method, *arguments):
+    kind = "crash" if method in ("crash", "interrupt") else "does"
+    value = frozenset(arguments[0]) if method == "recover" else arguments
+    return HistoryEvent(kind, client, None, method, value)
+
+
+def follow(observer, events, state=None):
+    state = state or observer.initial
+    for event in events:
+        state = observer.step(state, make_event(*event))
+        if state in (VIOLATED, UNDECIDED):
+            break
+    return state
+
+
+def draw_recovery(rng, events):
+    """Return a recovery that is right if it is judged alone."""
+    past = recovery.Past(events, 0)
+    chosen = past.committed | {tx for tx in past.begun - past.aborted if rng.random() < 0.5}
+    contents = {w.key: w.value for w in past.writes if w.transaction in chosen}
+    rows = tuple((key, contents.get(key, 0)) for key in rng.choice(("x", "y", "xy")))
+    return rng.choice(STORES), "recover", rows
+
+
+def draw_event(rng, events, crash):
+    client = rng.choice(CLIENTS)
+    own = [event[1] for event in events if event[0] == client and event[1] != "recover"]
+    if not own or own[-1] in ("commit", "abort"):
+        return client, "begin"
+    if rng.random() < 0.25:
+        return draw_recovery(rng, events)
+    if own[-1] == "crash":
+        return client, rng.choice(("begin", "begin", "commit", "abort"))
+    (method,) = rng.choices(("write", "read", "commit", "abort", crash), weights=(8, 4, 3, 1, 4))
+    if method in ("write", "read"):
+        return client, method, rng.choice("xy"), rng.choice((0, 1, 1, 2))
+    return client, method
+
+
+def list_recorded(events):
+    recorded, begun = [], Counter()
+    for (node, _), method, *arguments in events:
+        begun[node] += method == "begin"
+        if method == "recover":
+            recorded.append(RecordedEvent(method, node, rows=dict(arguments[0])))
+        elif method not in ("crash", "interrupt"):
+            rows = dict([arguments]) if arguments else {}
+            recorded.append(RecordedEvent(method, node, f"{node}{begun[node]}", rows))
+    return recorded
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("crash", ["crash", "interrupt"])
+def test_one_guarantee_fails_exactly_when_no_outcomes_explain_the_run(crash):
+    observers = {
+        name: OutcomeObserver(alone(0), METHODS, is_delegated=crash == "interrupt")
+        for name, alone in (("atomicity", Atomicity), ("durability", Durability))
+    }
+    rng, names = Random(1), Counter()
+    for _ in range(1500):
+        events, states = [], dict.fromkeys(observers)
+        while len(events) < 22 and not {VIOLATED, UNDECIDED} & {*states.values()}:
+            events.append(draw_event(rng, events, crash))
+            states = {name: follow(observers[name], events[-1:], states[name]) for name in states}
+        violated = [name for name, state in states.items() if state is VIOLATED]
+        assert UNDECIDED not in states.values(), events
+        assert len(violated) == (not outcomes.has_outcomes(events, 0)), events
+        for name in violated:
+            assert outcomes.has_outcomes(events[:-1], 0), events
+            names[name_breach(name, list_recorded(events), 0).name] += 1
+
+    assert names.keys() >= {"split outcome", "revived transaction", "vanished transaction"}
+    assert names["conflicting outcomes"] < names.total() / 10, names
+
+
+def interrupt(value):
+    """Return a transaction of a remote client that crashes."""
+    return [(("b", 0), "begin"), (("b", 0), "write", "x", value), (("b", 0), "crash")]
+
+
+def recover(value, node="store"):
+    return [((node, 0), "recover", [("x", value)])]
+
+
+@pytest.mark.parametrize("node", ["b", "store"])
+def test_endless_crashes_lead_to_finitely_many_states(node):
+    observer = OutcomeObserver(Durability(0), METHODS)
+    rounds = [interrupt(1), interrupt(2), recover(0, node), recover(1, node)]
+    seen = frontier = {observer.initial}
+    while frontier:
+        frontier = {follow(observer, events, state) for state in frontier for events in rounds}
+        frontier -= {*seen, VIOLATED, UNDECIDED}
+        seen = seen | frontier
+        assert len(seen) < 500
+
+
+def test_any_number_of_equal_requests_may_be_late():
+    events = interrupt(1) * 5 + interrupt(2) + recover(0) + recover(1) + recover(2)
+    observer = OutcomeObserver(Durability(0), METHODS)
+    assert follow(observer, events) not in (VIOLATED, UNDECIDED)
+    assert follow(observer, events + recover(1)) is VIOLATED
+
+
+def test_late_requests_whose_values_recur_in_turns_are_undecided():
+    events = (interrupt(1) + interrupt(2)) * 2 + recover(0) + recover(1)
+    observer = OutcomeObserver(Durability(0), METHODS)
+    assert follow(observer, events) is UNDECIDED
+    assert "its own values" in observer.undecided_reason
