@@ -29,6 +29,7 @@ from dsmc.histories.observing.linearizability import Linearizable
 from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, MisuseError, ObserverState
 from dsmc.histories.observing.observers import Observer as Remembers
+from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recorded import SessionObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability, Rows
 from dsmc.histories.observing.replication import Converged, StrongConvergence
@@ -36,6 +37,7 @@ from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
 from dsmc.ir import types as t
 from dsmc.ir.history import (
+    ALONE,
     ANY_ORDER,
     BROKEN,
     FAULT,
@@ -47,6 +49,7 @@ from dsmc.ir.history import (
     UNDECIDED,
     History,
     Occasion,
+    RowsPromise,
 )
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
@@ -138,7 +141,7 @@ class Numbered:
         return found
 
     def _decoded(self, occasion: Occasion, about: tuple[Register, ...]) -> HistoryEvent:
-        if occasion.kind in ("rest", FAULT):
+        if occasion.kind in ("rest", FAULT) and not occasion.types:
             return HistoryEvent(occasion.kind, (None, 0))
         told = zip(occasion.types, about, strict=True)
         values = [decode(of, register) for of, register in told]
@@ -154,7 +157,7 @@ def build_event(
     node, thread = map(plain, types[:2], told[:2])
     if history.is_database:
         return HistoryEvent(kind, (node, thread), value=build_database_event(method, types, told))
-    if method == RECOVER and kind == "does":
+    if method == RECOVER and kind in ("does", "rest"):
         rows = _list_rows(history, types[2], told[2])
         return HistoryEvent(kind, (node, thread), None, method, rows)
     said = (
@@ -286,9 +289,9 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
         case "replicas", _:
             return StrongConvergence()
         case "transactions", "atomicity":
-            return Atomicity(_find_initial_value(observer.history))
+            return _observe_recoveries(observer, Atomicity)
         case "transactions", "durability":
-            return Durability(_find_initial_value(observer.history))
+            return _observe_recoveries(observer, Durability)
         case "transactions", other:
             recorder = _recorder(observer.history, timed=other.startswith(("strict", "strong")))
             return TransactionObserver(recorder, other)
@@ -302,13 +305,26 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             )
 
 
+def _observe_recoveries(observer: Observer, guarantee: type[Atomicity | Durability]) -> Remembers:
+    alone = guarantee(find_initial_value(observer.history))
+    if ALONE in observer.promise.words:
+        return alone
+    return OutcomeObserver(
+        alone,
+        {occasion.method for occasion in observer.occasions if occasion.kind == "does"},
+        has_shards=len(observer.members) > 1,
+        has_rows_at_rest=isinstance(observer.promise, RowsPromise),
+        is_delegated=observer.history.delegated,
+    )
+
+
 @functools.lru_cache(64)
 def _recorder(history: History, *, timed: bool) -> TransactionRecorder:
     """Shared by all that is promised of a history."""
-    return TransactionRecorder(_find_initial_value(history), timed=timed)
+    return TransactionRecorder(find_initial_value(history), timed=timed)
 
 
-def _find_initial_value(history: History) -> Value:
+def find_initial_value(history: History) -> Value:
     """Return the value with which every key of a history of transactions starts."""
     if history.type is None:
         return None

@@ -1,6 +1,6 @@
 """Accepts the counts that earlier releases gave, where they differ from today's.
 
-Releases up to 0.7.0 missed some behaviours, and in 0.4.0 a process took a step to test a constant condition
+Releases up to 0.8.0 missed some behaviours, and in 0.4.0 a process took a step to test a constant condition
 with a function, a set or a quantifier. An `expect` line may therefore state other numbers of states or steps
 than a check finds now. Such a line is compared with a further check, which lowers the spec in the earlier
 way. Verdicts never come from that check.
@@ -23,8 +23,10 @@ from dsmc.checker.results import Surprise
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.stop import catch_stop
+from dsmc.frontend.guarantees import compares_recoveries, find_history
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import Rewrite, derive
+from dsmc.ir.history import ALONE
 from dsmc.ir.protocol import Program
 
 
@@ -49,8 +51,18 @@ def _omit_later_checks(program: Program) -> Program:
     return replace(program, watches_deadlines=False, matches_responses=False)
 
 
+def _judge_recoveries_alone(program: Program) -> Program:
+    """Use the observers of atomicity and durability that release 0.8.0 had."""
+    promises = []
+    for promise in program.promises:
+        has_changed = compares_recoveries(find_history(program, promise), promise)
+        promises.append(replace(promise, words=(ALONE,)) if has_changed else promise)
+    return replace(program, promises=tuple(promises))
+
+
 #: The newest first.
 _RELEASES = (
+    _Release("0.8.0", "judged each recovery alone", _judge_recoveries_alone),
     _Release(
         "0.7.0",
         "missed some `shared` steps, cycles of deadlines and unanswered requests",

@@ -9,12 +9,14 @@ from dsmc.histories.declarations import (
     Need,
     Subject,
     expand_guarantee,
+    judges_recoveries,
     list_parts,
 )
 from dsmc.histories.declarations.events import GLOBAL_ORDER_NEEDS
 from dsmc.ir import expr as x
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import (
+    ALONE,
     CANCEL,
     DATABASE,
     GLOBAL,
@@ -25,6 +27,7 @@ from dsmc.ir.history import (
     History,
     Method,
     Promise,
+    RowsPromise,
 )
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
@@ -61,9 +64,33 @@ def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
         return (replace(parts[0], needs=(_REQUEST,)),)
     if find_history(program, promise).is_database:
         return tuple(map(_adapt_to_database, parts))
+    if isinstance(promise, RowsPromise):
+        return (_extend_to_rows(parts[0], find_history(program, promise)),)
     if parts[0].family is Family.ORDER:
         return (_modify_order(parts[0], promise.words),)
     return parts
+
+
+def _extend_to_rows(declaration: Declaration, history: History) -> Declaration:
+    """Return atomicity or durability as it is with rows, when it needs no `recover` event."""
+    return replace(
+        declaration,
+        safety=declaration.safety if history.method(RECOVER) else "",
+        progress="The rows are judged like a recovery",
+        needs=tuple(need for need in declaration.needs if RECOVER not in need.methods),
+    )
+
+
+def compares_recoveries(history: History, promise: Promise) -> bool:
+    """Return whether a guarantee gives each transaction one outcome for all recoveries of a run."""
+    is_of_transactions = find_subject(history) is Subject.TRANSACTIONS
+    is_of_recovery = is_of_transactions and judges_recoveries(promise.guarantee)
+    return is_of_recovery and ALONE not in promise.words
+
+
+def sees_crashes(history: History, promise: Promise) -> bool:
+    """Return whether a guarantee depends on crashes. They end nothing that another node can continue."""
+    return not history.delegated or compares_recoveries(history, promise)
 
 
 def _modify_order(order: Declaration, words: tuple[str, ...]) -> Declaration:

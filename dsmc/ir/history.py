@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, Node
-from dsmc.ir.expr import Expr, Function
+from dsmc.ir.expr import TRUE, Expr, Function
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.types import Option, Type, Value
 
@@ -31,6 +31,9 @@ REQUEST, CANCEL, REFUSE = "request", "cancel", "refuse"
 #: The event with which a store lists its rows after recovery. It is among the methods of a history only
 #: if the spec records it, and the type of its argument differs from event to event.
 RECOVER = "recover"
+#: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
+#: can write it: it serves only to compare the counts in `expect` lines.
+ALONE = "alone"
 #: The object of the history that a `Database` records, and the kind of all its events.
 DATABASE = "database"
 #: The built-in methods whose last argument has a value type of the history.
@@ -131,10 +134,27 @@ class Promise(Node):
         return self.property, self.name_quiescent_part()
 
 
+class RowsPromise(Promise):
+    """`atomicity(tx, rows)` or `durability(tx, rows)`, which also judges the `rows` of quiescent states.
+
+    That part has the guarantee's own name. A violation by a `recover` event lasts, so it violates both.
+    """
+
+    rows: Expr = TRUE
+
+    def name_quiescent_part(self) -> str:
+        """See `Promise`."""
+        return self.property
+
+    def list_names(self) -> tuple[str, str]:
+        """See `Promise`."""
+        return prime_until_unused(f"{self.property}_on_recovery", self.taken), self.property
+
+
 class Occasion(Frozen):
     """A sort of event: `begin`, `end`, `refused`, `unknown` or `does` of a method, or `crash`, with the
     types of what it is about: the node and the thread of the client, then arguments or answer; or
-    `rest`: nothing is left to do.
+    `rest`: nothing is left to do. A `rest` of the method `recover` is about the rows of a `RowsPromise`.
     """
 
     kind: str

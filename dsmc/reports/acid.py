@@ -6,23 +6,26 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import WORST_FIRST
-from dsmc.ir import types as t
-from dsmc.ir.history import RECOVER
-from dsmc.ir.system import Invariant, Observer, System
+from dsmc.ir.access import looked_at
+from dsmc.ir.history import RECOVER, RowsPromise
+from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Construct, Invariant, Observer, Quiescent, System
+from dsmc.reduce.symmetry.observed import find_events
 from dsmc.reports.document import brief
 
 _ASSUMED = "assumed by the component `Database`"
 
 
 def describe_acid(system: System, results: Sequence[Result]) -> Iterator[str]:
-    """Yield the four letters of each `acid` guarantee. The spec's invariants are its consistency."""
+    """Yield the four letters of each `acid` guarantee. The spec's own properties are its consistency."""
     by_name = {result.name: result for result in results}
     verdicts: dict[str, dict[str, str]] = {}
     for observer in system.observers:
         promise = observer.promise
-        if promise.stated_by == "acid" and promise.property in by_name:
+        own = [by_name[name] for name in reversed(observer.properties) if name in by_name]
+        if promise.stated_by == "acid" and own:
             of_history = verdicts.setdefault(promise.history, {})
-            of_history[promise.guarantee] = brief(by_name[promise.property])
+            of_history[promise.guarantee] = brief(_find_worst(own))
             if observer.history.is_database:
                 of_history["atomicity"] = of_history["durability"] = _ASSUMED
 
@@ -34,33 +37,50 @@ def describe_acid(system: System, results: Sequence[Result]) -> Iterator[str]:
         yield f"  D  durability   {of_history.get('durability', 'not checked')}"
 
 
+def _find_worst(results: Sequence[Result]) -> Result:
+    return min(results, key=lambda result: WORST_FIRST.index(result.verdict))
+
+
 def _describe_consistency(system: System, results: Sequence[Result]) -> str:
-    """Return the worst verdict of the invariants, and the names of those that have it."""
+    """Return the worst verdict of the spec's properties of states, and the names of those that have it."""
     generated = {name for observer in system.observers for name in observer.properties}
     declared = [result for result in results if result.name not in generated]
-    invariants = [result for result in declared if isinstance(result.prop, Invariant)]
+    invariants = [result for result in declared if isinstance(result.prop, Invariant | Quiescent)]
     if not invariants:
         return "no invariant was checked"
-    worst = min(invariants, key=lambda result: WORST_FIRST.index(result.verdict))
+    worst = _find_worst(invariants)
     names = [result.name for result in invariants if brief(result) == brief(worst)]
     return f"{brief(worst)} ({', '.join(names)})"
 
 
-def describe_partial_recoveries(system: System) -> Iterator[str]:
-    """Yield a reminder of what is not checked, for each history whose recoveries may omit keys."""
-    names = [observer.history.name for observer in system.observers if _may_omit_keys(observer)]
+def describe_unrecorded_recoveries(system: System) -> Iterator[str]:
+    """Yield a line for each history whose store may roll its own transactions back unobserved."""
+    names = [
+        observer.history.name for observer in system.observers if _needs_recover(system, observer)
+    ]
     for name in dict.fromkeys(names):
         yield (
-            f"each `{name}.recover` is judged alone, on the keys that it lists;"
-            " see `dsmc manual guarantees acid`"
+            "assumes that no rolled-back transaction returns;"
+            f" to check that, end `on restart` with `{name}.recover(rows)`"
         )
 
 
-def _may_omit_keys(observer: Observer) -> bool:
-    for occasion in observer.occasions:
-        if (occasion.kind, occasion.method) == ("does", RECOVER):
-            all_keys, _ = observer.history.get_row_types()
-            keys, values = t.parts(occasion.types[-1])
-            if keys != all_keys or t.is_entry(values):
-                return True
-    return False
+def _needs_recover(system: System, observer: Observer) -> bool:
+    """Return whether a role begins transactions, stores their rows and restarts, all without `recover`."""
+    promise = observer.promise
+    if not isinstance(promise, RowsPromise) or observer.history.method(RECOVER):
+        return False
+    stored = looked_at([promise.rows], system.functions_by_name)
+    clients, stores, restarting = set(), set(), set()
+    for action in system.actions:
+        role = action.origin.role
+        events = [
+            event for event in find_events(action.body) if event.observer == observer.variable
+        ]
+        if any(observer.occasions[event.event].method == "begin" for event in events):
+            clients.add(role)
+        if not assigned(action.body).isdisjoint(stored):
+            stores.add(role)
+        if action.origin.construct is Construct.RESTART:
+            restarting.add(role)
+    return bool(clients & stores & restarting)

@@ -39,7 +39,7 @@ def name_anomalies(report):
 @pytest.mark.parametrize(
     ("code", "anomalies"),
     [
-        (f"{BOTH}; tx.recover([1: 1, 2: 1]); tx.recover(rows)", {}),
+        (f"{BOTH}; tx.recover(rows); tx.recover([1: 1, 2: 1])", {}),
         (f"{BOTH}; tx.recover([1: 1, 2: 0])", TORN),
         (f"{BOTH}; tx.commit; tx.recover([1: 1, 2: 1]); tx.recover(rows)", LOST),
         (f"{BOTH}; tx.commit; tx.recover([1: 1, 2: 0])", TORN | LOST),
@@ -82,7 +82,7 @@ def test_acid_reports_four_letters(spec):
     assert "C  consistency  holds (small)\n" in output
     assert "I  isolation    holds\n" in output
     assert "D  durability   violated in 1 step\n" in output
-    assert "judged alone, on the keys that it lists" in output
+    assert "D868" in output
 
     output = CliRunner().invoke(main, ["check", str(path), "-p", "acid"]).output
     assert "name each: atomicity, serializable, durability" in output
@@ -185,10 +185,10 @@ guarantee acid(tx)
 @pytest.mark.parametrize(
     ("second_answer", "durability"), [("receive { Stored { skip } }", "holds"), ("", "violated")]
 )
-def test_each_shard_is_judged_on_its_own_keys(spec, second_answer, durability):
+def test_shards_that_apply_a_write_on_their_own_can_disagree(spec, second_answer, durability):
     (job,) = load(spec(SHARDS.format(second_answer=second_answer)))
     verdicts = words(check(job, Options(engine="c", threads=1, reductions=Reductions(after=0))))
-    assert (verdicts["atomicity"], verdicts["durability"]) == ("holds", durability)
+    assert (verdicts["atomicity"], verdicts["durability"]) == ("violated", durability)
 
 
 @pytest.mark.parametrize(

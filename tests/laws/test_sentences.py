@@ -84,6 +84,22 @@ SPECS = {
         "transactions<0..1, 0..2> = 0", "h.begin; h.write(0, 1); h.abort; h.recover([0: 1])", "skip",
         "atomicity",
     ),
+    "vanished": EVENTS % (
+        "transactions<0..1, 0..2> = 0", "h.begin; h.write(0, 1); h.recover([0: 1]); h.recover([0: 0])",
+        "skip", "durability",
+    ),
+    "late abort": EVENTS % (
+        "transactions<0..1, 0..2> = 0", "h.begin; h.write(0, 1); h.recover([0: 1]); h.abort", "skip",
+        "atomicity",
+    ),
+    "late write": EVENTS % (
+        "transactions<0..1, 0..2> = 0", "h.begin; h.write(0, 1); h.recover([0: 1, 1: 0]); h.write(1, 2)",
+        "skip", "atomicity",
+    ),
+    "dependency": """history h: transactions<0..1, 0..2> = 0
+        role A { on start { h.begin; h.write(0, 1) } }
+        role B { on start { h.begin; h.read(0, 1); h.commit } }
+        guarantee durability(h, [0: 0])""",
     "unwritten": EVENTS % ("transactions<0..1, 0..2> = 0", "h.recover([0: 1])", "skip", "atomicity"),
     "tuples": "var box: (0..4, 0..4) = (1, 4)\nvar x: 0..4 = 1\ninvariant p { box < (x, 4) }",
     "sums": """var s: set<0..3> = {0, 1, 2}
@@ -173,6 +189,11 @@ EDITS = [
     ("torn", "and key 1 = 0", "and key 1 = 2"),
     ("lost", "A.1 wrote key 0 := 1", "A.2 wrote key 0 := 1"),
     ("undone", "aborted transaction A.1", "aborted transaction A.2"),
+    ("vanished", "then A.1 recovered key 0 = 0", "then A.1 recovered key 0 = 1"),
+    ("late abort", "aborted after", "committed after"),
+    ("late write", "key 1 := 2 only", "key 0 := 1 only"),
+    ("dependency", "ends with key 0 = 0", "ends with key 0 = 2"),
+    ("dependency", "and B read", "and A read"),
     ("unwritten", "recovered key 0", "recovered key 1"),
 ]  # fmt: skip
 

@@ -12,10 +12,10 @@ from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir.ops import RangeError
 from tests.reference import availability, databases, datatypes, histories, liveness, scopes
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported
-from tests.reference.expressions import Context
+from tests.reference.expressions import Context, evaluate
 from tests.reference.liveness import always, eventually, make_test
 from tests.reference.values import Some, export
-from tests.support.definitions import recovery
+from tests.support.definitions import outcomes, recovery
 
 #: For each kind of history and guarantee: a function from the recorder, a record and the variants
 #: to True, False or None (unknown). Those of `AT_REST` also get the correct nodes.
@@ -31,10 +31,18 @@ def list_words(node):
     return [word, *map(scopes.spell, node.arguments[1:])]
 
 
+def find_rows(code):
+    """Return the second argument of `acid`, `atomicity` or `durability` of transactions, if there is one."""
+    takes_rows = code.node.name in ("acid", *recovery.DEFINITIONS)
+    if takes_rows and histories.find_recorder(code).kind == "transactions":
+        return next(iter(code.node.arguments[1:]), None)
+    return None
+
+
 def list_stated(code):
     """Return the words of each guarantee that a declaration states."""
     if code.node.name != "acid":
-        return [list_words(code.node)]
+        return [[code.node.name] if find_rows(code) else list_words(code.node)]
     if isinstance(histories.find_recorder(code), databases.Recorder):
         return [["serializable"]]
     return [["atomicity"], ["serializable"], ["durability"]]
@@ -44,8 +52,29 @@ def list_stated(code):
 def check_declaration(graph, code):
     verdicts = {}
     for word, *variants in list_stated(code):
-        verdicts |= check_guarantee(graph, histories.find_recorder(code), word, variants)
+        found = check_guarantee(graph, histories.find_recorder(code), word, variants)
+        if word in recovery.DEFINITIONS and find_rows(code):
+            found = add_rows_at_rest(graph, code, word, found)
+        verdicts |= found
     return verdicts
+
+
+def add_rows_at_rest(graph, code, word, of_recoveries):
+    """Return the verdicts of a guarantee with rows, given that on its `recover` events."""
+    recorder = histories.find_recorder(code)
+    ((name, verdict),) = of_recoveries.items()
+    verdicts = {f"{name}_on_recovery": verdict} if recorder.list_nodes("recover") else {}
+    at_rest = set()
+    for number in graph.list_quiescent():
+        state = graph.states[number]
+        rows = evaluate(find_rows(code), Context(code.scope)._replace(state=state))
+        record = recorder.add_recovery(recorder.get(state), None, rows)
+        at_rest.add(check_transactions(recorder, record, word))
+    return verdicts | {name: combine_verdicts(at_rest)}
+
+
+def combine_verdicts(answers):
+    return "violated" if False in answers else "unknown" if None in answers else "holds"
 
 
 def check_guarantee(graph, recorder, word, variants):
@@ -72,9 +101,7 @@ def check_guarantee(graph, recorder, word, variants):
         parts.append({AT_REST[key](recorder, record, correct) for record, correct in pairs})
         if decide:  # a violation of the invariant part lasts
             parts[-1].update(decide(recorder, record, variants) for record, _ in pairs)
-    verdicts = [
-        "violated" if False in part else "unknown" if None in part else "holds" for part in parts
-    ]
+    verdicts = map(combine_verdicts, parts)
     return dict(zip([name, f"{name}_at_rest"], verdicts, strict=False))
 
 
@@ -480,8 +507,8 @@ def check_transactions(recorder, record, word):
     """Decide a level or an anomaly whenever a transaction ends, and the others at each recovery."""
     log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
     if word in recovery.DEFINITIONS:
-        return recovery.holds(word, log, initial)
-    log = tuple(event for event in log if event[1] != "recover")
+        return outcomes.decide(word, log, initial)
+    log = tuple(event for event in log if event[1] not in ("recover", "interrupt"))
     ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
     verdicts = {check_log(log[:end], initial, word) for end in ends}
     return False if False in verdicts else None if None in verdicts else True

@@ -421,18 +421,23 @@ class Events(Recorder):
         record = record._replace(requests=record.requests and record.requests.crash(node))
         if self.kind == "replicas" and dict(record.logs).get(node, [()])[-1] != ("crash",):
             return record.add(node, ("crash",))
-        if self.kind == "transactions" and not self.has_indices:
+        if self.kind == "transactions":
+            name = "interrupt" if self.has_indices else "crash"
             for session in sorted(list_open_sessions(record), key=rank):
-                record = record.add(None, (session, "crash")) if session[0] is node else record
+                if session[0] is node and map_last_events(record)[session] != name:
+                    record = record.add(None, (session, name))
         return record
+
+    def add_recovery(self, record, store, rows):
+        rows = tuple((self.types[0].fit(key), self.wrap(value)) for key, value in rows)
+        event = ((store, 0), "recover", rows)
+        is_repeated = dict(record.logs).get(None, ())[-1:] == (event,)
+        return record if is_repeated else record.add(None, event)
 
     def add(self, run, index, name, values, to=None):
         record, owner = self.get(run.state), (run.node, run.thread or 0)
         if name == "recover":
-            rows = tuple((self.types[0].fit(key), self.wrap(value)) for key, value in values[0])
-            event = (None, name, rows)  # it belongs to no session
-            is_repeated = dict(record.logs).get(None, ())[-1:] == (event,)
-            return record if is_repeated else record.add(None, event)
+            return self.add_recovery(record, run.node, values[0])
         if index is not None:
             owner = (index, 0) if isinstance(index, Individual) else index
         if self.has_requests:
@@ -441,6 +446,8 @@ class Events(Recorder):
             return record
         if self.kind == "transactions":
             name = "abort" if name in ("cancel", "refuse") else name
+            if name in ("commit", "abort") and (decided := find_interrupted(record, owner)):
+                return record.add(None, (decided, name))
             if (name == "begin") == (owner in list_open_sessions(record)):
                 return guarantees.report_misuse(self, record, "the event is out of turn")
             if values:
@@ -479,10 +486,24 @@ class Events(Recorder):
         return record if is_stale else record.add(owner, event)
 
 
+def map_last_events(record):
+    log = dict(record.logs).get(None, ())
+    return {session: name for session, name, *_ in log if name != "recover"}
+
+
+def find_interrupted(record, session):
+    """Return the session whose transaction a restarted node ends with an event of `session`, if any."""
+    if session in list_open_sessions(record):
+        return None
+    crashed = [other for other, name in map_last_events(record).items() if name == "crash"]
+    if session in crashed:
+        return session
+    of_node = [other for other in crashed if other[0] is session[0]]
+    return of_node[0] if len(of_node) == 1 else None
+
+
 def list_open_sessions(record):
-    last = {
-        event[0]: event[1] for event in dict(record.logs).get(None, ()) if event[1] != "recover"
-    }
+    last = map_last_events(record)
     return {session for session, name in last.items() if name not in ("commit", "abort", "crash")}
 
 

@@ -141,7 +141,7 @@ class _Rewriter:
             case y.Transition(name, expr, initial=initial):
                 return y.Transition(name, self._e.rewrite(expr), initial=self._e.rewrite(initial))
             case y.Invariant(name, expr) | y.Quiescent(name, expr) | y.Reachable(name, expr):
-                return type(prop)(name, self._e.rewrite(expr))
+                return type(prop)(name, self._e.rewrite(self._tokeniser.rewrite_condition(expr)))
             case y.NoDeadlock(name, final):
                 return y.NoDeadlock(name, self._e.rewrite(final))
         return y.Invariant(prop.name, x.TRUE) if isinstance(prop, y.APART) else prop

@@ -40,6 +40,20 @@ class Tokeniser:
         """Return code that first records the new values of each event. Raises `UnsupportedError`."""
         return tuple(made for statement in block for made in self._rewrite_statement(statement))
 
+    def rewrite_condition(self, e: x.Expr) -> x.Expr:
+        """Return a property that gives its observer tokens for the rows at rest.
+
+        A property records nothing. All new values get the same token, since none of them was written.
+        """
+        if not (isinstance(e, x.Observe) and self._has_tokens(e)):
+            return x.map_children(self.rewrite_condition, e)
+        *head, rows = e.args
+        of = self._reported.get_types(e.observer, e.event)[-1]
+        self._refuse_sets(e, of)
+        find = functools.partial(self._find_any_token, e.observer)
+        tokens = self._b.bind(rows, lambda local: self._b.map_integers(local, of, of, of, find))
+        return replace(e, args=(*head, tokens))
+
     def _has_tokens(self, e: x.Expr) -> bool:
         if not isinstance(e, x.Observe) or len(e.args) <= _BEFORE_VALUES:
             return False
@@ -62,11 +76,15 @@ class Tokeniser:
                     raise UnsupportedError("an event inside an expression", statement.span)
                 yield s.map_parts(statement, lambda e: e, self.rewrite)
 
-    def _record_values(self, event: x.Observe, value: x.Expr, of: Type) -> Iterator[s.Statement]:
+    def _refuse_sets(self, event: x.Observe, of: Type) -> None:
         tables = self._reported.tables
         in_sets = (part for own in t.inside(of) if isinstance(own, t.Set) for part in t.inside(own))
         if any((event.observer, part) in tables for part in in_sets):
             raise UnsupportedError("a set of wide values in a history", event.span)
+
+    def _record_values(self, event: x.Observe, value: x.Expr, of: Type) -> Iterator[s.Statement]:
+        self._refuse_sets(event, of)
+        tables = self._reported.tables
 
         def record(integer: x.Expr, own: t.Int) -> s.Block:
             if (table := tables.get((event.observer, own))) is None:
@@ -85,6 +103,19 @@ class Tokeniser:
     def _list_known(self, table: Table, of: t.Int) -> x.Expr:
         earlier = list_fields(self._variable, 0)[table.place - 1]
         return x.Apply(Op.CONCAT, (x.Lit(table.fixed, t.Seq(of)), earlier), t.Seq(of))
+
+    def _find_any_token(self, observer: str, value: x.Expr, of: t.Int, to: t.Int) -> x.Expr:
+        """Return the token of a value, or the next free one if the value has not been recorded."""
+        if (table := self._reported.tables.get((observer, of))) is None:
+            return value
+        known = self._list_known(table, of)
+        tokens = x.Lit(table.fixed + table.tokens, t.Seq(of))
+        is_full = x.equal(count_items(known), count_items(tokens))
+        place = x.Cond(is_full, Primitive.REFUSE.call(of=COUNT), count_items(known), COUNT)
+        is_known = x.Apply(Op.CONTAINS, (value, known), t.BOOL)
+        return x.Cond(
+            is_known, self._find_token(observer, value, of, to), get_item(tokens, place), of
+        )
 
     def _find_token(self, observer: str, value: x.Expr, of: t.Int, _: t.Int) -> x.Expr:
         if (table := self._reported.tables.get((observer, of))) is None:

@@ -13,10 +13,14 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, list_conditions, looked_at
 from dsmc.ir.ops import Op
-from dsmc.ir.system import System
+from dsmc.ir.system import Quiescent, System
 from dsmc.ir.width import has_wide_integer, is_wide_domain
 
 _COUNTS = (Op.LEN, Op.BAG_LEN, Op.COUNT, Op.MAJORITY)
+
+
+def _list_events(e: x.Expr) -> list[x.Observe]:
+    return [part for part in x.walk(e) if isinstance(part, x.Observe)]
 
 
 class Flow:
@@ -34,6 +38,9 @@ class Flow:
         self.variables: set[str] = set()
         self.observers: set[str] = set()
         blocks = [system.init, *map(make_block, system.actions)]
+        # A guarantee may pass the rows of a quiescent state to its observer.
+        at_rest = [prop.expr for prop in system.properties if isinstance(prop, Quiescent)]
+        blocks += [(s.Require(e),) for e in at_rest if _list_events(e)]
         known = None
         while known != (len(self.variables), self.termless):
             known = len(self.variables), self.termless
@@ -53,8 +60,7 @@ class Flow:
                     self.variables.add(place.base.name)
             for e in s.exprs_of(statement):
                 self._admit_narrow_results(e, tainted, set())
-                events = (part for part in x.walk(e) if isinstance(part, x.Observe))
-                for event in events:
+                for event in _list_events(e):
                     bound = tainted.union(x.bound_in(e))
                     if any(self._may_have_terms(arg, bound) for arg in event.args):
                         self.observers.add(event.observer)

@@ -28,6 +28,10 @@ _STORE = (
     "role Store {\n  stable rows: map<1..2, 0..1>\n  on restart { tx.recover(rows) }\n"
     "  on start { tx.begin; "
 )
+_UNEXAMINED_STORE = (
+    "history tx: transactions<1..2, 0..1> = 0\nrole Store {\n  stable rows: map<1..2, 0..1>\n"
+    "  on start { tx.begin; tx.write(1, 1); rows[1] := 1; tx.commit }\n}\n"
+)
 _SPARSE_STORE = """history tx: transactions<1..2, 0..1>
 guarantee durability(tx)
 faults { restart Store at most 1 }
@@ -775,7 +779,7 @@ CODES: dict[str, Page] = {
         "a recovery needs a map",
         "`tx.recover(rows)` records what a store has after recovery. It takes a map from the keys of"
         " the history to its values, or a partial map if the store has only some keys. It names no"
-        " client, because it is no part of a transaction.",
+        " client, because it is no part of a transaction. `guarantee acid(tx, rows)` takes such a map too.",
         "history tx: transactions<1..2, bool>\nrole Store { on start { tx.recover(false) } }",
         "history tx: transactions<1..2, bool>\nrole Store { on start { tx.recover([1: false]) } }",
     ),
@@ -1482,7 +1486,8 @@ CODES: dict[str, Page] = {
         "a torn transaction would look whole",
         "`atomicity` knows only the writes that were recorded before a recovery. If each write is"
         " recorded and stored in one `atomic`, a crash between two of them leaves exactly the"
-        " recorded writes on disk, and the guarantee holds. Record each write before it is stored.",
+        " recorded writes on disk, and the guarantee holds. Record each write before it is stored."
+        " If the writes travel in separate messages, record them all before sending the first.",
         _STORE + "for k in 1..2 { atomic { tx.write(k, 1); rows[k] := 1 } }; tx.commit }\n}",
         _STORE + "for k in 1..2 { tx.write(k, 1); rows[k] := 1 }; tx.commit }\n}",
     ),
@@ -1502,6 +1507,14 @@ CODES: dict[str, Page] = {
         " only in `init`.",
         _DATABASE + "role R { process { db.read(0); db.rows[0] := true } }\nno lost_update(db)",
         _DATABASE + "role R { process { db.read(0); db.write(0, true) } }\nno lost_update(db)",
+    ),
+    "D868": Page(
+        "no recovery lists all rows",
+        "Without a second argument, `acid`, `atomicity` and `durability` see only the rows that a"
+        " `tx.recover` lists. A shard that never restarts is then never examined, so it may disagree"
+        " with the others. Give the guarantee a map of all rows, which it judges whenever no work is left.",
+        _UNEXAMINED_STORE + "guarantee acid(tx)",
+        _UNEXAMINED_STORE + "guarantee acid(tx, Store.rows)",
     ),
     "D871": Page(
         "a write depends on a read outside its transaction",

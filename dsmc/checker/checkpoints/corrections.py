@@ -20,7 +20,7 @@ from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, norma
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
-from dsmc.frontend.guarantees import find_subject
+from dsmc.frontend.guarantees import compares_recoveries, find_subject
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_punctual_threads
 from dsmc.frontend.lower.flow.waits import is_timed
@@ -128,6 +128,10 @@ def _may_miss_interruption(job: Job, _: System) -> bool:
     can_interrupt = ast.Interruptible in kinds or _enables(job, "rpc", "CANCELLATIONS")
     reads_label = ast.Labelled in kinds and "at" in _list_words(job)
     return can_interrupt and (ast.Collect in kinds or reads_label)
+
+
+def _compares_recoveries(_: Job, system: System) -> bool:
+    return any(compares_recoveries(each.history, each.promise) for each in system.observers)
 
 
 def _duplicates_items(job: Job, system: System) -> bool:
@@ -598,6 +602,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "missed-row",
         "some guarantees of a database ignored that a scan had found a row absent",
         _judges_searches_as_reads,
+        is_in_system=False,
+    ),
+    Correction(
+        "one-outcome",
+        "`atomicity` and `durability` did not compare the recoveries of a run",
+        _compares_recoveries,
         is_in_system=False,
     ),
 )

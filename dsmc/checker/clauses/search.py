@@ -22,7 +22,7 @@ from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, catch_stop, cause_
 from dsmc.frontend.clauses import state_clause
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations.clauses import Clause
-from dsmc.ir.history import Promise
+from dsmc.ir.history import Promise, RowsPromise
 from dsmc.ir.system import System
 
 _NO_BUDGET = "the search for further violations has used up its budget"
@@ -43,8 +43,21 @@ def add_clauses(
     results = tuple(
         _complete_result(options, report.system, whole, found) for whole in report.results
     )
+    results = tuple(_link_to_rows(report, result) for result in results)
     report = add_details(report, results)
     return replace(runner.add_log(report), interrupted=runner.interrupted)
+
+
+def _link_to_rows(report: Report, result: Result) -> Result:
+    """Let an expected violation of `atomicity(tx, rows)` cover that of its part about `tx.recover`."""
+    observer = find_observer(report.system, result)
+    if observer is None or not isinstance(observer.promise, RowsPromise):
+        return result
+    whole = observer.promise.property
+    violated = {other.name for other in report.results if other.verdict is Verdict.VIOLATED}
+    if result.name != whole and {result.name, whole} <= violated:
+        return replace(result, follows_from=whole)
+    return result
 
 
 def _may_search(options: Options, whole: Result) -> bool:

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import (
+    compares_recoveries,
     find_parts,
     has_quiescent_part,
     is_recovery,
     is_temporal,
     is_update_request,
+    sees_crashes,
 )
 from dsmc.frontend.lower.available import Availability
 from dsmc.frontend.lower.build import as_node, evaluate_for_errors
@@ -28,7 +30,17 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, internal, lit, read
 from dsmc.ir.fresh import Fresh, code_of
-from dsmc.ir.history import BROKEN, INITIAL, MOST, RECOVERED, History, Occasion, Promise
+from dsmc.ir.history import (
+    BROKEN,
+    INITIAL,
+    MOST,
+    RECOVER,
+    RECOVERED,
+    History,
+    Occasion,
+    Promise,
+    RowsPromise,
+)
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.show import node_name
@@ -104,18 +116,19 @@ class _Histories:
         return tuple(
             Observer(
                 variable.name, promise, self._histories[name],
-                tuple(self._occasions[promise.property]), self._members(name),
+                tuple(self._occasions[promise.property]), self._members(promise),
             )
             for name, found in self._observing.items() for promise, variable in found
         )  # fmt: skip
 
-    def _members(self, history: str) -> tuple[str, ...]:
+    def _members(self, promise: Promise) -> tuple[str, ...]:
         """The nodes that take part: of the role that commits, or of those with events."""
+        history = promise.history
+        has_stores = compares_recoveries(self._histories[history], promise)
+        methods = (RECOVER,) if has_stores else _BY_MEMBERS
         of = self._histories[history].of
         recorders = list_recorders(self._program, history)
-        roles = (
-            {one.nodes for one in recorders if one.method in _BY_MEMBERS} if of is None else {of}
-        )
+        roles = {one.nodes for one in recorders if one.method in methods} if of is None else {of}
         nodes = (
             node_name(role, n) for role in self._program.roles if role in roles
             for n in range(role.size)
@@ -134,14 +147,23 @@ class _Histories:
         variable = next(v for p, v in self._observing[promise.history] if p == promise)
         kept = apply(Op.NE, read(variable), lit(BROKEN, _NUMBER))
         has_safety = any(part.safety for part in find_parts(self._program, promise))
-        always = (Invariant(name, kept, doc).at(promise.span),) if has_safety else ()
+        safety_name, _ = promise.list_names()
+        always = (Invariant(safety_name, kept, doc).at(promise.span),) if has_safety else ()
         if not has_quiescent_part(self._program, promise):
             return always
-        rest = self._number(promise, Occasion("rest", "", ()))
-        then = x.Observe(variable.name, rest, (read(variable),), _NUMBER)
-        ended = apply(Op.NE, then, lit(BROKEN, _NUMBER))
+        ended = apply(Op.NE, self._observe_rest(promise, variable), lit(BROKEN, _NUMBER))
         name = promise.name_quiescent_part() if always else name
         return (*always, Quiescent(name, ended, doc).at(promise.span))
+
+    def _observe_rest(self, promise: Promise, variable: Variable) -> x.Expr:
+        """Return the state of an observer if the run ends here."""
+        method = ""
+        about: tuple[x.Expr, ...] = ()
+        if isinstance(promise, RowsPromise):
+            no_client = (x.number(0), x.number(0))
+            method, about = RECOVER, (*no_client, promise.rows)
+        rest = self._number(promise, Occasion("rest", method, tuple(e.type for e in about)))
+        return x.Observe(variable.name, rest, (read(variable), *about), _NUMBER)
 
     def _number(self, promise: Promise, occasion: Occasion) -> int:
         known = self._occasions[promise.property]
@@ -174,12 +196,12 @@ class _Histories:
         if isinstance(node.type, t.Role):
             node = as_node(self._program, node)
         about = (node, thread, *event.args)
-        of_nodes = [name for name, history in self._histories.items() if not history.delegated]
-        concerned = [event.history] if event.history else of_nodes
+        concerned = [event.history] if event.history else list(self._histories)
         concerned = [] if is_update_request(event) else concerned
         told = [
             self._told(event, about, promise, variable)
             for name in concerned for promise, variable in self._observing.get(name, ())
+            if event.history or sees_crashes(self._histories[name], promise)
             if event.kind != RECOVERED or RECOVERED in promise.words
             if not is_recovery(event) or judges_recoveries(promise.guarantee)
         ]  # fmt: skip

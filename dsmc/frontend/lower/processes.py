@@ -23,6 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
+from dsmc.ir.history import RowsPromise
 from dsmc.ir.names import ON_START, PC, SELF, THREAD, is_within, own, was_own, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import (
@@ -101,6 +102,11 @@ def _at_labels(program: Program, labels: dict[LabelTest, x.Expr]) -> Program:
     faults = tuple(replace(fault, when=expression(fault.when)) for fault in program.faults)
     actions = tuple(map_action(a, expression) for a in program.actions)
     program = replace(program, faults=faults, actions=actions)
+    promises = tuple(
+        replace(p, rows=expression(p.rows)) if isinstance(p, RowsPromise) else p
+        for p in program.promises
+    )
+    program = replace(program, promises=promises)
     properties = tuple(map_property(p, expression) for p in program.properties)
     return replace(program, steps=steps, properties=properties, within=expression(program.within))
 

@@ -101,7 +101,7 @@ def _is_needed(promise: Promise, lowered: Program) -> bool:
 def _list_variables(promise: Promise, lowered: Program) -> set[str]:
     subject = f"{promise.history}.{promise.property}"
     progress = y.Purpose.PROGRESS.select(lowered.variables).values()
-    names = {observer.variable for observer in lowered.observers if observer.promise == promise}
+    names = {observer.variable for observer in lowered.observers if observer.variable == subject}
     return names | {variable.name for variable in progress if variable.subject == subject}
 
 

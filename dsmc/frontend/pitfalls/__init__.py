@@ -23,6 +23,7 @@ from dsmc.frontend.pitfalls import (
     liveness,
     quorums,
     recovery,
+    rows,
     sagas,
     scenarios,
     sessions,
@@ -67,7 +68,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     yield from map(Suspect, broadcasts.check_broadcasts(program, written))
     yield from liveness.check_undefined(program)
     yield from map(Suspect, recovery.check_writes(program))
-    yield from map(Suspect, recovery.check_missing_rows(program))
+    yield from map(Suspect, rows.check_missing_rows(program))
     yield from map(Suspect, sagas.check_placement(program))
     yield from map(Suspect, scenarios.check_partitions(program))
 

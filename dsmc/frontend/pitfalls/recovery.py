@@ -1,9 +1,7 @@
-"""Warns of events that are recorded so that `atomicity` or `durability` cannot see a violation.
+"""Warns of writes that are recorded so that `atomicity` cannot see a violation.
 
 With `for k in Key { atomic { tx.write(k, 1); rows[k] := 1 } }`, a crash after the first iteration leaves
 half a transaction on disk. But the history has only the first write, so it appears to be whole.
-
-With `tx.recover(rows)` for a partial map, a row that a crash has erased appears to be at another shard.
 """
 
 from __future__ import annotations
@@ -11,15 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.frontend.guarantees import find_history, is_recovery
+from dsmc.frontend.guarantees import find_history
 from dsmc.frontend.lower.requests.local import is_event
-from dsmc.histories.declarations import judges_recoveries
-from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import looked_at
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.fresh import code_of
-from dsmc.ir.history import RECOVER
-from dsmc.ir.ops import Op
+from dsmc.ir.history import RECOVER, RowsPromise
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Storage
 
@@ -31,7 +28,8 @@ def check_writes(program: Program) -> Iterator[Diagnostic]:
     lasting = {v.name for v in program.variables if v.storage in _SURVIVES_CRASH}
     for promise in program.promises:
         history = find_history(program, promise)
-        if promise.guarantee != "atomicity" or history.method(RECOVER) is None:
+        is_judged = isinstance(promise, RowsPromise) or history.method(RECOVER) is not None
+        if promise.guarantee != "atomicity" or not is_judged:
             continue
         key_type, _ = history.get_row_types()
         if t.size(key_type) == 1:
@@ -40,6 +38,47 @@ def check_writes(program: Program) -> Iterator[Diagnostic]:
             for block in _list_partial_blocks(code, history.name, is_followed=True):
                 if lasting & s.assigned(block.body):
                     yield _describe(block, history.name)
+        if isinstance(promise, RowsPromise):
+            yield from _check_single_writes(program, promise)
+
+
+def _check_single_writes(program: Program, promise: RowsPromise) -> Iterator[Diagnostic]:
+    """Warn of each handler that records one write as it stores it, since the others may never come."""
+    history = promise.history
+    functions = {function.name: function for function in program.functions}
+    stored = looked_at([promise.rows], functions)
+    for code in program.codes:
+        # If the only store can crash before it stores a recorded write, that run shows the tear.
+        if code.role.size == 1 and _may_crash_within_step(program, code.role):
+            continue
+        for handler in code.handlers:
+            write = _find_single_write(handler.body, history)
+            if write is not None and not s.assigned(handler.body).isdisjoint(stored):
+                yield Diagnostic(
+                    "D865",
+                    "`atomicity` cannot see that the other writes of this transaction never arrive",
+                    write.span,
+                    "recorded only when it is stored",
+                    f"record every `{history}.write` of a transaction before the first is stored",
+                )
+
+
+def _may_crash_within_step(program: Program, role: t.Role) -> bool:
+    crashes = [fault for fault in program.faults if fault.name in STOPPING and fault.role == role]
+    return any("between steps" not in fault.flags for fault in crashes)
+
+
+def _find_single_write(code: s.Block, history: str) -> s.Statement | None:
+    """Return the write of some code that records only one, and neither begins nor commits."""
+    writes = []
+    for statement in s.walk(code):
+        if is_event(statement, history, "begin") or is_event(statement, history, "commit"):
+            return None
+        if isinstance(statement, s.For | s.While) and _records(statement, history, "write"):
+            return None
+        if is_event(statement, history, "write"):
+            writes.append(statement)
+    return writes[0] if len(writes) == 1 else None
 
 
 def _list_partial_blocks(code: s.Block, history: str, *, is_followed: bool) -> Iterator[s.Atomic]:
@@ -73,42 +112,3 @@ def _describe(block: s.Atomic, history: str) -> Diagnostic:
         "recorded in the same `atomic` that stores it",
         f"record `{history}.write` before the `atomic`, so that a crash can fall between the two",
     )
-
-
-def check_missing_rows(program: Program) -> Iterator[Diagnostic]:
-    """Warn if the only store of a history lists just the rows that it still has. Needs: no procedures."""
-    judged = [
-        promise.history for promise in program.promises if judges_recoveries(promise.guarantee)
-    ]
-    statements = [statement for code in code_of(program) for statement in s.walk(code)]
-    events = [statement for statement in statements if isinstance(statement, s.Event)]
-    for history in dict.fromkeys(judged):
-        recoveries = [event for event in events if event.history == history and is_recovery(event)]
-        stores = {t.parts(event.client.type)[0] for event in recoveries}
-        has_shards = sum(store.size for store in stores if isinstance(store, t.Role)) > 1
-        for event in recoveries:
-            if not has_shards and _omits_absent_keys(event.args[0]):
-                yield Diagnostic(
-                    "D866",
-                    "`atomicity` and `durability` cannot see that a row is missing",
-                    event.span,
-                    "only the keys that this partial map has are judged",
-                    f"list every key, as in `{history}.recover([k: rows.get(k) for k in Key])`",
-                )
-
-
-def _omits_absent_keys(rows: x.Expr) -> bool:
-    """Return whether a map has the keys of some partial map, rather than keys that the spec lists."""
-    match rows:
-        case x.Fold(body=x.Cond(is_listed)) if _is_partial_map(rows):
-            return any(map(_is_partial_map, x.walk(is_listed)))
-        case x.Fold() | x.Lit():
-            return False
-        case x.Apply(Op.PUT, (other_rows, *_)):
-            return _omits_absent_keys(other_rows)
-        case _:
-            return _is_partial_map(rows)
-
-
-def _is_partial_map(value: x.Expr) -> bool:
-    return isinstance(value.type, t.Map) and t.is_entry(value.type.value)

@@ -6,14 +6,22 @@ from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import constants, defaults, definitions, events, types
+from dsmc.frontend.typecheck import (
+    constants,
+    defaults,
+    definitions,
+    events,
+    properties,
+    recovery,
+    types,
+)
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.guarantee_hints import explain_mismatch, suggest_argument
 from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarantees, kept_keys
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
-from dsmc.histories.declarations import DECLARATIONS, expand_guarantee
+from dsmc.histories.declarations import DECLARATIONS, expand_guarantee, judges_recoveries
 from dsmc.ir import types as t
-from dsmc.ir.history import ANY_ORDER, PER_KEY, RECOVERED, History, Promise
+from dsmc.ir.history import ANY_ORDER, PER_KEY, RECOVERED, History, Promise, RowsPromise
 from dsmc.ir.types import Type
 
 _ASSUMED_OF_DATABASES = {
@@ -170,7 +178,17 @@ def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
 def _promise(
     scope: Scope, node: ast.Guarantee | ast.NoAnomaly, guarantee: str, doc: str, *, several: bool
 ) -> Promise | None:
+    rows = recovery.find_written_rows(node, scope.histories.get(_history(node)))
+    if rows is not None:
+        node = replace(node, arguments=node.arguments[:1])
     names = [a.ident.text for a in node.arguments if isinstance(a, ast.Name)]
+    if _history(node) and len(names) != len(node.arguments):
+        scope.problems.add(
+            "D303", node.span, f"`{node.name}` cannot take these arguments after `{names[0]}`",
+            help="only `acid`, `atomicity` and `durability` of a `transactions` history take rows,"
+            " as one map",
+        )  # fmt: skip
+        return None
     if not names or len(names) != len(node.arguments):
         scope.problems.add(
             "D303", node.span, f"`{node.name}` needs a history as its argument",
@@ -191,6 +209,11 @@ def _promise(
     no = ["no"] if isinstance(node, ast.NoAnomaly) else []
     name = "_".join([*no, guarantee, *words, *([history] if several else [])])
     stated_by = "" if guarantee == node.name else node.name
+    if rows is not None and judges_recoveries(guarantee):
+        with scope.unit():
+            stored = recovery.check_stored_rows(scope, of, node.name, rows, properties.PROPERTY)
+        made = RowsPromise(name, guarantee, history, doc=doc, stated_by=stated_by, rows=stored)
+        return made.at(node.span)
     return Promise(name, guarantee, history, tuple(words), doc, stated_by=stated_by).at(node.span)
 
 

@@ -167,6 +167,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     declared = frozenset(prop.name for prop in (*found, *refined))
     every = (*found, *refined, *_deadlock(scope, items, codes, declared))
     within = _within(scope, items, instance)
+    promises = histories.promises(scope, [(item, of.doc(item)) for item, of in items])
     started = _variables(scope, items)
     defaults.check_all(scope)
     # All expressions are checked by now: what they use of functions and variables is known.
@@ -187,8 +188,8 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
             definitions.complete(histories.begun(scope, h), pure) for h in scope.histories.values()
         ),
         promises=tuple(
-            replace(promise, taken=declared & {promise.name_quiescent_part()})
-            for promise in histories.promises(scope, [(item, of.doc(item)) for item, of in items])
+            replace(promise, taken=declared & ({*promise.list_names()} - {promise.property}))
+            for promise in promises
         ),
         declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip

@@ -1,5 +1,6 @@
-"""Checks the argument of `tx.recover(rows)`: a map or a partial map from the history's keys to its values.
+"""Checks the rows of `tx.recover(rows)` and `guarantee acid(tx, rows)`.
 
+They are a map or a partial map from the history's keys to its values.
 As in `tx.read`, a value may be an option, whose `none` says that the store has no such row.
 """
 
@@ -10,6 +11,7 @@ from dsmc.frontend.typecheck import binding, expressions, partial_maps
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.sharing import share
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
@@ -19,19 +21,50 @@ from dsmc.ir.signatures import join
 
 def check_rows(scope: Scope, history: History, call: ast.Expr, env: Env) -> x.Expr:
     """Return the rows that a `recover` event lists, with their values converted to the history's type."""
-    key_type, value_type = history.get_row_types()
-    types = f"<{t.show(key_type)}, {t.show(value_type)}>"
-    help = f"write `{history.name}.recover(rows)` with a `map{types}` or a `partial_map{types}`"
+    help = _suggest_rows(history, f"{history.name}.recover(rows)")
     match call:
         case ast.Call(ast.Member(ast.Index())):
             message = "a recovery belongs to the store, and not to a client's transaction"
             scope.problems.add("D617", call.span, message, help=help)
             return POISON
         case ast.Call(_, (written,)) if not isinstance(written, ast.NamedArgument):
-            rows = expressions.infer(scope, written, env, _guess_type(scope, history, written, env))
+            return _check_map(scope, history, written, env, help)
         case _:
             scope.problems.add("D617", call.span, "`recover` takes one argument", help=help)
             return POISON
+
+
+def find_written_rows(
+    node: ast.Guarantee | ast.NoAnomaly, history: History | None
+) -> ast.Expr | None:
+    """Return the second argument of a guarantee, if that stands for rows."""
+    if history is None or history.object != "transactions" or history.definition is not None:
+        return None
+    match node:
+        case ast.Guarantee(name, (_, rows)) if judges_recoveries(name):
+            return None if isinstance(rows, ast.NamedArgument) else rows
+    return None
+
+
+def check_stored_rows(
+    scope: Scope, history: History, guarantee: str, written: ast.Expr, env: Env
+) -> x.Expr:
+    """Return the rows that a guarantee judges in quiescent states."""
+    help = _suggest_rows(history, f"guarantee {guarantee}({history.name}, rows)")
+    return _check_map(scope, history, written, env, help)
+
+
+def _suggest_rows(history: History, usage: str) -> str:
+    key_type, value_type = history.get_row_types()
+    types = f"<{t.show(key_type)}, {t.show(value_type)}>"
+    return f"write `{usage}` with a `map{types}` or a `partial_map{types}`"
+
+
+def _check_map(scope: Scope, history: History, written: ast.Expr, env: Env, help: str) -> x.Expr:
+    if isinstance(written, ast.Conditional):
+        return _check_branches(scope, history, written, env, help)
+    key_type, value_type = history.get_row_types()
+    rows = expressions.infer(scope, written, env, _guess_type(scope, history, written, env))
     if poisoned(rows) or t.UNKNOWN in (key_type, value_type):
         return POISON
 
@@ -39,13 +72,49 @@ def check_rows(scope: Scope, history: History, call: ast.Expr, env: Env) -> x.Ex
         message = f"expected a map with the keys of `{history.name}`, found `{t.show(rows.type)}`"
         scope.problems.add("D617", written.span, message, help=help)
         return POISON
-    found = t.parts(rows.type.value)[0] if t.is_entry(rows.type.value) else rows.type.value
+    found = _get_value_type(rows.type)
     wanted = _allow_option(found, value_type)
     if wanted != value_type:
         scope.told_of_none.add(history.name)
-    if found == wanted:
-        return rows
-    return share(scope, lambda shared: _convert_values(scope, shared, wanted, written), rows)
+    make_type = t.partial_map if _is_partial(rows) else t.Map
+    return _convert(scope, rows, make_type(rows.type.key, wanted), written)
+
+
+def _check_branches(
+    scope: Scope, history: History, written: ast.Conditional, env: Env, help: str
+) -> x.Expr:
+    """Check rows such as `if Store.up then Store.rows else {}`, where only one branch is partial."""
+    condition = expressions.truth(scope, written.condition, env, "the condition")
+    yes = _check_map(scope, history, written.yes, env, help)
+    no = _check_map(scope, history, written.no, env, help)
+    if any(map(poisoned, (condition, yes, no))):
+        return POISON
+
+    key_type, _ = t.parts(yes.type)
+    other_key_type, _ = t.parts(no.type)
+    if key_type != other_key_type:
+        message = (
+            f"one branch has the keys `{t.show(key_type)}`, the other `{t.show(other_key_type)}`"
+        )
+        scope.problems.add("D617", written.span, message, help=help)
+        return POISON
+
+    make_type = t.partial_map if _is_partial(yes) or _is_partial(no) else t.Map
+    value_type = _allow_option(_get_value_type(yes.type), _get_value_type(no.type))
+    common = make_type(key_type, value_type)
+    yes = _convert(scope, yes, common, written.yes)
+    no = _convert(scope, no, common, written.no)
+    return x.Cond(condition, yes, no, common).at(written.span)
+
+
+def _is_partial(rows: x.Expr) -> bool:
+    _, slot_type = t.parts(rows.type)
+    return t.is_entry(slot_type)
+
+
+def _get_value_type(map_type: t.Type) -> t.Type:
+    _, slot_type = t.parts(map_type)
+    return t.parts(slot_type)[0] if t.is_entry(slot_type) else slot_type
 
 
 def _is_within(keys: t.Type, all_keys: t.Type) -> bool:
@@ -76,21 +145,30 @@ def _guess_type(scope: Scope, history: History, written: ast.Expr, env: Env) -> 
     return t.partial_map(key_type, _allow_option(found, value_type))
 
 
-def _convert_values(scope: Scope, rows: x.Expr, wanted: t.Type, written: ast.Expr) -> x.Expr:
+def _convert(scope: Scope, rows: x.Expr, wanted: t.Map, written: ast.Expr) -> x.Expr:
+    """Return the rows as a map with the same keys. A total map may become partial."""
+    if rows.type == wanted:
+        return rows
+    return share(scope, lambda shared: _convert_entries(scope, shared, wanted, written), rows)
+
+
+def _convert_entries(scope: Scope, rows: x.Expr, wanted: t.Map, written: ast.Expr) -> x.Expr:
     key_type, slot_type = t.parts(rows.type)
     key = x.Local(scope.fresh("key"), key_type)
     slot = x.Apply(Op.GET, (rows, key), slot_type)
-    is_partial = t.is_entry(slot_type)
-    value = partial_maps.unwrap(slot) if is_partial else slot
-    value = convert(scope, value, wanted, written.span, "a recovered value")
+    value = partial_maps.unwrap(slot) if _is_partial(rows) else slot
+
+    value_type = _get_value_type(wanted)
+    if isinstance(value_type, t.Option) and value.type == value_type.of:
+        value = x.Make(value_type, (value,), 1)
+    value = convert(scope, value, value_type, written.span, "a recovered value")
     if poisoned(value):
         return POISON
 
-    result = t.Map(key_type, wanted)
-    if is_partial:
-        result = t.partial_map(key_type, wanted)
-        present = x.Make(result.value, (value,), 1)
-        absent = x.Lit((0,), result.value)
-        value = x.Cond(x.IsCase(slot, 1), present, absent, result.value)
+    if t.is_entry(wanted.value):
+        value = x.Make(wanted.value, (value,), 1)
+    if _is_partial(rows):
+        absent = x.Lit((0,), wanted.value)
+        value = x.Cond(x.IsCase(slot, 1), value, absent, wanted.value)
     every_key = x.Binder(key.name, key_type, x.whole(key_type), x.TRUE)
-    return x.Fold(x.Quantifier.MAP, (every_key,), value, result).at(written.span)
+    return x.Fold(x.Quantifier.MAP, (every_key,), value, wanted).at(written.span)

@@ -25,6 +25,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     Renamed,
     kinds,
 )
+from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS, TORN
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN
@@ -243,6 +244,8 @@ class Renamer:
                 return {"name": self._look_up(name, span, kinds(_TYPES))}
             case ast.History(type=ast.TypeName(name) as of):
                 return {"type": replace(of, name=self._qualify(name, kinds(ast.Object)))}
+            case ast.Guarantee(name, (history, rows)) if judges_recoveries(name):
+                return {"arguments": (self._rewrite_history(history), self.rewrite(rows))}
             case ast.Guarantee(_, (history, *words)) | ast.NoAnomaly(_, (history, *words)):
                 return {"arguments": (self._rewrite_history(history), *words)}
             case ast.Pattern(message):

@@ -54,7 +54,7 @@ def diagnose(
         own = [e for e in own if (e.kind, e.method) != (DOES, REQUEST)]  # no observer sees it
         kind = observer.history.object if observer.history.definition is None else ""
         if kind == "transactions" and judges_recoveries(observer.promise.guarantee):
-            return diagnose_recovery(trace, observer, story, own)
+            return diagnose_recovery(trace, system, prop, observer, story, own)
         if kind == "transactions":
             return diagnose_transactions(trace, observer, story, own)
         if kind in _OF_EVENTS:

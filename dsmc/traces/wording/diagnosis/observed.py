@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dsmc.backends.observing import build_event, plain
 from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import numbered
+from dsmc.frontend.guarantees import sees_crashes
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 from dsmc.ir.history import FAULT, RECOVER, RECOVERED
@@ -22,10 +23,11 @@ def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEve
     """
     checker, history = numbered(observer).remembers, observer.history
     of_nodes = ("crash", RECOVERED) if RECOVERED in observer.promise.words else ("crash",)
+    has_crashes = sees_crashes(history, observer.promise)
     memory, count = checker.initial, 0
     for event in (event for events in story for event in events):
         of, method = split_qualified(event.text)
-        if isinstance(event, Recorded) and event.kind in of_nodes and not history.delegated:
+        if isinstance(event, Recorded) and event.kind in of_nodes and has_crashes:
             what = HistoryEvent(event.kind, (plain(*event.node), 0))
         elif event.kind == FAULT and any(one.kind == FAULT for one in observer.occasions):
             what = HistoryEvent(FAULT, (None, 0))

@@ -4,60 +4,55 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.backends.python.machine import numbered
+from dsmc.backends.observing import build_event, find_initial_value
 from dsmc.base.frozen import replace
-from dsmc.histories.model import Name, Status
-from dsmc.histories.naming.recovery import (
-    RecordedWrite,
-    Recovery,
-    name_atomicity_breach,
-    name_durability_breach,
-)
-from dsmc.histories.observing.recovery import Atomicity, RecoveryObserver
-from dsmc.ir.system import Observer
+from dsmc.histories.model import Value
+from dsmc.histories.naming.outcomes import RecordedEvent, name_breach
+from dsmc.histories.observing.observers import HistoryEvent
+from dsmc.ir import expr as x
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.history import RECOVER, History
+from dsmc.ir.names import split_qualified
+from dsmc.ir.system import Observer, Property, Quiescent, System
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Tag
-from dsmc.traces.record.events import Entry, Story
+from dsmc.traces.record.events import DOES, Entry, Story
 from dsmc.traces.record.operations import Transaction, list_transactions
 from dsmc.traces.record.phrases import Phrase, Prose
 from dsmc.traces.wording.diagnosis.observed import list_events, observe
 
-_OUTCOMES = {"commit": Status.OK, "abort": Status.FAIL}
-
 
 def diagnose_recovery(
-    trace: AnyTrace, observer: Observer, story: Story, entries: Sequence[Entry]
+    trace: AnyTrace,
+    system: System,
+    prop: Property,
+    observer: Observer,
+    story: Story,
+    entries: Sequence[Entry],
 ) -> AnyTrace:
-    """Return the trace with its transactions, and with the writes that contradict the last recovery."""
-    checker = numbered(observer).remembers
-    assert isinstance(checker, RecoveryObserver)
+    """Return the trace with its transactions, and with the events that contradict each other."""
     _, violating, count = observe(observer, story)
     entries = entries[:count]
-    if violating is None:
-        return replace(trace, reasons=list_events(entries))
-
-    assert isinstance(violating.value, frozenset)
-    culprit = entries[-1]
     transactions = list_transactions(entries)
     owners = _find_owners(entries, transactions)
-    recovery = Recovery(
-        node="the system" if culprit.lane is None else str(culprit.node),
-        rows=dict(sorted(violating.value, key=repr)),
-        writes=_list_writes(entries, owners),
-        initial_value=checker.initial_value,
-    )
-    if isinstance(checker, Atomicity):
-        breach = name_atomicity_breach(recovery)
-    else:
-        breach = name_durability_breach(recovery)
+    events = _list_recorded(observer.history, story, entries, owners)
+    if violating is None:
+        if not isinstance(prop, Quiescent):
+            return replace(trace, reasons=list_events(entries))
+        at_rest = _build_rest_event(observer.history, prop, make_world(system, trace.states[-1]))
+        events.append(RecordedEvent(RECOVER, "", rows=_get_rows(at_rest)))
+    breach = name_breach(observer.promise.guarantee, events, find_initial_value(observer.history))
 
     involved = [owner for position, owner in owners.items() if position in breach.cited]
     tags = []
-    for position, entry in enumerate(entries[:-1]):
+    for position, entry in enumerate(entries):
         owner = owners.get(position)
-        is_cited = position in breach.cited or (owner in involved and entry.method in _OUTCOMES)
+        is_outcome = owner in involved and entry.method in ("commit", "abort")
+        emphasis = CITED if position in breach.cited or is_outcome else ""
+        if position == len(events) - 1:
+            emphasis = CULPRIT
         label = owner.label_entry(entry) if owner else entry.label
-        tags.append(Tag(entry.step, entry.lane, label, CITED if is_cited else ""))
-    tags.append(Tag(culprit.step, culprit.lane, culprit.label, CULPRIT))
+        tags.append(Tag(entry.step, entry.lane, label, emphasis))
     bars = [replace(tx.bar, emphasis=CITED if tx in involved else "") for tx in transactions]
     return replace(
         trace,
@@ -77,14 +72,34 @@ def _find_owners(
     return {positions[id(entry)]: tx for tx in transactions for entry in tx.entries}
 
 
-def _list_writes(entries: Sequence[Entry], owners: dict[int, Transaction]) -> list[RecordedWrite]:
-    writes = []
-    for position, entry in enumerate(entries):
-        if entry.method == "write":
-            owner = owners[position]
-            status = _OUTCOMES.get(owner.entries[-1].method, Status.INFO)
-            key, value = entry.args
-            if value is None:
-                value = Name("none")  # as observers see a `none` that was written
-            writes.append(RecordedWrite(position, owner.name, status, key, value))
-    return writes
+def _list_recorded(
+    history: History, story: Story, entries: Sequence[Entry], owners: dict[int, Transaction]
+) -> list[RecordedEvent]:
+    """Return the event of each entry, with its values as the observer sees them."""
+    sources = [event for events in story for event in events if event.kind == DOES]
+    sources = [event for event in sources if split_qualified(event.text)[0] == history.name]
+    recorded = []
+    for position, (entry, source) in enumerate(zip(entries, sources, strict=False)):
+        event = build_event(history, DOES, entry.method, source.types, source.values)
+        node = "the system" if entry.lane is None else str(entry.node)
+        transaction = owners[position].name if position in owners else ""
+        recorded.append(RecordedEvent(entry.method, node, transaction, _get_rows(event)))
+    return recorded
+
+
+def _build_rest_event(history: History, prop: Quiescent, world: World) -> HistoryEvent:
+    """Return the event by which a guarantee passes the rows of a quiescent state to its observer."""
+    call = next(part for part in x.walk(prop.expr) if isinstance(part, x.Observe))
+    _, *arguments = call.args
+    types = [argument.type for argument in arguments]
+    values = [evaluate(argument, world, {}) for argument in arguments]
+    return build_event(history, "rest", RECOVER, types, values)
+
+
+def _get_rows(event: HistoryEvent) -> dict[Value, Value]:
+    match event.value:
+        case frozenset() as rows:
+            return dict(sorted(rows, key=repr))
+        case (key, value, *_):
+            return {key: value}
+    return {}

@@ -537,6 +537,11 @@ HISTORIES = {
         "h.begin; pick v in Amount; h.write(true, v); h.write(false, v); $store; h.commit",
         "h.recover([true: cell, false: $seen])",
     ),
+    "transactions<0..1, Amount> = LOW": (
+        ("atomicity(h, [0: cell, 1: LOW])", "durability(h, [0: cell])"),
+        "h.begin; pick v in Amount; h.write(0, v); $store; h.commit",
+        "h.begin; h.read(0, $seen); h.commit",
+    ),
     "transactions<Amount, Amount> = HIGH": (
         ("atomicity", "durability"),
         "h.begin; pick v in Amount; h.write(LOW + 1, v); $store; h.commit",
@@ -581,7 +586,7 @@ def write_valued_history(rng, history=None):
 var cell: Amount = {"HIGH" if history.endswith("= HIGH") else "LOW"}
 var used: bool = false
 {clients}
-guarantee {guarantee}(h)
+guarantee {guarantee}{"" if "(" in guarantee else "(h)"}
 """
     return _write_head(rng, "valued", 4) + writer.expand(body)
 

@@ -14,6 +14,7 @@ def write_history(rng):
         transactions,
         served,
         logged,
+        sharded,
         commit,
         saga,
         saga_effects,
@@ -313,6 +314,9 @@ def logged(either):
     )
     redo = "if log != none { rows := [k: log for k in Key] }"
     recover = either("h.recover(rows)", "h.recover(rows)", "pick k in Key; h.recover([k: rows[k]])")
+    rows = either("", ", Store.1.rows", ", [k: Store.1.rows[k] for k in Key if Store.1.up]")
+    if rows:
+        recover = either(recover, "skip")
     text = f"""symbols Key[2]
 message Put
 history h: transactions<Key, Tx>
@@ -326,8 +330,40 @@ role Store {{
   }}
   on restart {{ {either(redo, redo, "skip")}; {recover} }}
 }}"""
-    names = either(["acid"], ["atomicity", "durability", "read_committed"])
+    names = either(
+        [f"acid(h{rows})"], [f"atomicity(h{rows})", f"durability(h{rows})", "read_committed"]
+    )
     return text, names, ["restart Store at most 1", "restart Store at most 2"]
+
+
+def sharded(either):
+    """A coordinator writes a row on each of two shards, and decides after a restart."""
+    decide, announce = "atomic { open := false; won := true; h.commit }", "broadcast Apply to Shard"
+    outcome = either("h.abort", "won := true; h.commit", "skip")
+    recover = either("h.recover([self: row])", "if row { h.recover([self: row]) }", "skip")
+    text = f"""message Apply
+history h: transactions<Shard, bool> = false
+role Leader {{
+  stable open: bool = false
+  stable won: bool = false
+  on start {{
+    atomic {{ open := true; h.begin; for s in Shard {{ h.write(s, true) }} }}
+    {"; ".join(either((decide, announce), (announce, decide)))}
+  }}
+  on restart {{
+    if open {{ atomic {{ open := false; {outcome} }} }}
+    if won {{ {announce} }}
+  }}
+}}
+role Shard[2] {{
+  stable row: bool = false
+  on Apply {{ row := true }}
+  on restart {{ {recover} }}
+}}"""
+    rows = either("", ", [s: s.row for s in Shard]", ", [s: s.row for s in Shard if s.up]")
+    names = [f"atomicity(h{rows})", f"durability(h{rows})", "strict_serializable"]
+    faults = ["restart Leader at most 1", "restart Shard at most 2", "crash Shard at most 1"]
+    return text, names, faults
 
 
 def custom_object(either):

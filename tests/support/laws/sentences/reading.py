@@ -16,6 +16,7 @@ from tests.support.laws.sentences import (  # noqa: F401 - they add forms
     databases,
     messages,
     orders,
+    recovery,
     refinements,
     transactions,
     verdicts,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.backends.observing import build_event, plain
+from dsmc.backends.observing import plain
 from tests.support.laws.sentences.events import ANOMALY, History, is_before, write
 from tests.support.laws.sentences.grammar import Category
 from tests.support.laws.sentences.scene import REASON
@@ -11,11 +11,17 @@ from tests.support.laws.sentences.scene import REASON
 DEPENDENCY = Category("dependency")
 
 
-def _list_events(history, name, method=None, *texts):
+def list_events(history, name, method=None, *texts):
     """Return some events of a transaction, such as `Client#2`, `Client/1` or `T2`. A scan is a read."""
-    found, counts = [], {}
+    found, counts, running = [], {}, {}
     for one in history.events:
         session = f"{one.node}/{one.thread}".removesuffix("/0")
+        if one.method in ("commit", "abort"):
+            if session not in running:  # a restarted node ends the transaction of another thread
+                session = next(other for other, node in running.items() if node == one.node)
+            del running[session]
+        elif one.method == "begin":
+            running[session] = one.node
         counts[session] = count = counts.get(session, 0) + (one.method == "begin")
         own = f"T{count}" if one.node == "0" else f"{session}#{count}".removesuffix("#1")
         is_method = method in (None, one.method, one.method.removesuffix("_where"))
@@ -26,12 +32,12 @@ def _list_events(history, name, method=None, *texts):
 
 def _list_reads(history, reader, writer, key, *, sees):
     """Return the reads of a key that may see, or may miss, another transaction's last write to it."""
-    last = _list_events(history, writer, "write", key)[-1:]
-    reads = _list_events(history, reader, "read", key)
+    last = list_events(history, writer, "write", key)[-1:]
+    reads = list_events(history, reader, "read", key)
     if sees or not last:
         return [read for read in reads for one in last if read.texts[1] == one.texts[1]]
     declaration = history.declaration
-    others = {one.texts[1] for one in _list_events(history, None, "write", key) if one != last[0]}
+    others = {one.texts[1] for one in list_events(history, None, "write", key) if one != last[0]}
     if declaration.start is not None:
         others.add(write(plain(declaration.type, declaration.start)))
     return [read for read in reads if read.texts[1] in others or read.texts[1] != last[0].texts[1]]
@@ -77,8 +83,8 @@ def reads_version(history, reader, text, key, writer, verb):
 
 @DEPENDENCY("{client} overwrote {key} after {client} had written it")
 def overwrites(history, second, key, first):
-    are_writers = all(_list_events(history, one, "write", key()) for one in (first, second))
-    is_later = is_before(*(_list_events(history, one) for one in (first, second)))
+    are_writers = all(list_events(history, one, "write", key()) for one in (first, second))
+    is_later = is_before(*(list_events(history, one) for one in (first, second)))
     return are_writers and is_later and (first, second)
 
 
@@ -94,8 +100,8 @@ def reads_and_overwrites(history, second, first, key):
 )
 def changes_scan(history, writer, key, noun, reader):
     is_seen = noun == "result"
-    is_conflict = _list_events(history, reader, "read_where", key()) and (
-        _list_events(history, writer, "write", key())
+    is_conflict = list_events(history, reader, "read_where", key()) and (
+        list_events(history, writer, "write", key())
         if is_seen
         else _list_reads(history, reader, writer, key(), sees=False)
     )
@@ -107,7 +113,7 @@ def changes_scan(history, writer, key, noun, reader):
     "[: a contradiction]"
 )
 def has_begun(history, name):
-    return _list_events(history, name, "begin")
+    return list_events(history, name, "begin")
 
 
 @DEPENDENCY(
@@ -122,7 +128,7 @@ def misses_predecessor(history, reader, source, key, writer, *_):
 
 @DEPENDENCY("{client} had returned when {client} was invoked")
 def has_returned(history, first, second):
-    events = _list_events(history, first, "commit"), _list_events(history, second, "begin")
+    events = list_events(history, first, "commit"), list_events(history, second, "begin")
     return is_before(*events) and (first, second)
 
 
@@ -161,7 +167,7 @@ def miss_each_other(history, one, other, key):
     ": whichever came first, its update was lost"
 )
 def is_lost_update(history, one, other, text, key):
-    is_same = all(_list_events(history, name, "read", key(), text) for name in (one, other))
+    is_same = all(list_events(history, name, "read", key(), text) for name in (one, other))
     return is_same and miss_each_other(history, one, other, key)
 
 
@@ -193,80 +199,30 @@ def is_stale(history, reader, key, writer):
     "{client} read {value} from {key}, which the <aborted> transaction {client} wrote",
 )
 def is_dirty(history, reader, text, key, how, writer):
-    later = _list_events(history, writer, *(["abort"] if how == "aborted" else ["write", key()]))
-    is_undone = is_before(_list_events(history, writer, "write", key(), text), later)
-    return is_undone and _list_events(history, reader, "read", key(), text)
+    later = list_events(history, writer, *(["abort"] if how == "aborted" else ["write", key()]))
+    is_undone = is_before(list_events(history, writer, "write", key(), text), later)
+    return is_undone and list_events(history, reader, "read", key(), text)
 
 
 @ANOMALY("{client} read {value} from {key}, which no transaction wrote")
 def is_garbage(history, reader, text, key):
-    is_written = _list_events(history, None, "write", key(), text)
-    return _list_events(history, reader, "read", key(), text) and not is_written
+    is_written = list_events(history, None, "write", key(), text)
+    return list_events(history, reader, "read", key(), text) and not is_written
 
 
 @ANOMALY("{client} read {value} from {key}, before writing that value itself")
 def is_from_future(history, name, text, key):
-    return is_before(*(_list_events(history, name, one, key(), text) for one in ("read", "write")))
+    return is_before(*(list_events(history, name, one, key(), text) for one in ("read", "write")))
 
 
 @ANOMALY("{client} read {value} from {key} after writing {value} to it")
 def misses_own_write(history, name, text, key, own):
-    writes = _list_events(history, name, "write", key(), own)
-    return is_before(writes, _list_events(history, name, "read", key(), text))
+    writes = list_events(history, name, "write", key(), own)
+    return is_before(writes, list_events(history, name, "read", key(), text))
 
 
 @ANOMALY("{client} read {value} and then {value} from {key}, and had written neither")
 def reads_two_values(history, name, first, second, key):
-    early, late = (_list_events(history, name, "read", key(), one) for one in (first, second))
-    writes = _list_events(history, name, "write", key())
+    early, late = (list_events(history, name, "read", key(), one) for one in (first, second))
+    writes = list_events(history, name, "write", key())
     return is_before(early, late) and not is_before(writes, late[:1])
-
-
-# ---------------------------------------------------------------- recovery
-
-
-def _list_recoveries(history, store, *rows):
-    """Return the recoveries of a node that have some (key, value) pairs."""
-    found = []
-    for event in history.find(store, "recover"):
-        types, values = event.source.types, event.source.values
-        pairs = build_event(history.declaration, "does", "recover", types, values).value
-        if set(rows) <= {(write(key), write(value)) for key, value in pairs}:
-            found.append(event)
-    return found
-
-
-@ANOMALY(
-    "{client} wrote {key} := {value} and {key} := {value}"
-    ", but {client} recovered {key} = {value}[ and {key} = {value}]"
-)
-def is_torn(history, writer, *parts):
-    kept_key, kept, lost_key, lost, store, key, text, other_key, other_text = parts
-    rows = {key(): text} | ({other_key(): other_text} if other_key else {})
-    recoveries = _list_recoveries(history, store, *rows.items())
-    are_written = all(
-        is_before(_list_events(history, writer, "write", *pair), recoveries)
-        for pair in ((kept_key(), kept), (lost_key(), lost))
-    )
-    return are_written and rows.get(kept_key()) == kept and rows.get(lost_key(), lost) != lost
-
-
-@ANOMALY("{client} wrote {key} := {value} and committed, but {client} recovered {key} = {value}")
-def is_lost_commit(history, writer, key, written, store, same_key, text):
-    recoveries = _list_recoveries(history, store, (key(), text))
-    has_committed = is_before(_list_events(history, writer, "commit"), recoveries)
-    differs = key() == same_key() and written != text
-    return has_committed and differs and _list_events(history, writer, "write", key(), written)
-
-
-@ANOMALY("{client} recovered {key} = {value}, which the aborted transaction {client} wrote")
-def recovers_aborted(history, store, key, text, writer):
-    recoveries = _list_recoveries(history, store, (key(), text))
-    has_aborted = is_before(_list_events(history, writer, "abort"), recoveries)
-    return has_aborted and _list_events(history, writer, "write", key(), text)
-
-
-@ANOMALY("{client} recovered {key} = {value}, but no write of that value had been recorded")
-def recovers_unwritten(history, store, key, text):
-    first = _list_recoveries(history, store, (key(), text))[:1]
-    return first and not is_before(_list_events(history, None, "write", key(), text), first)

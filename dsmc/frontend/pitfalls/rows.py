@@ -1,0 +1,140 @@
+"""Warns of rows that `atomicity` and `durability` never get to see.
+
+With `tx.recover(rows)` for a partial map, a row that a crash has erased appears to be at another shard.
+And if each shard lists only its own keys, one that never restarts is never examined.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import Span
+from dsmc.frontend.conditions import decide
+from dsmc.frontend.guarantees import compares_recoveries, find_history, is_recovery
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.fresh import code_of
+from dsmc.ir.history import History, Promise, RowsPromise
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
+
+
+def check_missing_rows(program: Program) -> list[Diagnostic]:
+    """Warn of each guarantee that would overlook a lost row. Needs: no procedures."""
+    statements = [statement for code in code_of(program) for statement in s.walk(code)]
+    events = [statement for statement in statements if isinstance(statement, s.Event)]
+    warnings: dict[Span, Diagnostic] = {}
+    for promise in program.promises:
+        history = find_history(program, promise)
+        own = [event for event in events if event.history == history.name]
+        if own and compares_recoveries(history, promise):
+            for warning in _check_guarantee(promise, history, list(filter(is_recovery, own))):
+                warnings.setdefault(warning.span, warning)
+    return list(warnings.values())
+
+
+def _check_guarantee(
+    promise: Promise, history: History, recoveries: Sequence[s.Event]
+) -> Iterator[Diagnostic]:
+    name = promise.stated_by or promise.guarantee
+    every_key = "[k: rows.get(k) for k in Key]"
+    if isinstance(promise, RowsPromise):
+        if _lists_existing_rows(promise.rows):
+            yield _describe_absent_keys(promise.span, f"{name}({history.name}, {every_key})")
+        return
+
+    stores = {t.parts(event.client.type)[0] for event in recoveries}
+    has_shards = sum(store.size for store in stores if isinstance(store, t.Role)) > 1
+    sparse = [event for event in recoveries if _omits_absent_keys(event.args[0])]
+    key_type, _ = history.get_row_types()
+    if sparse and not has_shards:
+        for event in sparse:
+            yield _describe_absent_keys(event.span, f"{history.name}.recover({every_key})")
+    elif not any(_lists_all_keys(event.args[0], key_type) for event in recoveries):
+        yield Diagnostic(
+            "D868",
+            f"`{name}` never sees all rows of `{history.name}` together",
+            promise.span,
+            f"no `{history.name}.recover` lists every key",
+            f"say where the rows are, as in `guarantee {name}({history.name}, Store.rows)`"
+            f" or `guarantee {name}({history.name}, [s: s.balance for s in Shard])`",
+        )
+
+
+def _describe_absent_keys(span: Span, example: str) -> Diagnostic:
+    return Diagnostic(
+        "D866",
+        "`atomicity` and `durability` cannot see that a row is missing",
+        span,
+        "only the keys that this partial map has are judged",
+        f"list every key, as in `{example}`",
+    )
+
+
+def _lists_all_keys(rows: x.Expr, key_type: t.Type) -> bool:
+    """Return whether a map is certain to have every key of a history."""
+    own_key_type, _ = t.parts(rows.type)
+    return own_key_type == key_type and len(_list_certain_keys(rows)) == t.size(key_type)
+
+
+def _list_certain_keys(rows: x.Expr) -> set[t.Value]:
+    """Return the keys that a map has in every state."""
+    key_type, _ = t.parts(rows.type)
+    keys = list(t.values(key_type))
+    match rows:
+        case _ if not _is_partial_map(rows):
+            return set(keys)
+        case x.Lit(slots):
+            return {key for key, (is_present, *_) in zip(keys, slots, strict=True) if is_present}
+        case x.Fold(_, (binder,), slot):
+            slots = {key: x.substitute(slot, {binder.name: x.Lit(key, key_type)}) for key in keys}
+            return {key for key in keys if _is_present(slots[key])}
+        case x.Apply(Op.PUT, (other_rows, x.Lit(key), slot)) if _is_present(slot):
+            return _list_certain_keys(other_rows) | {key}
+        case x.Apply(Op.PUT, (_, _, slot)) if len(keys) == 1 and _is_present(slot):
+            return set(keys)
+        case x.Cond(_, yes, no):
+            return _list_certain_keys(yes) & _list_certain_keys(no)
+        case x.Let(_, _, body):
+            return _list_certain_keys(body)
+    return set()
+
+
+def _is_present(slot: x.Expr) -> bool:
+    match slot:
+        case x.Make(case=1) | x.Lit((1, _)):
+            return True
+        case x.Cond(is_listed, entry) if not any(isinstance(e, x.Call) for e in x.walk(is_listed)):
+            return bool(decide(is_listed, {}, {})) and _is_present(entry)
+    return False
+
+
+def _omits_absent_keys(rows: x.Expr) -> bool:
+    """Return whether a map has the keys of some partial map, rather than keys that the spec lists."""
+    match rows:
+        case x.Fold(body=x.Cond(is_listed)) if _is_partial_map(rows):
+            return any(map(_is_partial_map, x.walk(is_listed)))
+        case x.Fold() | x.Lit():
+            return False
+        case x.Apply(Op.PUT, (other_rows, *_)) | x.Let(_, _, other_rows):
+            return _omits_absent_keys(other_rows)
+        case x.Cond(_, yes, no):
+            return _omits_absent_keys(yes) or _omits_absent_keys(no)
+        case _:
+            return _is_partial_map(rows)
+
+
+def _lists_existing_rows(rows: x.Expr) -> bool:
+    """Return whether the rows at rest omit a key because it is absent, and not because it is in doubt."""
+    match rows:
+        case x.Fold(body=x.Cond(is_listed, slot)) if _is_partial_map(rows):
+            tested = set(filter(_is_partial_map, x.walk(is_listed)))
+            return not tested.isdisjoint(x.walk(slot))
+        case _:
+            return _omits_absent_keys(rows)
+
+
+def _is_partial_map(value: x.Expr) -> bool:
+    return isinstance(value.type, t.Map) and t.is_entry(value.type.value)

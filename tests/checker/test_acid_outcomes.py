@@ -1,0 +1,251 @@
+"""A transaction has one outcome in a run, and `acid(tx, rows)` judges the rows at rest."""
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc import Mistakes
+from dsmc.checker.api import Options, check, load
+from dsmc.cli import main
+from dsmc.frontend.compile import warnings
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from tests.support.common import words
+
+#: The store crashes in a transaction that writes both keys. Another node can act after the restart.
+CRASHED = """history tx: transactions<1..2, 0..2> = 0
+message Go
+role Store {{
+  stable has_begun: bool = false
+  on start {{ has_begun := true; {tx}.begin; tx.write(1, 1); tx.write(2, 1) }}
+  on restart {{ {own}; send Go to Other }}
+}}
+role Other {{ on Go {{ {other} }} }}
+faults {{ restart Store at most 1 between steps when Store.has_begun }}
+guarantee acid(tx{rows})
+"""
+WITH, WITHOUT = "tx.recover([1: 1, 2: 1])", "tx.recover([1: 0, 2: 0])"
+READER = "tx.begin; tx.read(1, 1); tx.commit"
+
+
+def write_crashed(own="skip", other="skip", rows="", tx="tx"):
+    return CRASHED.format(own=own, other=other, rows=rows, tx=tx)
+
+
+def name_anomalies(spec, text, **options):
+    (job,) = load(spec(text))
+    violated = [
+        result for result in check(job, Options(**options)).results if result.word != "holds"
+    ]
+    return {result.name: result.trace.diagnosis.name for result in violated}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("own", "other", "anomalies"),
+    [
+        (f"{WITHOUT}; {WITH}", "skip", {"atomicity": "revived transaction"}),
+        (f"{WITHOUT}; tx.begin; tx.commit; {WITH}", "skip", {"atomicity": "revived transaction"}),
+        (WITHOUT, READER, {"atomicity": "revived transaction"}),
+        (f"{WITH}; {WITHOUT}", "skip", {"durability": "vanished transaction"}),
+        ("tx.recover([1: 1])", "tx.recover([2: 0])", {"atomicity": "split outcome"}),
+        (WITH, WITHOUT, {"atomicity": "split outcome"}),
+        (
+            "tx.commit; tx.recover([1: 0])",
+            "tx.recover([2: 1])",
+            {"atomicity": "split outcome", "durability": "lost commit"},
+        ),
+        ("skip", f"{READER}; {WITHOUT}", {"durability": "lost dependency"}),
+        (f"{WITH}; tx.abort", "skip", {"atomicity": "aborted write"}),
+        (f"{WITHOUT}; tx.commit", "skip", {"durability": "lost commit"}),
+        ("tx.abort", f"{READER}; {WITHOUT}", {"serializable": "dirty read"}),
+        (f"{WITH}; tx.commit", READER, {}),
+        (f"{WITHOUT}; tx.abort", WITHOUT, {}),
+        ("skip", f"{WITHOUT}; {WITH}", {}),  # a late request
+    ],
+)
+def test_outcomes(spec, own, other, anomalies):
+    assert name_anomalies(spec, write_crashed(own, other)) == anomalies
+
+
+@pytest.mark.slow
+def test_a_named_transaction_is_rolled_back_unless_it_goes_on(spec):
+    revived = write_crashed(f"{WITHOUT}; {WITH}", tx="tx[self]")
+    assert name_anomalies(spec, revived) == {"atomicity": "revived transaction"}
+    continued = write_crashed(WITHOUT, f"tx[Store.1].commit; {WITH}", tx="tx[self]")
+    assert name_anomalies(spec, continued) == {}
+
+
+THREADS = """history tx: transactions<1..1, 0..1> = 0
+role Store {{
+  stable open: bool = false
+  process first {{ {first} }}
+  process second {{ atomic {{ if not open {{ open := true; tx.begin; tx.write(1, 1) }} }} }}
+  on restart {{ if open {{ tx.commit }} }}
+}}
+faults {{ restart Store at most 1 between steps }}
+guarantee acid(tx, [1: 0])
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
+def test_recovery_decides_the_transaction_of_another_thread(spec, reductions):
+    text = THREADS.format(first="skip")
+    assert name_anomalies(spec, text, reductions=reductions) == {"durability": "lost commit"}
+
+
+@pytest.mark.slow
+def test_an_interrupted_transaction_is_decided_only_once(spec):
+    (job,) = load(spec(write_crashed("tx.commit; tx.abort")))
+    assert words(check(job))["no_range_error"] == "violated"
+
+
+@pytest.mark.slow
+def test_rows_and_recoveries_combine(spec):
+    rows = ", [1: 1, 2: 1]"
+    anomalies = name_anomalies(spec, write_crashed(WITHOUT, rows=rows))
+    assert anomalies == {"atomicity": "revived transaction"}
+
+    model = "model m { expect atomicity violated; expect all hold }"
+    (job,) = load(spec(write_crashed(f"{WITHOUT}; {WITH}", rows=rows) + model))
+    report = check(job)
+    assert words(report)["atomicity_on_recovery"] == "violated"
+    assert not report.surprises
+
+
+IN_PLACE = """history tx: transactions<1..2, 0..{top}> = 0
+role Store {{
+  stable rows: map<1..2, 0..{top}>
+  stable sparse: partial_map<1..2, 0..1>
+  process {{
+    pick v in 1..{top}
+    atomic {{ tx.begin; tx.write(1, v); tx.write(2, v) }}
+    rows[1] := v
+    halfway: {pause}
+    rows[2] := {second}
+    tx.commit
+  }}
+}}
+fun stored(): map<1..2, 0..{top}> = Store.rows
+faults {{ {faults} }}
+guarantee acid(tx, {rows})
+"""
+
+
+def write_in_place(rows="Store.rows", faults="", top=1, second="v", pause="skip"):
+    return IN_PLACE.format(rows=rows, faults=faults, top=top, second=second, pause=pause)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rows", "anomalies"),
+    [
+        ("Store.rows", {"atomicity": "torn transaction"}),
+        ("stored()", {"atomicity": "torn transaction"}),
+        ("[k: Store.rows[k] for k in 1..2 if Store.up]", {}),
+        ("if Store.up then Store.rows else {}", {}),
+        ("if Store.up then Store.rows else [k: 0 for k in 1..2]", {"durability": "lost commit"}),
+    ],
+)
+def test_a_dead_store_can_be_left_out(spec, rows, anomalies):
+    assert name_anomalies(spec, write_in_place(rows, "crash Store")) == anomalies
+
+
+@pytest.mark.slow
+def test_rows_may_test_labels(spec):
+    text = write_in_place("if Store.at(halfway) then Store.rows else {}", pause="await rows[2] > 0")
+    (job,) = load(spec(text))
+    assert words(check(job))["atomicity"] == "violated"
+
+
+@pytest.mark.slow
+def test_rows_of_an_imported_spec(spec, tmp_path):
+    (tmp_path / "store.dsm").write_text(write_in_place(faults="crash Store"))
+    (job,) = load(spec('import "store.dsm" as a\nfaults { crash a.Store }'))
+    assert words(check(job))["atomicity"] == "violated"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("second", "anomalies"),
+    [
+        ("v", {}),
+        (
+            "if v == 123456 then 7 else v",
+            {"atomicity": "torn transaction", "durability": "lost commit"},
+        ),
+    ],
+)
+def test_rows_with_wide_values(spec, second, anomalies):
+    assert name_anomalies(spec, write_in_place(top=10**9, second=second)) == anomalies
+
+
+@pytest.mark.parametrize(
+    ("rows", "code"), [("1", "D617"), ("Store.rows, Store.rows", "D303"), ("nowhere", "D201")]
+)
+def test_the_rows_are_one_map(spec, rows, code):
+    with pytest.raises(Mistakes, match=code) as raised:
+        check(load(spec(write_in_place(rows)))[0])
+    assert len(raised.value.diagnostics) == 1
+
+
+def list_codes(spec, text):
+    return [warning.code for warning in warnings(load(spec(text))[0])]
+
+
+@pytest.mark.parametrize(
+    ("own", "rows", "count"),
+    [
+        ("skip", "", 1),
+        ("tx.recover([1: 0])", "", 1),
+        ("tx.recover([k: 0 for k in 1..2 if has_begun])", "", 1),
+        ("tx.recover([k: 0 for k in 1..2])", "", 0),
+        ("tx.recover([1: 0, 2: if has_begun then 1 else 0])", "", 0),
+        ("tx.recover([1: 0])", ", [1: 0, 2: 0]", 0),
+    ],
+)
+def test_rows_are_offered_unless_a_recovery_lists_all_keys(spec, own, rows, count):
+    assert list_codes(spec, write_crashed(own, rows=rows)).count("D868") == count
+
+
+@pytest.mark.parametrize(
+    ("rows", "is_warned"),
+    [
+        ("Store.sparse", True),
+        ("[k: Store.sparse[k] for k in 1..2 if k in Store.sparse]", True),
+        ("[k: Store.rows[k] for k in 1..2 if k not in Store.sparse]", False),
+    ],
+)
+def test_rows_that_omit_lost_keys_get_a_warning(spec, rows, is_warned):
+    assert ("D866" in list_codes(spec, write_in_place(rows))) == is_warned
+
+
+@pytest.mark.parametrize(("effect", "is_warned"), [("row := 1", True), ("staged := 1", False)])
+def test_shards_that_record_a_write_as_they_store_it_get_a_warning(spec, effect, is_warned):
+    text = f"""history tx: transactions<Shard, 0..1> = 0
+    message Put
+    role Client {{ on start {{ tx.begin; broadcast Put to Shard }} }}
+    role Shard[2] {{
+      stable row: 0..1
+      stable staged: 0..1
+      on Put from c {{ tx[c].write(self, 1); {effect} }}
+    }}
+    guarantee acid(tx, [s: s.row for s in Shard])"""
+    assert ("D865" in list_codes(spec, text)) == is_warned
+
+
+@pytest.mark.slow
+def test_the_report_has_quiescent_properties_as_its_c_and_asks_for_recoveries(spec):
+    text = (
+        write_in_place(faults="restart Store at most 1") + "quiescent empty { Store.rows[1] == 0 }"
+    )
+    output = CliRunner().invoke(main, ["check", str(spec(text))]).output
+    assert "C  consistency  violated" in output
+    assert "end `on restart` with `tx.recover(rows)`" in output
+
+
+@pytest.mark.slow
+def test_the_count_of_the_last_release_is_accepted(spec):
+    text = write_crashed(f"either {{ {WITH} }} or {{ {WITHOUT} }}") + "model m { expect states 5 }"
+    report = check(load(spec(text))[0])
+    assert report.statistics.states > 5
+    assert not report.surprises
