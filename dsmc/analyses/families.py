@@ -82,7 +82,7 @@ def list_families(history: History) -> list[Family]:
     titles: dict[str, list[str]] = {}
     for one in list_applicable(history):
         lacks_recovery = one.family is declarations.Family.RECOVERY and not history.method(RECOVER)
-        if one.stands_for or lacks_recovery:
+        if one.stands_for or lacks_recovery or one.family is declarations.Family.COMPLETION:
             continue
         if one.family is not declarations.Family.ANOMALY and not one.parts:
             name = one.title if one.family in _UNORDERED else one.family.value

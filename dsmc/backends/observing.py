@@ -35,6 +35,7 @@ from dsmc.histories.observing.recovery import Atomicity, Durability, Rows
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
+from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir import types as t
 from dsmc.ir.history import (
     ALONE,
@@ -292,6 +293,8 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return _observe_recoveries(observer, Atomicity)
         case "transactions", "durability":
             return _observe_recoveries(observer, Durability)
+        case "transactions", "no_uncommitted_read":
+            return UncommittedReads(find_initial_value(observer.history))
         case "transactions", other:
             recorder = _recorder(observer.history, timed=other.startswith(("strict", "strong")))
             return TransactionObserver(recorder, other)

@@ -119,7 +119,7 @@ def _split_guarantee(
             is_convergence=subject is Subject.REPLICAS,
         )
     if progress := [part for part in parts if part.progress]:
-        converges = any(part.family is Family.CONVERGENCE for part in progress)
+        converges = any(part.family in (Family.CONVERGENCE, Family.COMPLETION) for part in progress)
         if subject is Subject.BROADCAST and promise.history not in one_way:
             # Delivery at the other nodes has to wait until a partition heals.
             converges = all(part.family is not Family.AVAILABILITY for part in progress)

@@ -58,6 +58,9 @@ def _is_met(premise: Premise, program: Program, history: str) -> bool:
             return bool(list_restarting(program))
         case Premise.DESTINATIONS:
             return any(map(has_destinations, list_events(program, history)))
+        case Premise.NO_ATOMICITY:
+            stated = [known.guarantee for known in program.promises if known.history == history]
+            return "atomicity" not in stated
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
 

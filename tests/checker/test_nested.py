@@ -15,6 +15,7 @@ from tests.support.common import ROOT
 OUTERMOST = {
     "api.py": "begins a check",
     "clauses/search.py": "makes the parent of the searches for clauses",
+    "excuses/review.py": "makes the parent of the searches for stricter readings",
     "kinds/collect.py": "makes the parent of the searches for further counterexamples",
     "earlier_counts.py": "makes the parent of a check of earlier counts, for any command",
     "nested/__init__.py": "is `run_nested`",

@@ -4,7 +4,7 @@ import re
 
 from dsmc.histories.declarations import DECLARATIONS, Subject
 from tests.frontend import test_availability, test_promises
-from tests.histories import test_definitions_of_workloads
+from tests.histories import test_definitions_of_workloads, test_uncommitted_reads
 from tests.histories.test_definitions_of_events import SETTINGS
 from tests.support.definitions import operations, recovery, transactions
 
@@ -13,6 +13,9 @@ SINGLE = {
     (Subject.SAGA, "all_or_compensated"): test_promises.test_saga,
     (Subject.REPLICAS, "available"): test_availability.test_replicas_agree_with_the_definition,
     (Subject.BROADCAST, "available"): test_availability.test_a_sender_delivers_its_own_messages,
+    (Subject.TRANSACTIONS, "no_uncommitted_read"): (
+        test_uncommitted_reads.test_the_observer_agrees_with_the_definition
+    ),
     (Subject.OPERATIONS, "convergent"): (
         test_definitions_of_workloads.test_a_recording_has_converged_if_the_final_reads_agree
     ),

@@ -15,6 +15,7 @@ from tests.support.laws.trial import run_trial
     ("shape", "guarantee"),
     [
         (histories.commit, "atomicity"),
+        (histories.transactions, "read_committed"),
         (histories.replicas, "strong_convergence"),
     ],
 )

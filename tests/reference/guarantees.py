@@ -119,7 +119,7 @@ def find_invariant(recorder, word, variants):
         return lambda recorder, record, _: check_operations(recorder, record, word)
     if isinstance(recorder, databases.Recorder):
         return lambda recorder, log, _: databases.check_log(log, word.removeprefix("no_"))
-    if recorder.kind == "transactions":
+    if recorder.kind == "transactions" and key not in AT_REST:
         return lambda recorder, record, _: check_transactions(recorder, record, word)
     is_termination = set(variants) - {"recovered"} == {"ac5"}
     return None if is_termination or (key in AT_REST and key not in ALWAYS) else ALWAYS[key]
@@ -512,6 +512,24 @@ def check_transactions(recorder, record, word):
     ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
     verdicts = {check_log(log[:end], initial, word) for end in ends}
     return False if False in verdicts else None if None in verdicts else True
+
+
+@AT_REST(("transactions", "no_uncommitted_read"))
+def reads_only_committed(recorder, record, correct):
+    log = dict(record.logs).get(None, ())
+    initial = recorder.find_initial(recorder.has_options)
+    written = set()
+    for time, (session, name, *values) in enumerate(log):
+        later = (event[1] for event in log[time:] if event[0] == session)
+        outcome = next((end for end in later if end in ("begin", "commit", "abort")), None)
+        if outcome != "commit" or name not in ("write", "read", "read_where"):
+            continue
+        key, value = values[:2]
+        if name == "write":
+            written.add((key, value))
+        elif value != initial and (key, value) not in written:
+            return False
+    return True
 
 
 @cache

@@ -105,7 +105,7 @@ def list_applicable(of: History) -> list[Declaration]:
     for one in list_declarations(find_subject(of)):
         lacks_reads = one.family is Family.CONVERGENCE and one.is_temporal and not is_read(of)
         lacks_registers = one.is_for_registers and of.definition is not None
-        lacks_servers = one.family is Family.AVAILABILITY and of.is_database
+        lacks_servers = one.family in (Family.AVAILABILITY, Family.COMPLETION) and of.is_database
         if not (one.is_for_recordings or lacks_reads or lacks_registers or lacks_servers):
             found.append(one)
     return found

@@ -31,6 +31,8 @@ class Family(Enum):
     ANOMALY = "anomaly"
     WORKLOAD = "workload"
     RECOVERY = "recovery"
+    #: They are about transactions that never end.
+    COMPLETION = "completion"
     OTHER = "other"
 
 
@@ -76,6 +78,7 @@ class Premise(Enum):
     NONE = "nothing"
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
+    NO_ATOMICITY = "no `atomicity`, which would let the store decide an unfinished transaction"
     #: Such a reading is checked under a partition that may last forever.
     HEALING = "a partition that must heal"
 

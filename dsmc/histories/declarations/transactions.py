@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.histories.declarations.model import LASTING_PARTITION, Declaration, Family, Need, Subject
+from dsmc.histories.declarations.model import (
+    LASTING_PARTITION,
+    Declaration,
+    Family,
+    Need,
+    Premise,
+    Reading,
+    Subject,
+)
 
 _COMMIT = Need("no transaction commits", "does", ("commit",))
 _ACCESS = Need("no transaction reads or writes", "does", ("read", "write", "read_where"))
@@ -20,6 +28,13 @@ _RECOVERY_AFTER_COMMIT = Need(
     "no store recovers after a commit", "does", ("recover",), after=_COMMIT
 )
 
+NO_UNCOMMITTED_READ = "no_uncommitted_read"
+_COMMITTED_WRITERS = Reading(
+    "a transaction reads from one that never ends",
+    NO_UNCOMMITTED_READ,
+    premise=Premise.NO_ATOMICITY,
+)
+
 _recovery = partial(
     Declaration, Subject.TRANSACTIONS, Family.RECOVERY, source="Härder and Reuter 1983"
 )
@@ -29,6 +44,7 @@ _level = partial(
     Family.ISOLATION,
     needs=(_COMMIT, _ACCESS, _COMMITTED_ACCESS),
     partly_needs=(_READ,),
+    stricter=(_COMMITTED_WRITERS,),
 )
 _session_level = partial(_level, uses_sessions=True)
 _further_level = partial(_level, is_for_recordings=True)
@@ -147,7 +163,12 @@ DECLARATIONS = (
         synonyms=("pl_2", "rc"),
     ),
     _level(
-        "read_uncommitted", "Adya's PL-1: no G0", _ADYA, synonyms=("pl_1", "ru"), partly_needs=()
+        "read_uncommitted",
+        "Adya's PL-1: no G0",
+        _ADYA,
+        synonyms=("pl_1", "ru"),
+        partly_needs=(),
+        stricter=(),
     ),
     _further_level(
         "consistent_view", "Adya's PL-2+: no G1 and no G-single", _ADYA, synonyms=("pl_2_plus",)
@@ -226,6 +247,15 @@ DECLARATIONS = (
         "`atomicity`, `serializable` and `durability`, each as a property of that name",
         stands_for=("atomicity", "serializable", "durability"),
     ),
+    Declaration(
+        Subject.TRANSACTIONS,
+        Family.COMPLETION,
+        NO_UNCOMMITTED_READ,
+        "",
+        "Bernstein, Hadzilacos and Goodman 1987 (recoverability), weakened",
+        needs=(_COMMIT, _READ, _WRITE),
+        progress="Every value that a committed transaction has read is initial, or its writer has committed",
+    ),
     _availability(
         "available",
         progress="Each transaction of a live client commits or aborts, and no partition forces an abort",
@@ -240,8 +270,19 @@ DECLARATIONS = (
         synonyms=("g0",),
         needs=(_COMMIT, _WRITE),
     ),
-    _anomaly("dirty_read", "G1a or G1b: an aborted read or an intermediate read", _ADYA),
-    _anomaly("aborted_read", "G1a: a read from an aborted transaction", _ADYA, synonyms=("g1a",)),
+    _anomaly(
+        "dirty_read",
+        "G1a or G1b: an aborted read or an intermediate read",
+        _ADYA,
+        stricter=(_COMMITTED_WRITERS,),
+    ),
+    _anomaly(
+        "aborted_read",
+        "G1a: a read from an aborted transaction",
+        _ADYA,
+        synonyms=("g1a",),
+        stricter=(_COMMITTED_WRITERS,),
+    ),
     _anomaly(
         "intermediate_read",
         "G1b: a read of a value that its writer later overwrote",

@@ -17,6 +17,7 @@ A protocol that serializes in another order raises a false alarm, and is left to
 from __future__ import annotations
 
 from dsmc.histories.declarations import judges_recoveries
+from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
 from dsmc.histories.isolation.levels import SYNONYMS, implied
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -64,7 +65,8 @@ class TransactionMonitor(Monitor):
         write = observer.history.method("write")
         if observer.history.object != "transactions" or write is None:
             return False
-        if judges_recoveries(observer.promise.guarantee):
+        guarantee = observer.promise.guarantee
+        if judges_recoveries(guarantee) or guarantee == NO_UNCOMMITTED_READ:
             return False
 
         key_type, value_type = write.asks
@@ -74,8 +76,10 @@ class TransactionMonitor(Monitor):
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """Return the group's strongest level, for which one monitor serves all, and then the observer's."""
-        guarantees = [other.promise.guarantee for other in group]
-        needed = [choose_level(name, _LEVELS) for name in guarantees if not judges_recoveries(name)]
+        guarantees = [
+            other.promise.guarantee for other in group if TransactionMonitor.supports(other)
+        ]
+        needed = [choose_level(name, _LEVELS) for name in guarantees]
         strongest = max(needed, key=_LEVELS.index)
 
         own = choose_level(observer.promise.guarantee, _LEVELS)

@@ -16,6 +16,7 @@ from collections.abc import Iterable
 from dsmc.base.frozen import Frozen, cache_on_node, replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.histories.declarations import judges_recoveries
+from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -397,6 +398,8 @@ def _forbids_dirty_reads(observer: Observer) -> bool:
     from dsmc.histories.isolation.levels import LEVELS, SYNONYMS, implied
 
     level = SYNONYMS.get(observer.promise.guarantee, observer.promise.guarantee)
+    if level == NO_UNCOMMITTED_READ:
+        return True
     return level in LEVELS and "read_committed" in (level, *implied(level))
 
 

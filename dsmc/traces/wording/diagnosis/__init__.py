@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.declarations import judges_recoveries
+from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
 from dsmc.ir.history import BROKEN, REQUEST, History
 from dsmc.ir.system import Property, Purpose, Quiescent, System
 from dsmc.traces.explanation.lasso import Claim
@@ -55,6 +56,8 @@ def diagnose(
         kind = observer.history.object if observer.history.definition is None else ""
         if kind == "transactions" and judges_recoveries(observer.promise.guarantee):
             return diagnose_recovery(trace, system, prop, observer, story, own)
+        if observer.promise.guarantee == NO_UNCOMMITTED_READ:
+            return diagnose_events(trace, observer, story, own, is_at_rest=True)
         if kind == "transactions":
             return diagnose_transactions(trace, observer, story, own)
         if kind in _OF_EVENTS:

@@ -11,6 +11,7 @@ from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga, SagaEffects
+from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.causality import find_chain, find_future
@@ -29,7 +30,9 @@ def diagnose_events(
     memory, what, count = observe(observer, story)
     entries, breach = entries[:count], None
     if what is None:
-        if isinstance(checker, Broadcast | AtomicCommit | AllOrCompensated | Converged):
+        if isinstance(
+            checker, Broadcast | AtomicCommit | AllOrCompensated | Converged | UncommittedReads
+        ):
             breach = checker.find_omission(memory)
     elif isinstance(
         checker, Broadcast | PerKey | AtomicCommit | AllOrCompensated | StrongConvergence

@@ -226,3 +226,15 @@ def reads_two_values(history, name, first, second, key):
     early, late = (list_events(history, name, "read", key(), one) for one in (first, second))
     writes = list_events(history, name, "write", key())
     return is_before(early, late) and not is_before(writes, late[:1])
+
+
+@ANOMALY("a committed transaction read {key} = {value}, but the writer of that value never commits")
+def reads_uncommitted(history, key, text):
+    def commits(event):
+        later = history.events[history.events.index(event) :]
+        own = (e.method for e in later if (e.node, e.thread) == (event.node, event.thread))
+        return next((end for end in own if end in ("begin", "commit", "abort")), "") == "commit"
+
+    reads = list(filter(commits, list_events(history, None, "read", key(), text)))
+    writes = list(filter(commits, list_events(history, None, "write", key(), text)))
+    return reads and not is_before(writes, reads[:1])

@@ -1,0 +1,133 @@
+"""The observer of `no_uncommitted_read`.
+
+An isolation level gives a transaction without an outcome the benefit of the doubt: once its write is read,
+it counts as committed. That hides a store which frees a dead client's locks without a rollback. This
+observer instead waits until the run is quiescent, and then requires the writer's `commit`.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple, TypeAlias
+
+from dsmc.histories import words
+from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach
+from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.transacting import find_decided, reject_out_of_turn
+
+_Client: TypeAlias = tuple[Value, Value]
+
+
+class _Row(NamedTuple):
+    key: Value
+    value: Value
+
+
+class _Write(NamedTuple):
+    client: _Client
+    row: _Row
+
+
+class _DirtyRead(NamedTuple):
+    """A read of a value that no committed transaction had written."""
+
+    #: None once its transaction has committed.
+    reader: _Client | None
+    row: _Row
+    #: The clients whose open transactions had written the value. The commit of any one justifies the read.
+    writers: frozenset[_Client]
+
+
+class _State(NamedTuple):
+    running: frozenset[_Client] = frozenset()
+    #: The clients whose transaction a crash has left open.
+    interrupted: frozenset[_Client] = frozenset()
+    pending: frozenset[_Write] = frozenset()
+    committed: frozenset[_Row] = frozenset()
+    reads: frozenset[_DirtyRead] = frozenset()
+
+
+class UncommittedReads:
+    """Checks the reads of committed transactions in a store whose keys start with `initial_value`."""
+
+    def __init__(self, initial_value: Value) -> None:
+        self._initial_value = initial_value
+        self.initial: ObserverState = _State()
+        self.undecided_reason = ""
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, _State)
+        if event.kind == "rest":
+            return VIOLATED if self.find_omission(state) else state
+        if event.kind == "crash":
+            node, _ = event.client
+            return _interrupt(state, node)
+
+        client = event.client
+        if client not in state.running and (decided := find_decided(event, state.interrupted)):
+            client = decided
+        else:
+            reject_out_of_turn(event, is_open=client in state.running)
+
+        match event.method, event.value:
+            case "begin", _:
+                state = _close(state, client)  # an interrupted transaction can no longer commit
+                return state._replace(running=state.running | {client})
+            case "commit", _:
+                return _close(_commit(state, client), client)
+            case "abort", _:
+                return _close(state, client)
+            case method, (key, value, *_) if value != self._initial_value:
+                return _access(state, client, method, _Row(key, value))
+            case _:
+                return state
+
+    def find_omission(self, state: ObserverState) -> Breach | None:
+        """Return a committed read whose writer has not committed in a quiescent state."""
+        assert isinstance(state, _State)
+        rows = [read.row for read in state.reads if read.reader is None]
+        if not rows:
+            return None
+        row = min(rows, key=repr)
+        clause = (
+            f"a committed transaction read {words.key(row.key)} = {words.value(row.value)},"
+            " but the writer of that value never commits"
+        )
+        return Breach("uncommitted read", clause, ((None, "write", row), (None, "read", row)))
+
+
+def _interrupt(state: _State, node: Value) -> _State:
+    stopped = {(owner, thread) for owner, thread in state.running if owner == node}
+    return state._replace(running=state.running - stopped, interrupted=state.interrupted | stopped)
+
+
+def _access(state: _State, client: _Client, method: str, row: _Row) -> _State:
+    """Record a write or a read, unless a committed transaction has written the same value."""
+    if row in state.committed:
+        return state
+    if method == "write":
+        return state._replace(pending=state.pending | {_Write(client, row)})
+    writers = frozenset(write.client for write in state.pending if write.row == row)
+    return state._replace(reads=state.reads | {_DirtyRead(client, row, writers)})
+
+
+def _commit(state: _State, client: _Client) -> _State:
+    """Justify the reads of a client's writes, and make its own reads count."""
+    reads = set()
+    for read in state.reads:
+        if client not in read.writers:
+            reads.add(read._replace(reader=None) if read.reader == client else read)
+    written = {write.row for write in state.pending if write.client == client}
+    return state._replace(committed=state.committed | written, reads=frozenset(reads))
+
+
+def _close(state: _State, client: _Client) -> _State:
+    """Forget the open transaction of a client."""
+    reads = (read for read in state.reads if read.reader != client)
+    return state._replace(
+        running=state.running - {client},
+        interrupted=state.interrupted - {client},
+        pending=frozenset(write for write in state.pending if write.client != client),
+        reads=frozenset(read._replace(writers=read.writers - {client}) for read in reads),
+    )
