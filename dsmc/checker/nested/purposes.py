@@ -260,7 +260,7 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
     "resume": _set(False, *_UNSAVED),
     "store": _set("exact", Purpose.KINDS, *_REVIEWS),
     "order": _set("breadth", *_REVIEWS),
-    "audit_length": {**_set(1, Purpose.VACUITY, Purpose.READINGS), **_set(0, *_PROBES, *_WARNINGS)},
+    "audit_length": {Purpose.VACUITY: 1, **_set(0, Purpose.READINGS, *_PROBES, *_WARNINGS)},
     "strict": _set(False, *_REVIEWS),
     "fair": {},
     "narrow": {},
