@@ -76,15 +76,16 @@ def test_one_guarantee_fails_exactly_when_no_outcomes_explain_the_run(crash):
     }
     rng, names = Random(1), Counter()
     for _ in range(1500):
-        events, states = [], dict.fromkeys(observers)
+        events, states = (), dict.fromkeys(observers)
         while len(events) < 22 and not {VIOLATED, UNDECIDED} & {*states.values()}:
-            events.append(draw_event(rng, events, crash))
+            events += (draw_event(rng, events, crash),)
             states = {name: follow(observers[name], events[-1:], states[name]) for name in states}
         violated = [name for name, state in states.items() if state is VIOLATED]
         assert UNDECIDED not in states.values(), events
-        assert len(violated) == (not outcomes.has_outcomes(events, 0)), events
+        assert len(violated) == (not outcomes.list_worlds(events, 0)), events
         for name in violated:
-            assert outcomes.has_outcomes(events[:-1], 0), events
+            assert outcomes.list_worlds(events[:-1], 0), events
+            assert not outcomes.holds(name, events, 0), events
             names[name_breach(name, list_recorded(events), 0).name] += 1
 
     assert names.keys() >= {"split outcome", "revived transaction", "vanished transaction"}

@@ -507,7 +507,8 @@ def check_transactions(recorder, record, word):
     """Decide a level or an anomaly whenever a transaction ends, and the others at each recovery."""
     log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
     if word in recovery.DEFINITIONS:
-        return outcomes.decide(word, log, initial)
+        has_shards = len(recorder.list_nodes("recover")) > 1
+        return outcomes.holds(word, log, initial, has_shards=has_shards)
     log = tuple(event for event in log if event[1] not in ("recover", "interrupt"))
     ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
     verdicts = {check_log(log[:end], initial, word) for end in ends}

@@ -6,6 +6,7 @@ value), (client, "crash"), and (client, "interrupt") for a crash that other node
 
 from functools import cache
 from itertools import product
+from typing import NamedTuple
 
 from tests.support.definitions import recovery
 
@@ -31,17 +32,24 @@ def _list_doubtful_reads(events, initial):
                 yield [(owners[position], source) for source in sources]
 
 
-def has_outcomes(events, initial):
-    """Return whether the transactions that count can be chosen so that they explain all events."""
+class World(NamedTuple):
+    #: The transactions that a recovery has shown, and those that never count.
+    counted: frozenset = frozenset()
+    never: frozenset = frozenset()
+    #: The first value of each (transaction, key) that was recovered while the transaction counted.
+    seen: frozenset = frozenset()
+
+
+@cache
+def list_worlds(events, initial, exempt=None):
+    """Return each choice of outcomes that explains all events. The commit of `exempt` need not count."""
     choices = product(*_list_doubtful_reads(events, initial))
-    return any(_explains(events, initial, reads_from) for reads_from in choices)
+    return {world for choice in choices for world in _explain(events, initial, choice, exempt)}
 
 
-def _explains(events, initial, reads_from):
+def _explain(events, initial, reads_from, exempt):
     owners = _find_owners(events)
-    # A world has the transactions that a recovery has shown, those that never count, and the rows shown.
-    worlds = {(frozenset(), frozenset(), frozenset())}
-    stopped = {}
+    worlds, stopped = {World()}, {}
     for position, (client, method, *arguments) in enumerate(events):
         tx = owners[position]
         past = recovery.Past(events[: position + 1], initial)
@@ -50,7 +58,7 @@ def _explains(events, initial, reads_from):
         if method in ("crash", "interrupt"):
             stopped[tx] = method
         elif stopped.pop(tx, None) == "interrupt":
-            worlds = {(counted, never - {tx}, seen) for counted, never, seen in worlds}
+            worlds = {world._replace(never=world.never - {tx}) for world in worlds}
 
         if method == "recover":
             own = {other for other in stopped if events[other][0][0] == client[0]}
@@ -58,36 +66,77 @@ def _explains(events, initial, reads_from):
             worlds = {new for old in worlds for new in _recover(old, past, rows, required, own)}
         elif method == "write":
             key, value = arguments
-            worlds = {world for world in worlds if dict(world[2]).get((tx, key), value) == value}
-        worlds = {w for w in worlds if not (w[0] & past.aborted or w[1] & required)}
-    return bool(worlds)
+            worlds = {world for world in worlds if dict(world.seen).get((tx, key), value) == value}
+        worlds = {
+            w for w in worlds if not (w.counted & past.aborted or w.never & required - {exempt})
+        }
+    return worlds
+
+
+def _list_visible(world, past, key):
+    """Return the transactions whose write of a key is not known to count or to be overwritten."""
+    visible = set()
+    for write in past.writes:
+        if write.key == key:
+            counts = write.transaction in world.counted | past.committed
+            visible = set() if counts else visible | {write.transaction}
+    return visible - past.aborted - world.never
 
 
 def _recover(world, past, rows, required, own):
-    counted, never, seen = world
-    # A recovery says nothing of a transaction whose writes of its keys are known to be overwritten.
-    visible = set()
-    for key in rows:
-        for write in reversed([write for write in past.writes if write.key == key]):
-            if write.transaction in counted | past.committed:
-                break
-            visible.add(write.transaction)
-
+    visible = {tx for key in rows for tx in _list_visible(world, past, key)}
     for chosen in past.list_explanations(rows):
-        if counted | required <= chosen and not chosen & never:
-            now = counted | (chosen & visible)
-            shown = {(tx, key): value for tx in now for key, value in rows.items()} | dict(seen)
-            yield now, never | (own & visible - chosen), frozenset(shown.items())
+        if world.counted | required <= chosen and not chosen & world.never:
+            counted = world.counted | (chosen & visible)
+            seen = {(tx, key): value for tx in counted for key, value in rows.items()}
+            seen |= dict(world.seen)
+            yield World(counted, world.never | (own & visible - chosen), frozenset(seen.items()))
 
 
-@cache
-def decide(guarantee, events, initial):
-    """Return whether a guarantee holds, or None if this definition cannot tell which of the two fails."""
+def _list_current_rows(events, initial):
+    """Return the rows that stores have last recovered, where no write can have changed them."""
+    latest = {}
+    for position, ((store, _), method, *arguments) in enumerate(events):
+        if method == "write":
+            latest = {place: value for place, value in latest.items() if place[1] != arguments[0]}
+        if method != "recover":
+            continue
+        past = recovery.Past(events[:position], initial)
+        worlds = list_worlds(events[: position + 1], initial) or list_worlds(
+            events[:position], initial
+        )
+        for key, value in arguments[0]:
+            latest = {p: v for p, v in latest.items() if p[1] != key or store not in (p[0], None)}
+            if worlds and not any(_list_visible(world, past, key) for world in worlds):
+                latest[store, key] = value
+    return {(key, value) for (_, key), value in latest.items()}
+
+
+def _is_atomic(events, initial, has_shards):
+    """Return whether the last event, which no outcomes explain, shows only that transactions were lost."""
+    _, method, *arguments = events[-1]
+    before = list_worlds(events[:-1], initial)
+    if method == "commit":
+        return not before or bool(list_worlds(events, initial, _find_owners(events)[-1]))
+    if method != "recover":
+        return not before
+
+    rows = {*arguments[0], *(_list_current_rows(events, initial) if has_shards else ())}
+    if len(dict(rows)) < len(rows):
+        return False
+    rolled_back = frozenset.intersection(*(world.never for world in before)) if before else set()
+    explanations = recovery.Past(events, initial).list_explanations(dict(rows))
+    return any(chosen.isdisjoint(rolled_back) for chosen in explanations)
+
+
+def holds(guarantee, events, initial, *, has_shards=True):
+    """Return whether some events satisfy atomicity or durability."""
     if not recovery.holds(guarantee, events, initial):
         return False
-    if has_outcomes(events, initial):
+    if list_worlds(events, initial):
         return True
-    # If one recovery already violates the other guarantee, there is nothing to compare it with.
-    recoveries = [event for event in events if event[1] == "recover"]
-    is_fine_alone = all(recovery.holds(name, events, initial) for name in recovery.DEFINITIONS)
-    return True if len(recoveries) == 1 and not is_fine_alone else None
+    prefixes = [events[: position + 1] for position in range(len(events))]
+    unexplained = [prefix for prefix in prefixes if not list_worlds(prefix, initial)]
+    if guarantee == "atomicity":
+        return all(_is_atomic(prefix, initial, has_shards) for prefix in unexplained)
+    return not _is_atomic(unexplained[0], initial, has_shards)
