@@ -33,6 +33,7 @@ from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recorded import SessionObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability, Rows
 from dsmc.histories.observing.replication import Converged, StrongConvergence
+from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
 from dsmc.histories.observing.uncommitted import UncommittedReads
@@ -47,10 +48,12 @@ from dsmc.ir.history import (
     MOST,
     PER_KEY,
     RECOVER,
+    RECOVERED,
     UNDECIDED,
     History,
     Occasion,
     RowsPromise,
+    list_required_steps,
 )
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
@@ -92,6 +95,10 @@ class Numbered:
         if found is None:
             found = self._known[key] = self._found(event, number, about)
         return found
+
+    def get_state(self, number: int) -> ObserverState:
+        """Return the state of the observer that has a number."""
+        return self._memories[number]
 
     def swap(self, number: int, of: Named, a: int, b: int) -> int:
         """The state with two names exchanged: where the events that led to it lead when renamed."""
@@ -275,9 +282,13 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return PerKey(whole) if PER_KEY in observer.promise.words else whole
         case "commit", other:
             return AtomicCommit(map(Name, observer.members), observer.promise.words, other)
+        case "saga", "exactly_once":
+            return SagaOnce(is_delegated=observer.history.delegated)
         case "saga", _:
             (of,) = observer.history.methods[0].asks
-            steps = [plain(of, step) for step in t.values(of)] if isinstance(of, t.Enum) else []
+            steps = [
+                plain(of, step) for step in list_required_steps(observer.history, observer.promise)
+            ]
             clauses = select_saga_clauses(observer.promise.words)
             if not observer.history.delegated:
                 return AllOrCompensated(steps, clauses)
@@ -301,10 +312,12 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
         case _, "linearizable":
             return Linearizable(specification(observer.history))
         case _, other:
-            asked, spec = guarantee(other), specification(observer.history)
+            asked, spec = guarantee(other, observer.promise.words), specification(observer.history)
             is_register = observer.history.definition is None and spec.name == "register"
             return SessionObserver(
-                lambda history: decide(asked, history, spec, Budget()), trims=is_register
+                lambda history: decide(asked, history, spec, Budget()),
+                trims=is_register,
+                survives_crashes=RECOVERED in observer.promise.words,
             )
 
 

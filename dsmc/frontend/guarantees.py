@@ -22,6 +22,7 @@ from dsmc.ir.history import (
     GLOBAL,
     PER_KEY,
     RECOVER,
+    RECOVERED,
     REFUSE,
     REQUEST,
     History,
@@ -68,6 +69,8 @@ def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
         return (_extend_to_rows(parts[0], find_history(program, promise)),)
     if parts[0].family is Family.ORDER:
         return (_modify_order(parts[0], promise.words),)
+    if parts[0].uses_sessions and RECOVERED in promise.words:
+        return (_span_restarts(parts[0]),)
     return parts
 
 
@@ -91,6 +94,13 @@ def compares_recoveries(history: History, promise: Promise) -> bool:
 def sees_crashes(history: History, promise: Promise) -> bool:
     """Return whether a guarantee depends on crashes. They end nothing that another node can continue."""
     return not history.delegated or compares_recoveries(history, promise)
+
+
+def _span_restarts(declaration: Declaration) -> Declaration:
+    """Return a guarantee of sessions with the needs that it has under `recovered`."""
+    needs = tuple(replace(need, spans_restarts=True) for need in declaration.needs)
+    partly_needs = tuple(replace(need, spans_restarts=True) for need in declaration.partly_needs)
+    return replace(declaration, needs=needs, partly_needs=partly_needs)
 
 
 def _modify_order(order: Declaration, words: tuple[str, ...]) -> Declaration:
@@ -169,6 +179,8 @@ def list_properties(program: Program, promise: Promise) -> list[str]:
 
 def list_recordable(history: History) -> list[Method]:
     """Return all operations or events that a spec can record in a history."""
+    if find_subject(history) is Subject.SAGA and history.method(CANCEL) is None:
+        return [*history.methods, replace(history.methods[0], name=CANCEL)]
     further = _FURTHER_EVENTS.get(find_subject(history), ())
     names = [name for name in further if history.method(name) is None]
     return [*history.methods, *(Method(name, (), None) for name in names)]

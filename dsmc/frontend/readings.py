@@ -11,13 +11,15 @@ from dsmc.frontend.guarantees import (
     find_parts,
     find_subject,
     has_destinations,
+    has_requests,
     list_events,
 )
 from dsmc.frontend.lower.faults.partition import must_heal
+from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.typecheck.objects import guarantees
 from dsmc.histories.declarations import list_implied, list_parts, list_readings
-from dsmc.histories.declarations.model import Premise, Reading
+from dsmc.histories.declarations.model import Premise, Reading, Subject
 from dsmc.ir.history import ANY_ORDER, PER_KEY, Promise
 from dsmc.ir.protocol import Program
 
@@ -43,7 +45,7 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
             continue
         if not _is_met(reading.premise, program, history.name):
             continue
-        if reading.premise is Premise.HEALING:
+        if reading.premise in (Premise.HEALING, Premise.UNDECLARED_STEPS):
             yield StatedReading(reading, stricter)
         elif not any(_implies(program, known, stricter) for known in (promise, *program.promises)):
             yield StatedReading(reading, stricter)
@@ -54,8 +56,14 @@ def _is_met(premise: Premise, program: Program, history: str) -> bool:
     match premise:
         case Premise.NONE:
             return True
+        case Premise.REQUESTS:
+            return has_requests(program, history)
+        case Premise.UNDECLARED_STEPS:
+            return any(
+                found.name == history and not found.list_steps() for found in program.histories
+            )
         case Premise.RESTART:
-            return bool(list_restarting(program))
+            return _may_notice_restart(program, history)
         case Premise.DESTINATIONS:
             return any(map(has_destinations, list_events(program, history)))
         case Premise.NO_ATOMICITY:
@@ -63,6 +71,15 @@ def _is_met(premise: Premise, program: Program, history: str) -> bool:
             return "atomicity" not in stated
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
+
+
+def _may_notice_restart(program: Program, name: str) -> bool:
+    """In a history of operations, only the restart of a client makes a difference."""
+    restarting = set(list_restarting(program))
+    history = next(found for found in program.histories if found.name == name)
+    if find_subject(history) is Subject.OPERATIONS:
+        restarting &= {recorder.nodes for recorder in list_recorders(program, name)}
+    return bool(restarting)
 
 
 def _state_reading(program: Program, promise: Promise, reading: Reading) -> Promise:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from functools import partial
 
 from dsmc.base.diagnostics import did_you_mean
@@ -69,8 +69,10 @@ def named(name: str) -> Guarantee | Workload:
     return _NAMED[name]
 
 
-def guarantee(name: str) -> Guarantee:
-    """The guarantee on objects of a name."""
+def guarantee(name: str, words: Collection[str] = ()) -> Guarantee:
+    """The guarantee on objects of a name, with the words that a spec adds to it."""
+    if "causal" in words:
+        return Guarantee(name, session_guarantees.WITH_CAUSAL_WRITES[name])
     return next(one for one in GUARANTEES if one.name == name)
 
 

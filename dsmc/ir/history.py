@@ -10,7 +10,7 @@ from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, Node
 from dsmc.ir.expr import TRUE, Expr, Function
 from dsmc.ir.names import prime_until_unused
-from dsmc.ir.types import Option, Type, Value
+from dsmc.ir.types import Int, Option, Type, Value, values
 
 #: The number of what an observer remembers once the promise is broken, at the beginning, and once it
 #: cannot be known whether it is.
@@ -25,8 +25,14 @@ FAULT = "fault"
 ANY_ORDER = "any_order"
 #: The words that restrict an order to the messages of each key, and extend a total order to all nodes.
 PER_KEY, GLOBAL = "per_key", "global"
+#: The word of a session guarantee by which a write is newer than those that its session had read.
+CAUSAL = "causal"
+#: The word of `available` by which each request needs an update of its own.
+EACH = "each"
+#: Integers of any size that can be computed with. They are the steps of a saga that declares none.
+INTEGER = Int(-(1 << 62), 1 << 62)
 #: The events that only `available` tells apart: a request for an update of replicas, an abort that the
-#: client wants, and one that refuses it.
+#: client wants, and one that refuses it. A saga's `cancel` is a compensation that is idempotent.
 REQUEST, CANCEL, REFUSE = "request", "cancel", "refuse"
 #: The event with which a store lists its rows after recovery. It is among the methods of a history only
 #: if the spec records it, and the type of its argument differs from event to event.
@@ -106,6 +112,11 @@ class History(Node):
         """The method of that name."""
         return next((m for m in self.methods if m.name == name), None)
 
+    def list_steps(self) -> tuple[Value, ...]:
+        """Return the steps that the history of a saga declares, if any."""
+        (steps,) = self.methods[0].asks
+        return () if steps == INTEGER else tuple(values(steps))
+
     def get_row_types(self) -> tuple[Type, Type]:
         """Return the types of the keys and the values of a history of transactions."""
         key, value = next(method.asks for method in self.methods if method.name == "write")
@@ -149,6 +160,17 @@ class RowsPromise(Promise):
     def list_names(self) -> tuple[str, str]:
         """See `Promise`."""
         return prime_until_unused(f"{self.property}_on_recovery", self.taken), self.property
+
+
+class SagaWithSteps(Promise):
+    """A guarantee of a saga that declares no steps, to be checked as if it declared these."""
+
+    steps: tuple[int, ...] = ()
+
+
+def list_required_steps(history: History, promise: Promise) -> tuple[Value, ...]:
+    """Return the steps that a saga needs in order to succeed."""
+    return promise.steps if isinstance(promise, SagaWithSteps) else history.list_steps()
 
 
 class Occasion(Frozen):

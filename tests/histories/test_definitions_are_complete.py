@@ -4,13 +4,14 @@ import re
 
 from dsmc.histories.declarations import DECLARATIONS, Subject
 from tests.frontend import test_availability, test_promises
-from tests.histories import test_definitions_of_workloads, test_uncommitted_reads
+from tests.histories import test_definitions_of_workloads, test_saga_repeats, test_uncommitted_reads
 from tests.histories.test_definitions_of_events import SETTINGS
 from tests.support.definitions import operations, recovery, transactions
 
 #: These have a test of their own, and no table.
 SINGLE = {
     (Subject.SAGA, "all_or_compensated"): test_promises.test_saga,
+    (Subject.SAGA, "exactly_once"): test_saga_repeats.test_the_observer_follows_the_definition,
     (Subject.REPLICAS, "available"): test_availability.test_replicas_agree_with_the_definition,
     (Subject.BROADCAST, "available"): test_availability.test_a_sender_delivers_its_own_messages,
     (Subject.TRANSACTIONS, "no_uncommitted_read"): (

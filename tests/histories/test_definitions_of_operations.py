@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from dsmc.histories.budget import Budget
-from dsmc.histories.check import check
+from dsmc.histories.check import check, guarantee
 from dsmc.histories.model import PENDING, Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS
 from tests.support.common import is_evening
@@ -16,6 +16,7 @@ from tests.support.definitions.operations import (
     OF_REGISTERS,
     Call,
     find_violated,
+    list_executions,
     list_outcomes,
 )
 
@@ -242,4 +243,25 @@ def test_observers_and_monitors(name):
         script = [translate(event, statements) for event in events]
         tally.compare(driver.observe(script), violated, events)
         assert not driver.list_silent_monitors(script, violated), events
+    tally.require_both_verdicts()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["register", "kv"])
+def test_session_guarantees_with_causal_writes(name):
+    of, names = OBJECTS[name], ("read_your_writes", "monotonic_reads")
+    spec = SPECIFICATIONS[of.kind](of.initial)
+    tally = Tally(names)
+    for calls in map(list_calls, list_runs(name)):
+        executions = list_executions(calls, of.initial)
+        verdicts, violated = {}, set()
+        for word in names:
+            verdict = guarantee(word, ["causal"]).decide(record(calls), spec, Budget())
+            verdicts[word] = read_verdict(verdict)
+            if not any(OF_REGISTERS[word](execution, is_causal=True) for execution in executions):
+                violated.add(word)
+        tally.compare(verdicts, violated, calls)
+        # The monitors rely on this.
+        stronger = {"causal_memory", "causal_convergent"}
+        assert not violated or find_violated(calls, of.kind, of.initial, stronger) == stronger
     tally.require_both_verdicts()

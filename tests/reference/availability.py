@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from dsmc.ir.ops import RangeError
 from tests.reference import aborts, guarantees, updates
 from tests.reference.liveness import always, eventually, make_test
 
@@ -14,13 +15,31 @@ class Requests(NamedTuple):
     odd: frozenset = frozenset()
     #: The variants of the guarantee under which a client was refused although it was entitled.
     refused: frozenset = frozenset()
+    #: For `each`: the pairs of a node and a position in its queue of requests, and the nodes like `odd`.
+    queued: frozenset = frozenset()
+    odd_nodes: frozenset = frozenset()
+
+    def count(self, node):
+        return sum(own is node for own, _ in self.queued)
+
+    def enqueue(self, node):
+        if self.count(node) == 15:
+            raise RangeError("too many unanswered requests")
+        return self._replace(queued=self.queued | {(node, self.count(node) + 1)})
+
+    def dequeue(self, nodes):
+        last = {(node, self.count(node)) for node in nodes}
+        return self._replace(queued=self.queued - last, odd_nodes=self.odd_nodes ^ nodes)
 
     def answer(self, clients):
         answered = self.waiting.intersection(clients)
         return self._replace(waiting=self.waiting - answered, odd=self.odd ^ answered)
 
     def crash(self, node):
-        return self.answer(client for client in self.waiting if client[0] is node)
+        others = frozenset(pair for pair in self.queued if pair[0] is not node)
+        return self._replace(queued=others).answer(
+            client for client in self.waiting if client[0] is node
+        )
 
 
 _VARIANTS = ((), ("majority",), ("sticky",))
@@ -31,6 +50,8 @@ def record_event(run, recorder, client, name):
     record = recorder.get(run.state)
     requests = record.requests
     if name == "request":
+        if "each" in recorder.asked:
+            requests = requests.enqueue(client[0])
         return requests._replace(waiting=requests.waiting | {(client[0], 0)})
     if name == "apply":
         updates.note_action(run, recorder)
@@ -38,7 +59,8 @@ def record_event(run, recorder, client, name):
         own = (
             one for one in requests.waiting if one[0] is client[0] or one[0].group not in replicas
         )
-        return requests.answer(own)
+        served = {n for n, _ in requests.queued if n is client[0] or n.group not in replicas}
+        return requests.answer(own).dequeue(served)
     if name == "begin":
         if client in requests.waiting:
             guarantees.report_overlap(recorder, record)
@@ -84,6 +106,9 @@ def negate(recorder, variants, states):
 
     def is_waiting(state, client, is_odd):
         requests = recorder.get(state).requests
+        if "each" in variants:
+            node = client[0]
+            return requests.count(node) > 0 and (node in requests.odd_nodes) == is_odd
         is_same = client in requests.waiting and (client in requests.odd) == is_odd
         return is_same and is_entitled(recorder, state, client[0], variants)
 
@@ -91,6 +116,7 @@ def negate(recorder, variants, states):
         return tuple(variants) in recorder.get(state).requests.refused
 
     clients = {client for state in states for client in recorder.get(state).requests.waiting}
+    clients |= {(node, 0) for state in states for node, _ in recorder.get(state).requests.queued}
     waits = [
         eventually(always(make_test(lambda state, c=client, b=bit: is_waiting(state, c, b), True)))
         for client in clients

@@ -10,7 +10,7 @@ from dsmc.histories.isolation import levels
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir.ops import RangeError
-from tests.reference import availability, databases, datatypes, histories, liveness, scopes
+from tests.reference import availability, databases, histories, liveness, scopes
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.liveness import always, eventually, make_test
@@ -116,7 +116,7 @@ def find_invariant(recorder, word, variants):
     is_object = isinstance(recorder, histories.Operations)
     key = ("object" if is_object else recorder.kind, word)
     if is_object and key not in ALWAYS:
-        return lambda recorder, record, _: check_operations(recorder, record, word)
+        return lambda recorder, record, _: check_operations(recorder, record, word, variants)
     if isinstance(recorder, databases.Recorder):
         return lambda recorder, log, _: databases.check_log(log, word.removeprefix("no_"))
     if recorder.kind == "transactions" and key not in AT_REST:
@@ -168,11 +168,15 @@ def is_linearizable(recorder, record, variants):
     return any(attempt.has_options == recorder.has_options for attempt in record.attempts)
 
 
-def list_sessions(record):
+def list_sessions(record, variants):
     """Return the entries of each session. A pending operation has an unknown outcome."""
     for client, call in record.pending:
         record = record._replace(log=histories.extend_log(record, client, (call, "unknown", None)))
-    return [tuple(e for e in entries if e[1] != "refused") for _, entries in record.log]
+    sessions = {}
+    for (client, life), entries in sorted(record.log, key=lambda item: item[0][1]):
+        session = client if "recovered" in variants else (client, life)
+        sessions.setdefault(session, []).extend(e for e in entries if e[1] != "refused")
+    return list(map(tuple, sessions.values()))
 
 
 @ALWAYS(("object", "sequential"))
@@ -191,16 +195,18 @@ def is_sequential(recorder, record, variants):
                 return True
         return all(how != "end" for entries in sessions for _, how, _ in entries)
 
-    return can_finish(recorder.make_object(recorder.has_options), tuple(list_sessions(record)))
+    return can_finish(
+        recorder.make_object(recorder.has_options), tuple(list_sessions(record, variants))
+    )
 
 
-def check_operations(recorder, record, word):
+def check_operations(recorder, record, word, variants):
     """Decide a causal model or a session guarantee with the checker for recorded histories."""
     is_register = recorder.kind in ("register", "cas_register", "kv")
     if not is_register and recorder.kind != "counter":
         raise Unsupported(f"{word} of a {recorder.kind}")
     operations = []
-    for session, entries in enumerate(list_sessions(record)):
+    for session, entries in enumerate(list_sessions(record, variants)):
         for position, (call, how, result) in enumerate(entries):
             arguments, key = [export(one) for one in call.arguments], None
             if recorder.kind == "kv":
@@ -219,6 +225,10 @@ def check_operations(recorder, record, word):
         specification = make(export(recorder.find_initial(recorder.has_options)))
     else:
         specification = objects.counter(recorder.make_object(False))
+    if "causal" in variants:
+        return read_verdict(
+            check.guarantee(word, variants).decide(history, specification, Budget())
+        )
     return read_verdict(check.alone(history, word, specification, Budget()).verdict)
 
 
@@ -468,7 +478,6 @@ def converges(recorder, record, correct):
 def replay_saga(recorder, events, variants):
     """Return (is legal, steps in effect, has ended) for one saga."""
     active, compensated, has_ended, is_legal = [], set(), False, True
-    has_members = recorder.types and isinstance(recorder.types[0], datatypes.Enum)
     for name, *step in events:
         if name == "step":
             is_barred = step[0] in (*active, *compensated) if recorder.has_indices else compensated
@@ -476,7 +485,7 @@ def replay_saga(recorder, events, variants):
             active += step
         elif name == "end":
             has_ended = True
-            is_complete = not has_members or set(active) == set(recorder.types[0].values)
+            is_complete = not recorder.types or set(active) == set(recorder.types[0].values)
             is_legal &= not active or (not compensated and is_complete)
         else:
             is_legal &= not (has_ended and active)  # nothing is compensated after success
@@ -484,7 +493,7 @@ def replay_saga(recorder, events, variants):
             if step[0] in active:
                 is_legal &= "any_order" in variants or active[-1] == step[0]
                 del active[-1 - active[::-1].index(step[0])]
-            elif not recorder.has_indices:
+            elif name == "compensate" and not recorder.has_indices:
                 is_legal = False
     return is_legal, active, has_ended
 
@@ -492,6 +501,18 @@ def replay_saga(recorder, events, variants):
 @ALWAYS(("saga", "all_or_compensated"))
 def is_legal_saga(recorder, record, variants):
     return all(replay_saga(recorder, events, variants)[0] for _, events in record.logs)
+
+
+@ALWAYS(("saga", "exactly_once"))
+def has_single_effects(recorder, record, variants):
+    for _, events in record.logs:
+        for position, (name, *step) in enumerate(events):
+            earlier = [other for other, *its in events[:position] if its == step]
+            if name == "step" and "step" in earlier:
+                return False
+            if name == "compensate" and earlier[-1:] != ["step"]:
+                return False
+    return True
 
 
 @AT_REST(("saga", "all_or_compensated"))

@@ -337,7 +337,7 @@ def record_send(run, receiver):
 EVENTS = {
     "broadcast": ("send", "deliver"),
     "commit": ("vote", "decide"),
-    "saga": ("step", "compensate", "end"),
+    "saga": ("step", "compensate", "cancel", "end"),
     "replicas": ("request", "apply", "show", "forget"),
     "transactions": (
         "begin",

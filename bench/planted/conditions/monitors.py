@@ -15,6 +15,7 @@ _REWRITE = "reduce.monitors.rewrite"
 _SAGAS = "reduce.monitors.sagas"
 _SESSIONS = "reduce.monitors.sessions"
 _TRANSACTIONS = "reduce.monitors.transactions"
+_STRICTER = "checker/test_stricter_forms.py::test_only_a_broken_design_gets_a_line_that_exposes_it"
 
 FAULTS = {
     "monitors: every history is well-formed": Fault(
@@ -126,6 +127,21 @@ FAULTS = {
     ),
     "monitors: no effect is left over": Fault(
         f"{_NOTICED}[open effects]", Skip(_SAGAS, "SagaEffectMonitor.is_unfinished", "x.FALSE")
+    ),
+    "monitors: no step is repeated": Fault(
+        f"{_STRICTER}[double charge-False]",
+        Edit(_SAGAS, "is_subset(this_step, read(self._performed, *saga))", "x.FALSE"),
+    ),
+    "monitors: every compensation has its step": Fault(
+        f"{_STRICTER}[empty refund-False]", Edit(_SAGAS, "x.negation(is_in_effect)", "x.FALSE")
+    ),
+    "monitors: no session survives a restart": Fault(
+        f"{_STRICTER}[lost session-False]",
+        Edit(_SESSIONS, "RECOVERED in observer.promise.words", "False"),
+    ),
+    "monitors: no write follows what was read": Fault(
+        f"{_STRICTER}[own write-False]",
+        Edit(_SESSIONS, "CAUSAL in observer.promise.words", "False"),
     ),
     "monitors: replicas show the same value": Fault(
         f"{_NOTICED}[divergence]", Edit(_REPLICAS, "differs(other_value, shown)", "x.FALSE")

@@ -6,6 +6,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
 from dsmc.checker.excuses.search import Answer, ReadingSearch
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
@@ -108,6 +109,11 @@ class _Review:
         """Return the variant that checks a reading, and the line with which a spec does the same."""
         promise = stated.promise
         names = list_properties(self._program, promise)
+        if stated.reading.premise is Premise.UNDECLARED_STEPS:
+            complete = require_all_steps(self._job, self._program, promise)
+            # The steps matter only for the safety part.
+            variant = derive(self._job, properties=[promise.property], guarantees=[complete])
+            return variant, write_declaration(complete)
         if stated.reading.premise is not Premise.HEALING:
             variant = derive(self._job, properties=names, guarantees=[promise])
             return variant, write_guarantee(promise)

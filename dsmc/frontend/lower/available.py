@@ -19,7 +19,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, internal, lit, read, up_of
-from dsmc.ir.history import Promise
+from dsmc.ir.history import EACH, Promise
 from dsmc.ir.names import CUT, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
@@ -28,6 +28,9 @@ from dsmc.ir.system import Variable
 from dsmc.ir.temporal import Formula
 
 _OTHER = own("other")
+#: How many requests of a node may wait for their updates under `each`. One more is a range error.
+_MOST_REQUESTS = 15
+_COUNT = t.Int(0, _MOST_REQUESTS)
 
 
 class Availability:
@@ -57,7 +60,12 @@ class Availability:
             self._denied = internal(f"{name}.denied", flags)
         #: Distinguishes a request from the one that ended in the same step.
         self._renewing = clients.renewing()
-        self._turn = internal(f"{name}.turn", flags) if self._renewing else None
+        counts = EACH in promise.words
+        self._turn = internal(f"{name}.turn", flags) if self._renewing or counts else None
+        #: How many requests of each node have no update yet.
+        self._unanswered = (
+            internal(f"{name}.unanswered", t.Map(self._node, _COUNT)) if counts else None
+        )
         #: The nodes to which each client has sent.
         self._met = None
         if "sticky" in promise.words and self._clients:
@@ -71,7 +79,15 @@ class Availability:
     @property
     def variables(self) -> tuple[Variable, ...]:
         """The variables to add to the program."""
-        every = (self._open, self._pending, self._denied, self._turn, self._met, self._undelivered)
+        every = (
+            self._open,
+            self._pending,
+            self._denied,
+            self._turn,
+            self._met,
+            self._undelivered,
+            self._unanswered,
+        )
         return tuple(v for v in every if v is not None)
 
     # ------------------------------------------------------------ events
@@ -86,6 +102,8 @@ class Availability:
             return ()
         if self._undelivered is not None:
             return self._track_broadcast(self._undelivered, event, node)
+        if self._unanswered is not None:
+            return self._count_requests(self._unanswered, event, node)
         if event.kind == "crash":
             return (self._close_all(node), *self._forget_methods(node))
         if self._subject is Subject.REPLICAS:
@@ -151,13 +169,48 @@ class Availability:
             return (assign(self._open, x.TRUE, node, thread),)
         if event.method != "apply":
             return ()
-        answered = (node, *(lit(number, self._node) for number in _list_numbers(self._remote)))
+        answered = self._list_answered(node)
         closed = tuple(map(self._close_all, answered))
         if self._turn is None or event not in self._renewing:
             return closed
         turn = self._turn
         flips = (s.If(read(self._open, n, thread), (_flip(turn, n, thread),)) for n in answered)
         return (*flips, *closed)
+
+    def _count_requests(self, unanswered: Variable, event: s.Event, node: x.Expr) -> s.Block:
+        """As `_track_update`, but an update answers only one request of each of those nodes."""
+        if event.kind == "crash":
+            return assign(unanswered, default(_COUNT), node), self._close_all(node)
+
+        thread = lit(0, self._threads)
+
+        def change(client: x.Expr, op: Op) -> s.Block:
+            count = read(unanswered, client)
+            exact = apply(op, count, x.number(1), type=t.Int(-1, _MOST_REQUESTS + 1))
+            changed = x.Convert(exact, _COUNT)
+            is_waiting = apply(Op.NE, count, default(_COUNT))
+            return assign(unanswered, changed, client), assign(
+                self._open, is_waiting, client, thread
+            )
+
+        if is_update_request(event):
+            is_full = x.equal(read(unanswered, node), lit(_MOST_REQUESTS, _COUNT))
+            message = (
+                f"a node has more than {_MOST_REQUESTS} unanswered requests to {event.history}"
+            )
+            return _reject_if(is_full, event, message), *change(node, Op.ADD)
+        if event.method != "apply":
+            return ()
+
+        assert self._turn is not None
+        answers = []
+        for client in self._list_answered(node):
+            answer = (_flip(self._turn, client, thread), *change(client, Op.SUB))
+            answers.append(s.If(read(self._open, client, thread), answer))
+        return tuple(answers)
+
+    def _list_answered(self, replica: x.Expr) -> tuple[x.Expr, ...]:
+        return (replica, *(lit(number, self._node) for number in _list_numbers(self._remote)))
 
     def _track_broadcast(self, undelivered: Variable, event: s.Event, node: x.Expr) -> s.Block:
         own = read(undelivered, node)
@@ -182,8 +235,7 @@ class Availability:
                 return ()
         request = "a transaction" if self._subject is Subject.TRANSACTIONS else "an operation"
         message = f"a client begins {request} of {event.history} before its last one has ended"
-        error = s.While(x.TRUE, (s.Mark(s.LIMIT, (), message),)).at(event.span)
-        return (s.If(read(self._open, *place), (error,)).at(event.span),)
+        return (_reject_if(read(self._open, *place), event, message),)
 
     def _may_refuse(self, event: s.Event) -> bool:
         if event.kind == "does":
@@ -281,6 +333,11 @@ class Availability:
                 is_up = read(variable, x.Convert(node, role))
                 parts.append(x.Cond(apply(Op.IN, node, members), is_up, x.TRUE, t.BOOL))
         return conj(*parts)
+
+
+def _reject_if(condition: x.Expr, event: s.Event, message: str) -> s.Statement:
+    error = s.While(x.TRUE, (s.Mark(s.LIMIT, (), message),)).at(event.span)
+    return s.If(condition, (error,)).at(event.span)
 
 
 def _flip(flags: Variable, *place: x.Expr) -> s.Statement:

@@ -59,7 +59,8 @@ class OccurrenceFlags:
     def event(self, event: s.Event, node: x.Expr, thread: x.Expr) -> s.Block:
         """Return the statements that record an event. It cannot be its own predecessor."""
         need = self._need
-        if need.in_session and event.kind == "crash" and node.type == self._clients.node:
+        ends_sessions = event.kind == "crash" and not need.spans_restarts
+        if need.in_session and ends_sessions and node.type == self._clients.node:
             # A restarted client has new sessions.
             return (assign(self._earlier, default(t.parts(self._earlier.type)[1]), node),)
         if event.history != self._history.name:

@@ -16,7 +16,7 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import CANCEL, RECOVER, REFUSE, History, Method
+from dsmc.ir.history import CANCEL, RECOVER, REFUSE, REQUEST, History, Method
 from dsmc.ir.types import Type
 
 
@@ -90,9 +90,10 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
             help=f"write `begin {of.name}.{method.name}({asks})`, and `end {of.name}.{method.name}`",
         )  # fmt: skip
         return ()
+    is_observed = method.name == RECOVER or of.object == "saga"
+    if is_observed and method not in of.methods:
+        scope.histories[of.name] = replace(of, methods=(*of.methods, method))
     if method.name == RECOVER:
-        if method not in of.methods:
-            scope.histories[of.name] = replace(of, methods=(*of.methods, method))
         rows = recovery.check_rows(scope, of, call, replace(env, ghost=True))
         return (_event(scope, of, "does", method, env, thread, (rows,)),)
     asked = tuple(t.parts(method.asks[0])) if of.has_keys else method.asks
@@ -112,7 +113,9 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         args = (x.Make(method.asks[0], args).at(call.span),)
     args += tuple(_check_destinations(scope, one, ghost) for one in destinations)
     made = _event(scope, of, "does", method, env, thread, args)
-    if method.name in (CANCEL, REFUSE):
+    if method.name == REQUEST:
+        scope.histories_with_requests.add(of.name)
+    if method.name in (CANCEL, REFUSE) and _is_of_transactions(of):
         is_voluntary = method.name == CANCEL
         made = replace(made, method="abort", is_voluntary=is_voluntary, is_refusal=not is_voluntary)
     if isinstance(member.of, ast.Index):

@@ -21,7 +21,7 @@ from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarante
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import DECLARATIONS, expand_guarantee, judges_recoveries
 from dsmc.ir import types as t
-from dsmc.ir.history import ANY_ORDER, PER_KEY, RECOVERED, History, Promise, RowsPromise
+from dsmc.ir.history import ANY_ORDER, EACH, PER_KEY, RECOVERED, History, Promise, RowsPromise
 from dsmc.ir.types import Type
 
 _ASSUMED_OF_DATABASES = {
@@ -69,13 +69,15 @@ def history(scope: Scope, node: ast.History) -> History | None:
             "a `commit` history takes the role of the voting nodes as its argument",
         )
         return None
-    if names_steps and not isinstance(given[0], t.Enum | t.Unknown):
+    if names_steps and not isinstance(given[0], t.Enum | t.Int | t.Unknown):
         scope.problems.add(
             "D303",
             node.type.span,
             "the steps of a saga are integers, or the members of an `enum` without fields",
-            help="write `saga`, or `saga<Step>` with `enum Step { … }`",
+            help="write `saga<1..3>`, or `saga<Step>` with `enum Step { … }`",
         )
+        return None
+    if names_steps and not types.dense(scope, given[0], node.type.span, "the step type of a saga"):
         return None
     methods = of.methods(t.Tuple(tuple(given))) if has_keys else of.methods(*given)
     made = History(node.name.text, word, methods, start, _held(of, given), role, has_keys=has_keys)
@@ -254,9 +256,14 @@ def _is_known(
         help = f"write `atomic_commit({of.name}, ac5, recovered)`"
         scope.problems.add("D303", node.span, "`recovered` applies only to `ac5`", help=help)
         return False
-    if of.object == "saga" and ANY_ORDER in words and not of.delegated:
+    if of.object == "saga" and ANY_ORDER in words and ANY_ORDER in forms and not of.delegated:
         message = f"`{ANY_ORDER}` applies only to a saga whose events name the orchestrator"
         help = f"write `{of.name}[o].step(…)` where the step takes effect"
+        scope.problems.add("D303", node.span, message, help=help)
+        return False
+    if EACH in words and EACH in forms and of.name not in scope.histories_with_requests:
+        help = f"record `{of.name}.request` wherever a node asks for an update"
+        message = f"`{EACH}` applies only to a history whose requests are recorded"
         scope.problems.add("D303", node.span, message, help=help)
         return False
     if PER_KEY in words and PER_KEY in forms and not of.has_keys:

@@ -8,11 +8,8 @@ from dsmc.base.frozen import Frozen
 from dsmc.frontend.guarantees import find_subject, list_reads
 from dsmc.histories.declarations import Declaration, Family, list_declarations, map_synonyms
 from dsmc.ir import types as t
-from dsmc.ir.history import History, Method
+from dsmc.ir.history import INTEGER, History, Method
 from dsmc.ir.types import Type
-
-#: Integers of any size that can be computed with.
-INTEGER = t.Int(-(1 << 62), 1 << 62)
 
 
 class Object(Frozen):

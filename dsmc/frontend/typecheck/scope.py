@@ -140,6 +140,7 @@ class Scope:
         self.histories: dict[str, History] = {}
         self.transaction_keys: dict[str, Type] = {}  # by instance
         self.told_of_none: set[str] = set()  # histories with an event that may be of `none`
+        self.histories_with_requests: set[str] = set()
         self.objects: dict[tuple[str, tuple[Type | int, ...]], History | None] = {}  # declared ones
         self.misconfigured: dict[str, Type] = {}  # constant -> type of all values it may take
         self.looking: set[str] = set()  # the functions that look at the state

@@ -39,15 +39,23 @@ class _Edge(NamedTuple):
     because: str
 
 
-def read_your_writes(history: Operations, spec: Specification, budget: Budget) -> Verdict:
+def read_your_writes(
+    history: Operations, spec: Specification, budget: Budget, *, is_causal: bool = False
+) -> Verdict:
     """Check that each read returns its session's last write of the key, or a newer one."""
-    check = partial(_check_sessions, _list_own_writes, "stale read of own writes", budget)
+    check = partial(
+        _check_sessions, _list_own_writes, "stale read of own writes", budget, is_causal=is_causal
+    )
     return for_some_source(history, spec, budget, check)
 
 
-def monotonic_reads(history: Operations, spec: Specification, budget: Budget) -> Verdict:
+def monotonic_reads(
+    history: Operations, spec: Specification, budget: Budget, *, is_causal: bool = False
+) -> Verdict:
     """Check that each read returns the write that its session last read of the key, or a newer one."""
-    check = partial(_check_sessions, _list_earlier_reads, "non-monotonic reads", budget)
+    check = partial(
+        _check_sessions, _list_earlier_reads, "non-monotonic reads", budget, is_causal=is_causal
+    )
     return for_some_source(history, spec, budget, check)
 
 
@@ -65,15 +73,33 @@ def writes_follow_reads(history: Operations, spec: Specification, budget: Budget
     return for_some_source(history, spec, budget, check)
 
 
+#: The checkers of the guarantees to which a spec can add the word `causal`.
+WITH_CAUSAL_WRITES = {
+    "read_your_writes": partial(read_your_writes, is_causal=True),
+    "monotonic_reads": partial(monotonic_reads, is_causal=True),
+}
+
+
 # ---------------------------------------------------------------- what a session must see
 
 
 def _check_sessions(
-    list_edges: Callable[[Seen, _Lane], Iterator[_Edge]], anomaly: str, budget: Budget, seen: Seen
+    list_edges: Callable[[Seen, _Lane], Iterator[_Edge]],
+    anomaly: str,
+    budget: Budget,
+    seen: Seen,
+    *,
+    is_causal: bool,
 ) -> Verdict:
-    """Check each session's edges. Of two writes of a key by one session, the later one is newer."""
+    """Check each session's edges. Of two writes of a key by one session, the later one is newer.
+
+    If `is_causal`, a write is also newer than those of its key that its session had read.
+    """
     write_order = Relation(len(seen.operations))
     _add_edges(seen, write_order, _list_overwrites(seen))
+    if is_causal and (cycle := _add_edges(seen, write_order, _list_replaced_reads(seen))):
+        return _report(seen, anomaly, "No order of the writes explains the reads.", cycle)
+
     for lane in seen.lanes:
         budget.spend()
         edges = list(list_edges(seen, lane))
@@ -92,6 +118,12 @@ def _list_overwrites(seen: Seen) -> Iterator[_Edge]:
             if key in written:
                 yield _Edge(written[key], write, "session order", "its session wrote in this order")
             written[key] = write
+
+
+def _list_replaced_reads(seen: Seen) -> Iterator[_Edge]:
+    for edge in _list_read_dependencies(seen):
+        if seen.operations[edge.before].object == seen.operations[edge.after].object:
+            yield edge
 
 
 def _list_own_writes(seen: Seen, lane: _Lane) -> Iterator[_Edge]:

@@ -46,7 +46,7 @@ COMMIT_CLAUSES = (
 
 SAGA_EFFECTS = Clause(
     "all_or_compensated effects",
-    "no late, repeated or stray effect",
+    "no late or stray step",
     (
         "duplicate step",
         "late step",
@@ -96,7 +96,9 @@ def select_saga_clauses(words: Collection[str]) -> tuple[Clause, ...]:
 
 
 def _declare_saga_clause(clause: Clause) -> Declaration:
-    (whole,) = (declared for declared in events.DECLARATIONS if declared.subject is Subject.SAGA)
+    (whole,) = (
+        declared for declared in events.DECLARATIONS if declared.title == "all_or_compensated"
+    )
     if clause.is_at_rest:
         return replace(whole, title=clause.title, safety="")
     return replace(whole, title=clause.title, safety=clause.meaning, progress="")

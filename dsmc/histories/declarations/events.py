@@ -55,6 +55,11 @@ _NO_CYCLE = Reading(
 )
 _TERMINATION = Reading("a voter never decides", "atomic_commit", ("ac5",))
 _EVENTUAL_DELIVERY = Reading("the replicas end with different values", "convergent")
+_EACH_REQUEST = Reading(
+    "one update answers several requests", words=("each",), premise=Premise.REQUESTS
+)
+_ONE_EFFECT = Reading("a step or a compensation takes effect once too often", "exactly_once")
+_ALL_STEPS = Reading("a saga ends with only some of its steps", premise=Premise.UNDECLARED_STEPS)
 
 _broadcast = partial(Declaration, Subject.BROADCAST, needs=(_DELIVERY,))
 _commit = partial(
@@ -205,7 +210,8 @@ DECLARATIONS = (
         "",
         "Gilbert and Lynch 2002",
         needs=(_UPDATE,),
-        stricter=(LASTING_PARTITION,),
+        modifiers=("each",),
+        stricter=(LASTING_PARTITION, _EACH_REQUEST),
         progress="A live node that requests an update gets one applied, under any partition",
         is_temporal=True,
     ),
@@ -218,5 +224,14 @@ DECLARATIONS = (
         needs=(_STEP,),
         progress="A saga with a step in effect has ended",
         modifiers=("any_order",),
+        stricter=(_ONE_EFFECT, _ALL_STEPS),
+    ),
+    Declaration(
+        Subject.SAGA,
+        Family.OTHER,
+        "exactly_once",
+        "Each step and compensation takes effect at most once, and a compensation needs its step",
+        "Garcia-Molina and Salem 1987",
+        needs=(_STEP,),
     ),
 )

@@ -70,12 +70,17 @@ class Need(Frozen):
     relation: Relation | None = None
     #: The related messages must have the same key.
     per_key: bool = False
+    #: A restarted client continues its session.
+    spans_restarts: bool = False
 
 
 class Premise(Enum):
     """What a model must have for a stricter reading to make a difference."""
 
     NONE = "nothing"
+    REQUESTS = "recorded requests for updates"
+    #: Such a reading is checked as if the saga declared all steps that it performs.
+    UNDECLARED_STEPS = "a saga that does not declare its steps"
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
     NO_ATOMICITY = "no `atomicity`, which would let the store decide an unfinished transaction"

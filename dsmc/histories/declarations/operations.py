@@ -5,7 +5,15 @@ from __future__ import annotations
 from functools import partial
 
 from dsmc.base.frozen import replace
-from dsmc.histories.declarations.model import LASTING_PARTITION, Declaration, Family, Need, Subject
+from dsmc.histories.declarations.model import (
+    LASTING_PARTITION,
+    Declaration,
+    Family,
+    Need,
+    Premise,
+    Reading,
+    Subject,
+)
 
 _INVOCATION = Need("no operation begins", "begin")
 _RESULT = Need("no read ends", "end")
@@ -24,10 +32,26 @@ _READ_AFTER_WRITE = _in_session(
 )
 _RECURRING_READS = Need("no fair run keeps reading after its last update", "end", recurs=True)
 
+_SAME_SESSION = Reading(
+    "a client's session loses its guarantee", words=("recovered",), premise=Premise.RESTART
+)
+_CAUSAL_WRITES = Reading(
+    "a read returns a value that was read and then overwritten", words=("causal",)
+)
+
 _consistency = partial(Declaration, Subject.OPERATIONS, Family.CONSISTENCY, needs=(_RESULT,))
-_session_order = partial(_consistency, uses_sessions=True, partly_needs=(_SECOND_OPERATION,))
+_session_order = partial(
+    _consistency,
+    uses_sessions=True,
+    partly_needs=(_SECOND_OPERATION,),
+    modifiers=("recovered",),
+    stricter=(_SAME_SESSION,),
+)
 _register = partial(_session_order, is_for_registers=True)
 _session_guarantee = partial(_register, partly_needs=())
+_fresh_reads = partial(
+    _session_guarantee, modifiers=("causal", "recovered"), stricter=(_SAME_SESSION, _CAUSAL_WRITES)
+)
 _availability = partial(
     Declaration,
     Subject.OPERATIONS,
@@ -81,13 +105,13 @@ DECLARATIONS = (
         "Lipton and Sandberg 1988",
         _PRAM,
     ),
-    _session_guarantee(
+    _fresh_reads(
         "read_your_writes",
         "A read returns the session's last write or a newer one",
         _TERRY,
         needs=(_RESULT, _WRITE, _READ_AFTER_WRITE),
     ),
-    _session_guarantee(
+    _fresh_reads(
         "monotonic_reads",
         "A session never reads an older value after a newer one",
         _TERRY,

@@ -60,11 +60,19 @@ class SessionObserver:
 
     With `trims`, the objects are registers. The verdict then does not depend on the unanswered reads and
     unread writes at the end of a session, so histories that differ only in those are checked once.
+    With `survives_crashes`, a restarted client continues its session.
     """
 
-    def __init__(self, check: Callable[[Operations], Verdict], *, trims: bool = False) -> None:
+    def __init__(
+        self,
+        check: Callable[[Operations], Verdict],
+        *,
+        trims: bool = False,
+        survives_crashes: bool = False,
+    ) -> None:
         self.initial: ObserverState = frozenset[Session]()
         self.undecided_reason = ""
+        self._crash = _abandon_call if survives_crashes else _crash
         self._check = functools.cache(lambda sessions: check(_build_history(sessions)))
         self._trim = functools.cache(_trim) if trims else None
         # Many histories share each session, so its successors are built and hashed only once.
@@ -73,9 +81,11 @@ class SessionObserver:
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`."""
         assert isinstance(state, frozenset)
+        if event.kind == "recovered":
+            return state
         if event.kind == "crash":
             node = event.client[0]
-            return frozenset(_crash(one) if one.client[0] == node else one for one in state)
+            return frozenset(self._crash(one) if one.client[0] == node else one for one in state)
         latest = None
         for session in state:
             if session.client == event.client and (
@@ -142,10 +152,12 @@ def _complete(session: Session, status: Status, result: Value = PENDING) -> Sess
 
 
 def _crash(session: Session) -> Session:
-    """End a session. Its pending operation may still take effect."""
-    if session.is_waiting:
-        session = _complete(session, Status.INFO)
-    return replace(session, has_crashed=True)
+    return replace(_abandon_call(session), has_crashed=True)
+
+
+def _abandon_call(session: Session) -> Session:
+    """A pending operation may still take effect."""
+    return _complete(session, Status.INFO) if session.is_waiting else session
 
 
 def _build_history(sessions: Iterable[Session]) -> Operations:

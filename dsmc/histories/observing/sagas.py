@@ -22,6 +22,7 @@ from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 
+_UNDOING = ("compensate", "cancel")
 _AFTER_SUCCESS = "compensation after success"
 _MISSING = "missing compensation"
 _OUT_OF_ORDER = "out-of-order compensation"
@@ -47,11 +48,12 @@ class Saga(Frozen):
         """The saga as sentences refer to it."""
         if self.number:
             return f"saga {self.number} of {self.orchestrator}"
-        return f"the saga of {self.orchestrator}"
+        return f"the saga of {_name_orchestrator(self)}"
 
     def cite(self, method: str, *steps: Value) -> tuple[Value, ...]:
         """Return events of this saga as evidence for a `Breach`."""
-        return tuple((self.orchestrator, method, step) for step in steps)
+        methods = _UNDOING if method in _UNDOING else (method,)
+        return tuple((self.orchestrator, name, step) for step in steps for name in methods)
 
 
 class AllOrCompensated:
@@ -84,7 +86,7 @@ class AllOrCompensated:
                 updated = saga
             case "step":
                 updated = self._perform(saga, event.value)
-            case "compensate":
+            case "compensate" | "cancel":
                 updated = replace(self._compensate(saga, event.value), has_failed=True)
             case _:
                 updated = replace(saga, has_ended=True)
@@ -152,7 +154,7 @@ class AllOrCompensated:
 
     def _check_order(self, saga: Saga, event: HistoryEvent) -> Breach | None:
         step = event.value
-        if event.method != "compensate" or step not in saga.active or step == saga.active[-1]:
+        if event.method not in _UNDOING or step not in saga.active or step == saga.active[-1]:
             return None
         cited = (*saga.cite("step", saga.active[-1]), *saga.cite("compensate", step))
         return Breach(_OUT_OF_ORDER, self._describe_disorder(saga, step), cited)
@@ -162,8 +164,11 @@ class AllOrCompensated:
         step = _name_steps(event.value)
         culprit = saga.cite(event.method, event.value)
         active = saga.cite("step", *saga.active)
+        is_cancelled = event.method == "cancel" and bool(saga.active)
         match event.method:
-            case "compensate" if saga.has_ended and event.value in saga.active:
+            case "compensate" | "cancel" if saga.has_ended and (
+                event.value in saga.active or is_cancelled
+            ):
                 clause = f"{node} compensated {step} after its saga had ended in success"
                 return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *culprit))
             case "end" if saga.active and saga.has_failed:
@@ -230,7 +235,7 @@ class SagaEffects(AllOrCompensated):
     def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
         if event.method == "end":
             return self._check_end(saga)
-        if event.method == "compensate" and saga.has_ended and saga.active:
+        if event.method in _UNDOING and saga.has_ended and saga.active:
             step = event.value
             clause = f"{_name_steps(step)} was compensated after {saga.name} had ended in success"
             cited = (*saga.cite("end", None), *saga.cite("compensate", step))

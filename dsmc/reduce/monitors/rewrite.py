@@ -44,7 +44,7 @@ from dsmc.reduce.monitors.commitment import CommitMonitor
 from dsmc.reduce.monitors.dependencies import DependencyMonitor
 from dsmc.reduce.monitors.monitor import Checks, Event, Monitor
 from dsmc.reduce.monitors.replicas import ReplicaMonitor
-from dsmc.reduce.monitors.sagas import SagaEffectMonitor, SagaMonitor
+from dsmc.reduce.monitors.sagas import SagaEffectMonitor, SagaMonitor, SagaOnceMonitor
 from dsmc.reduce.monitors.sessions import SessionMonitor
 from dsmc.reduce.monitors.transactions import TransactionMonitor
 from dsmc.reduce.symmetry.observed import NODE_EVENTS, find_all_events, find_events, narrow
@@ -56,6 +56,7 @@ _MONITORS: tuple[type[Monitor], ...] = (
     ReplicaMonitor,
     SagaEffectMonitor,
     SagaMonitor,
+    SagaOnceMonitor,
     SessionMonitor,
     TransactionMonitor,
     DependencyMonitor,

@@ -15,7 +15,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, read
-from dsmc.ir.history import ANY_ORDER
+from dsmc.ir.history import ANY_ORDER, list_required_steps
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Observer
 from dsmc.reduce.monitors.monitor import (
@@ -191,13 +191,60 @@ class SagaEffectMonitor(Monitor):
         return self.any_client(is_open)
 
 
+class SagaOnceMonitor(Monitor):
+    """Follows which steps each saga has performed and compensated, for `exactly_once`."""
+
+    @staticmethod
+    def supports(observer: Observer) -> bool:
+        """Accept a saga however its events are recorded."""
+        return observer.history.object == "saga" and observer.promise.guarantee == "exactly_once"
+
+    @staticmethod
+    def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
+        """Return the one check, which has the name of the guarantee."""
+        return [frozenset({observer.promise.guarantee})]
+
+    @staticmethod
+    def fits(checks: Checks, clients: tuple[t.Type, ...]) -> bool:
+        """Return whether there are few enough possible sagas to keep an entry for each."""
+        return is_small(*clients)
+
+    def declare_state(self) -> None:
+        """Declare the variables, with an entry for each saga."""
+        sagas = self.clients if self.observer.history.delegated else (self.node_type,)
+        self._performed = self.declare("performed", _STEP_SET, sagas)
+        self._in_effect = self.declare("done", _STEP_SET, sagas)
+
+    def translate(self, event: Event) -> s.Block:
+        """Return the code that checks and records a step or a compensation."""
+        if not self.checks or event.method in ("", "end"):
+            return ()
+        saga = event.client if self.observer.history.delegated else (event.node,)
+        this_step = self.make_local(_STEP_SET)
+        code = [
+            s.Let(this_step.name, _select_step(self, _number_step(*event.args))),
+            self.alarm_if(is_empty(this_step)),  # its number is out of range
+        ]
+
+        if event.method == "step":
+            code.append(self.alarm_if(is_subset(this_step, read(self._performed, *saga))))
+            code.append(add(self._performed, this_step, *saga))
+            code.append(add(self._in_effect, this_step, *saga))
+        else:
+            if event.method == "compensate":
+                is_in_effect = is_subset(this_step, read(self._in_effect, *saga))
+                code.append(self.alarm_if(x.negation(is_in_effect)))
+            code.append(remove(self._in_effect, this_step, *saga))
+        return tuple(code)
+
+
 def _is_whole_saga(observer: Observer) -> bool:
     """Return whether the observer checks all clauses of a saga's guarantee.
 
     A clause is checked alone only if another is violated, which would ring the monitor's alarm.
     """
     has_all_clauses = select_saga_clauses(observer.promise.words) == SAGA_CLAUSES
-    return observer.history.object == "saga" and has_all_clauses
+    return observer.promise.guarantee == "all_or_compensated" and has_all_clauses
 
 
 def _number_step(step: x.Expr) -> x.Expr:
@@ -221,12 +268,8 @@ def _select_step(monitor: Monitor, number: x.Expr) -> x.Expr:
 
 def _has_all_steps(observer: Observer, in_effect: x.Expr) -> x.Expr:
     """Return the condition that every step that the saga declares is in effect."""
-    (step_type,) = observer.history.methods[0].asks
-    if not isinstance(step_type, t.Enum):
-        return x.TRUE  # a saga with numbered steps declares none
-
     tests = []
-    for number in range(len(step_type.members)):
-        is_tracked = number <= _STEPS.high
+    for number in list_required_steps(observer.history, observer.promise):
+        is_tracked = _STEPS.low <= number <= _STEPS.high
         tests.append(has(in_effect, x.Lit(number, _STEPS)) if is_tracked else x.FALSE)
     return conj(*tests)

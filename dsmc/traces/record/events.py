@@ -32,6 +32,7 @@ _WORDS = {
     "deliver": ("delivers {}", "deliver {}"),
     "step": ("performs step {}", "step {}"),
     "compensate": ("compensates step {}", "compensate {}"),
+    "cancel": ("cancels step {}", "cancel {}"),
     "end": ("ends the saga", "end"),
     "request": ("requests an update", "request"),
     "apply": ("applies {}", "apply {}"),
@@ -98,7 +99,7 @@ class Entry(Frozen):
     @property
     def is_effect(self) -> bool:
         """Is it a step or a compensation of a saga?"""
-        return self.kind == DOES and self.method in ("step", "compensate")
+        return self.kind == DOES and self.method in ("step", "compensate", "cancel")
 
     def find_lane(self, trace: TraceData) -> int | None:
         """Return the lane of its label. The effect of a saga belongs to the node that records it."""

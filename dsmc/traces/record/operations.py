@@ -27,7 +27,8 @@ Client: TypeAlias = tuple[int, int]
 class Recording:
     """The operations on one history of a run. `bars` has one entry for each."""
 
-    def __init__(self, history: History, story: Story) -> None:
+    def __init__(self, history: History, story: Story, *, spans_restarts: bool = False) -> None:
+        self._spans_restarts = spans_restarts
         self._history = history
         self._open: dict[Client, int] = {}  # the number of its operation
         self._time = 0
@@ -44,7 +45,7 @@ class Recording:
 
     def _event(self, number: int, event: Recorded) -> None:
         of, method = split_qualified(event.text)
-        if event.kind == "crash" and event.node.value in self._lives:
+        if event.kind == "crash" and event.node.value in self._lives and not self._spans_restarts:
             self._lives[event.node.value] += 1
         if of != self._history.name or event.kind not in OPERATION_KINDS:
             return

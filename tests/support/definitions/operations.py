@@ -133,8 +133,13 @@ def _is_causal(e):
     return acyclic(e.co) and all(e.has_view(e.past(read), [read], e.co) for read in e.source)
 
 
-def _sees(e, visible):
-    overwrites = {(a, b) for a, b in e.so if a.key == b.key}
+def _sees(e, visible, is_causal):
+    order = set(e.so)
+    if is_causal:
+        order |= {(a, b) for a, read in e.rf for b in e.writes if (read, b) in e.so}
+    overwrites = {(a, b) for a, b in order if a.key == b.key}
+    if not acyclic({(a, b) for a, b in overwrites if a in e.writes and b in e.writes}):
+        return False
     return all(e.has_write_order(reads, visible, overwrites) for reads in e.sessions)
 
 
@@ -157,8 +162,12 @@ OF_REGISTERS = {
     ),
     "causal_convergent": lambda e: acyclic(e.co) and e.has_write_order(e.source, e.past, e.co),
     "pram": lambda e: all(e.has_view(e.writes, reads, e.so) for reads in e.sessions),
-    "read_your_writes": lambda e: _sees(e, lambda r: {w for w in e.writes if (w, r) in e.so}),
-    "monotonic_reads": lambda e: _sees(e, lambda r: {w for w, by in e.rf if (by, r) in e.so}),
+    "read_your_writes": lambda e, is_causal=False: _sees(
+        e, lambda r: {w for w in e.writes if (w, r) in e.so}, is_causal
+    ),
+    "monotonic_reads": lambda e, is_causal=False: _sees(
+        e, lambda r: {w for w, by in e.rf if (by, r) in e.so}, is_causal
+    ),
     "monotonic_writes": lambda e: _propagates_in_order(
         e, {(a, b) for a, b in e.so if a in e.writes and b in e.writes}
     ),

@@ -99,15 +99,20 @@ def check_excuses(subject, _):
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):
             for reading, stricter in find_readings(program, promise):
-                if reading.premise is not Premise.HEALING:
+                if reading.premise not in (Premise.HEALING, Premise.UNDECLARED_STEPS):
                     line = write_guarantee(stricter)
                     yield confirm("holds", _judge_line(subject, promise, line), line)
 
 
 def _judge_line(subject, promise, line):
-    """Return the verdict on the guarantee that a line states, or on `promise` under its faults."""
+    """Return the verdict on the guarantee that a line states, or on `promise` with its faults or steps."""
     if faults := re.fullmatch(r"faults \{ (.*) \}", line):
         return list_verdicts(subject.check(faults=faults[1]))[promise.property]
+    if line.startswith("history"):
+        if line.endswith("<Step>"):
+            return "unknown"  # the user has to name the steps
+        text = re.sub(rf"history {promise.history}\s*:\s*saga", line, subject.text)
+        return list_verdicts(subject.check(text))[promise.property]
     return _judge_declaration(subject, line)
 
 

@@ -10,7 +10,8 @@ from dsmc.histories.naming import Breach
 from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.replication import Converged, StrongConvergence
-from dsmc.histories.observing.sagas import AllOrCompensated, Saga, SagaEffects
+from dsmc.histories.observing.saga_repeats import SagaOnce
+from dsmc.histories.observing.sagas import AllOrCompensated, Saga
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.why import make_world
@@ -35,7 +36,7 @@ def diagnose_events(
         ):
             breach = checker.find_omission(memory)
     elif isinstance(
-        checker, Broadcast | PerKey | AtomicCommit | AllOrCompensated | StrongConvergence
+        checker, Broadcast | PerKey | AtomicCommit | AllOrCompensated | SagaOnce | StrongConvergence
     ):
         breach = checker.find_breach(memory, what)
     if breach is None:
@@ -73,7 +74,7 @@ def diagnose_events(
         blocked = [Phrase("  ", line) for line in lines]
         details += ("No further step has to run:", *blocked) if blocked else ()
     events = list_events(entries)
-    if isinstance(checker, SagaEffects):
+    if observer.history.object == "saga" and observer.history.delegated:
         events = tuple(_describe_effect(trace, e) for e in entries)
         details += _find_timeout(trace, culprit) if culprit and culprit.method == "step" else ()
     if what is None and not missed:

@@ -14,6 +14,7 @@ from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Operations
 from dsmc.histories.naming.operations import name_anomaly
 from dsmc.histories.verdict import Violated
+from dsmc.ir.history import RECOVERED
 from dsmc.ir.system import Observer, Purpose, Storage
 from dsmc.traces.record.causality import find_between, find_chain, find_future
 from dsmc.traces.record.data import AnyTrace, Bar, Diagnosis, Message, TraceData
@@ -24,9 +25,12 @@ from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and
 
 def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> AnyTrace:
     """The trace with its operations and their anomaly."""
-    recording, asked = Recording(observer.history, story), observer.promise.guarantee
+    asked, modifiers = observer.promise.guarantee, observer.promise.words
+    recording = Recording(observer.history, story, spans_restarts=RECOVERED in modifiers)
     spec = specification(observer.history)
-    verdict = decide(guarantee(asked), Operations(tuple(recording.operations)), spec, Budget())
+    verdict = decide(
+        guarantee(asked, modifiers), Operations(tuple(recording.operations)), spec, Budget()
+    )
     listed = tuple(map(words.named, recording.operations))
     if not isinstance(verdict, Violated):
         return replace(trace, reasons=listed, operations=tuple(recording.bars))
@@ -46,7 +50,12 @@ def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> An
     return replace(
         trace,
         reasons=(*listed, *verdict.sentences),
-        diagnosis=Diagnosis(breach.name, breach.sentence, details),
+        diagnosis=Diagnosis(
+            breach.name,
+            breach.sentence,
+            details,
+            clause=breach.clause if breach.is_specific else "",
+        ),
         operations=tuple(recording.bars),
         tags=tuple(recording.list_tags(numbered=not breach.is_specific)),
         chain=tuple(dict.fromkeys(m.number for m in (*chain, *_find_round_trips(trace, read)))),

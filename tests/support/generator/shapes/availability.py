@@ -111,6 +111,7 @@ def write_replicas(either):
         "broadcast Result(2) to Site",
         "reply Ack",
     )
+    each = either("", ", each") if "h.request" in sending else ""
     return f"""message Offer(v: 0..2)
 message Result(v: 0..2)
 message Ack
@@ -124,4 +125,4 @@ role Site[2] {{
   on Result(v) {{ value := max(value, v); h.apply(v); h.show(value) }}
   on Ack {{}}
 }}
-guarantee available(h)"""
+guarantee available(h{each})"""

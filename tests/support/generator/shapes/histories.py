@@ -3,6 +3,14 @@
 from dsmc.histories.isolation.levels import LEVELS
 from tests.support.guarantees import GUARANTEES, OF_REGISTERS
 
+_OF_SAGAS = ["all_or_compensated", "exactly_once"]
+_STRICTER_SESSIONS = (
+    "read_your_writes(h, causal)",
+    "monotonic_reads(h, causal)",
+    "read_your_writes(h, recovered)",
+    "sequential(h, recovered)",
+)
+
 
 def write_history(rng):
     kinds = (
@@ -122,12 +130,13 @@ role Leader {{
 def saga_effects(either):
     history, first, second = either(
         ("history h: saga", "1", "2"),
+        ("history h: saga<1..2>", "1", "2"),
         ("enum Step { pay, ship }\nhistory h: saga<Step>", "pay", "ship"),
     )
     owner, step = either("o", "(o, 1)"), f"if last then {second} else {first}"
     own = f"h[{owner.replace('o', 'self')}]"
     undo = either(
-        f"{either('seen += last', 'skip')}; h[{owner}].compensate({step})",
+        f"{either('seen += last', 'skip')}; h[{owner}].{either('compensate', 'cancel')}({step})",
         f"seen := bool; h[{owner}].compensate({second}); h[{owner}].compensate({first})",
     )
     text = f"""{history}
@@ -155,12 +164,14 @@ role Service {{
   }}
   on Undo(last) from o {{ {undo} }}
 }}"""
-    return text, ["all_or_compensated"], ["", "lose at most 1", "duplicate at most 1"]
+    return text, _OF_SAGAS, ["", "lose at most 1", "duplicate at most 1"]
 
 
 def saga(either):
     number = either("place", "place", "3 - place")
-    history = either("history h: saga", "enum Step { pay, ship }\nhistory h: saga<Step>")
+    history = either(
+        "history h: saga", "history h: saga<1..2>", "enum Step { pay, ship }\nhistory h: saga<Step>"
+    )
     if "Step" in history:
         number = f"if {number} == 1 then pay else ship"
     text = f"""{history}
@@ -169,10 +180,10 @@ role Runner[2] {{
   {either("var", "stable")} failed: bool = false
   fair action go when place < 2 and not failed {{ place += 1; h.step({number}) }}
   action give_up when {either("place == 1", "place == 1", "place > 0")} {{ failed := true }}
-  fair action undo when place > 0 and failed {{ h.compensate({number}); place -= 1 }}
+  fair action undo when place > 0 and failed {{ h.{either("compensate", "cancel")}({number}); place -= 1 }}
   fair action close when {either("place == 2", "place == 2 or failed", "failed and place == 0")} {{ h.end }}
 }}"""
-    return text, ["all_or_compensated"], ["", "crash Runner at most 1", "restart Runner at most 1"]
+    return text, _OF_SAGAS, ["", "crash Runner at most 1", "restart Runner at most 1"]
 
 
 def replicas(either):
@@ -225,7 +236,7 @@ role Client[{clients}] {{
         text = text.replace("-> seen", "-> if seen == 0 then none else some(seen)")
     return (
         text,
-        ["linearizable", "sequential", *OF_REGISTERS],
+        ["linearizable", "sequential", *OF_REGISTERS, *_STRICTER_SESSIONS],
         ["", "", "crash Replica at most 1", "crash Client at most 1", "duplicate"],
     )
 

@@ -16,7 +16,7 @@ ANOMALY = Category("anomaly")
 KEY, STEPS, SAGA = Category("key"), Category("steps"), Category("saga")
 KEY("[key ]{value}")(lambda text: text.lower() if text in ("True", "False") else text)
 STEPS("step[s] {value+}")(set)
-SAGA("the saga of {client}")(lambda node: (node, 0))
+SAGA("the saga of {client}")(lambda node: node if node == "the system" else (node, 0))
 SAGA("saga {n} of {client}")(lambda number, node: (node, number))
 LINK = Category("link")
 _METHODS = {
@@ -26,6 +26,7 @@ _METHODS = {
     "delivered": "deliver",
     "performs step": "step",
     "compensates step": "compensate",
+    "cancels step": "cancel",
     "ends the saga": "end",
     "applies": "apply",
     "shows": "show",
@@ -74,11 +75,12 @@ class History:
 
     def find(self, client, method, *texts):
         """Return the events of a node, a (node, thread) or anyone, whose arguments begin with some texts."""
+        methods = (method, "cancel") if method == "compensate" else (method,)
         return [
             one
             for one in self.events
             if client in (None, "the system", one.node, (one.node, one.thread))
-            if one.method == method and one.texts[: len(texts)] == texts
+            if one.method in methods and one.texts[: len(texts)] == texts
         ]
 
 
@@ -251,7 +253,7 @@ def _read_saga(part):
     return part if isinstance(part, str) else part()
 
 
-@REASON("{node} <performs step|compensates step> {value} in {saga}")
+@REASON("{node} <performs step|compensates step|cancels step> {value} in {saga}")
 def has_effect(scene, actor, verb, text, saga):
     events = History(scene.run).find(saga(), _METHODS[verb], text)
     return any(actor == (scene.run.find_actor(one.step) or one.node) for one in events)
@@ -287,6 +289,20 @@ def is_late_step(history, saga, text, when):
 def is_spurious_compensation(history, client, text, how):
     events = history.find(client, "compensate", text)[how == " twice" :]
     return any(text not in _list_in_effect(history, client, one) for one in events)
+
+
+@ANOMALY(
+    "step {value} of {saga} <took effect twice|was compensated twice"
+    "|was compensated without having taken effect>"
+)
+def is_extra_effect(history, text, saga, how):
+    owner = saga()
+    if isinstance(owner, tuple) and not history.declaration.delegated:
+        owner = owner[0]  # all threads of a node work on one saga
+    steps, compensations = (history.find(owner, method, text) for method in ("step", "compensate"))
+    if "without" in how:
+        return compensations and not is_before(steps, compensations[:1])
+    return (compensations if "compensated" in how else steps)[1:]
 
 
 @ANOMALY("{client} compensated step {value} after its saga had ended in success")

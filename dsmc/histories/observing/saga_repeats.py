@@ -1,0 +1,69 @@
+"""The observer of `exactly_once` for sagas: nothing is charged twice, and nothing is refunded twice."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import Frozen
+from dsmc.histories import words
+from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach
+from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.sagas import Saga
+
+
+class Effect(Frozen):
+    """A step of a saga that has taken effect, or its compensation."""
+
+    saga: Saga
+    step: Value
+    is_compensation: bool = False
+
+
+class SagaOnce:
+    """Checks that each step and compensation takes effect at most once, and that the latter has a step.
+
+    Unless the events name their saga (`is_delegated`), all threads of a node work on the same one.
+    """
+
+    def __init__(self, *, is_delegated: bool) -> None:
+        self._is_delegated = is_delegated
+        self.initial: ObserverState = frozenset[Effect]()
+        self.undecided_reason = ""
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, frozenset)
+        if self.find_breach(state, event):
+            return VIOLATED
+
+        saga = self._find_saga(event)
+        performed = Effect(saga, event.value)
+        if event.method == "step":
+            return state | {performed}
+        if event.method in ("compensate", "cancel") and performed in state:
+            return state | {Effect(saga, event.value, is_compensation=True)}
+        return state
+
+    def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach | None:
+        """Return how an event violates the guarantee, if it does."""
+        assert isinstance(state, frozenset)
+        saga = self._find_saga(event)
+        is_performed = Effect(saga, event.value) in state
+        is_compensated = Effect(saga, event.value, is_compensation=True) in state
+
+        if event.method == "step" and is_performed:
+            name, fate = "duplicate step", "took effect twice"
+        elif event.method == "compensate" and is_compensated:
+            name, fate = "duplicate compensation", "was compensated twice"
+        elif event.method == "compensate" and not is_performed:
+            name, fate = (
+                "compensation without its step",
+                "was compensated without having taken effect",
+            )
+        else:
+            return None
+        clause = f"step {words.value(event.value)} of {saga.name} {fate}"
+        return Breach(name, clause, saga.cite(event.method, event.value))
+
+    def _find_saga(self, event: HistoryEvent) -> Saga:
+        node, number = event.client
+        return Saga(node, number) if self._is_delegated else Saga(node)
