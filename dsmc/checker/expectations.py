@@ -26,6 +26,7 @@ from dsmc.frontend.typecheck.models import (
 )
 from dsmc.histories.declarations import expand_guarantee
 from dsmc.ir import system as y
+from dsmc.ir.history import BROKEN
 from dsmc.ir.system import Property, System
 
 
@@ -120,7 +121,7 @@ def compare_sampled(job: Job, results: tuple[Result, ...]) -> list[Surprise]:
         replace(e, steps=None) if isinstance(e, ExpectProperty) and e.name in lassos else e
         for e in job.expectations
     )
-    results = tuple(replace(result, shortest=False) for result in results)
+    results = tuple(replace(_note_derived_run(result), shortest=False) for result in results)
     return unexpected(replace(job, expectations=expectations), results)
 
 
@@ -222,12 +223,42 @@ def _expected_to_hold(job: Job, result: Result) -> bool:
         return False  # the model knows of the limit
     if any(pin.name == result.name for pin in list_pins(job)):
         return False
+    if _follows_from_expected(job, result):
+        return False
     if _find_regressions(job).get(job.name) == result.name:
         return True  # a model saved by 0.2.0 has no line for its invariant
     all_ = not job.expectations or any(isinstance(e, ExpectAll) for e in job.expectations)
     if cause_of(result.note) is Cause.FIRST_FOUND:  # the user chose to leave the implicit ones open
         return all_ and not isinstance(result.prop, y.NoError)
     return all_ or isinstance(result.prop, y.NoError | y.Assertion | y.NoDeadlock)
+
+
+def _follows_from_expected(job: Job, result: Result) -> bool:
+    """Return whether a derived property fails only because another one does, as the model expects."""
+    return any(
+        (e.name, e.outcome) == (result.follows_from, "violated") for e in _of_properties(job)
+    )
+
+
+def drop_derived(
+    job: Job, results: tuple[Result, ...], surprises: tuple[Surprise, ...]
+) -> tuple[Surprise, ...]:
+    """Remove the surprises at properties that have turned out to follow from an expected violation."""
+    derived = {result.name for result in results if _follows_from_expected(job, result)}
+    derived -= {expectation.name for expectation in _list_named(job)}
+    return tuple(surprise for surprise in surprises if surprise.property not in derived)
+
+
+def _note_derived_run(result: Result) -> Result:
+    """Mark a guarantee's part about quiescence if its run has violated the guarantee itself before."""
+    trace = result.trace
+    if trace is None or trace.execution is None:
+        return result
+    for observer in trace.execution.system.observers:
+        whole, at_rest = observer.properties
+        if result.name == at_rest and trace.states[-1].get(observer.variable) == BROKEN:
+            return replace(result, follows_from=whole)
+    return result
 
 
 def is_ruled_out(job: Job, result: Result) -> bool:

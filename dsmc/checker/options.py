@@ -269,6 +269,11 @@ class Report(Frozen):
         return [found[name] for name in unknown if name in found]
 
     @property
+    def skips_range_errors(self) -> bool:
+        """Whether the check ended once the spec's own properties were decided, so one may remain."""
+        return any(result.verdict is Verdict.UNKNOWN for result in self.omitted)
+
+    @property
     def is_limited(self) -> bool:
         """Whether a limit or Ctrl-C left a property unknown."""
         notes = [r.note for r in self.results if r.verdict is Verdict.UNKNOWN]

@@ -52,6 +52,7 @@ def as_data(report: Report) -> dict[str, Any]:
             "preparation": round(s.preparation, 6),
             "engine": _engine(s.engine), "cached": report.cached,
         },
+        "skips_range_errors": report.skips_range_errors,
         "within": report.within,
         "coverage": report.coverage and coverage_data(report.coverage),
         "reductions": {

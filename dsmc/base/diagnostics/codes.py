@@ -1554,6 +1554,13 @@ CODES: dict[str, Page] = {
         _KV_STORE
         + "role R { process { kv.put(0, true) } }\ninvariant unchanged { kv.revision == 1 }",
     ),
+    "D880": Page(
+        "an `ltl` formula about the initial state only",
+        "An `ltl` formula is evaluated at the start of each run. Without `always`, `eventually`, `next`"
+        " or `until`, no step can violate it.",
+        "var x: 0..1 = 0\naction grow { x := 1 }\nltl stays_zero { x == 0 }",
+        "var x: 0..1 = 0\naction grow { x := 1 }\nltl stays_zero { always x == 0 }",
+    ),
     "D883": Page(
         "a receiver is outside the group of a broadcast",
         "`reliable`, `uniform` and `exactly_once` require deliveries only from the roles that contain a"

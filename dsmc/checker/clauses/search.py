@@ -8,6 +8,7 @@ from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.clauses.inference import find_observer, judge_clauses, may_hide_worse
 from dsmc.checker.clauses.timeouts import suggest_atomicity
+from dsmc.checker.expectations import drop_derived
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Purpose
@@ -45,6 +46,7 @@ def add_clauses(
     )
     results = tuple(_link_to_rows(report, result) for result in results)
     report = add_details(report, results)
+    report = replace(report, surprises=drop_derived(report.job, results, report.surprises))
     return replace(runner.add_log(report), interrupted=runner.interrupted)
 
 

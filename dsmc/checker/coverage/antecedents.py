@@ -61,7 +61,7 @@ class Trigger(Frozen):
 
 
 class Claim(Frozen):
-    """The antecedents of one claim, the outermost first: each is implied by those after it."""
+    """The antecedents of one claim, the outermost first."""
 
     antecedents: tuple[Antecedent | Trigger, ...]
 
@@ -93,6 +93,24 @@ def of_formula(formula: f.Formula) -> tuple[Claim, ...]:
             return (_triggered(trigger, trigger),)
         case _:
             return (Claim(()),)
+
+
+def list_ltl_claims(formula: f.Formula, *, is_at_start: bool = True) -> list[Claim]:
+    """Return the claims of an `ltl` formula, including those inside its conditions and conclusions."""
+    match formula:
+        case f.Now(condition):
+            return list(claims(condition))
+        case f.Always(operand) | f.Eventually(operand) | f.Next(operand):
+            return list_ltl_claims(operand, is_at_start=False)
+        case f.Both(left, right):
+            of_left = list_ltl_claims(left, is_at_start=is_at_start)
+            return of_left + list_ltl_claims(right, is_at_start=is_at_start)
+        case f.Either(f.Not(), conclusion):
+            (premise,) = of_formula(formula if is_at_start else f.Always(formula))
+            inner = list_ltl_claims(conclusion, is_at_start=is_at_start)
+            return [Claim(premise.antecedents + claim.antecedents) for claim in inner] or [premise]
+        case _:
+            return [Claim(())]
 
 
 def _triggered(written: f.Formula, asked: f.Formula) -> Claim:

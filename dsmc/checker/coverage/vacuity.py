@@ -11,7 +11,14 @@ from collections.abc import Callable, Container, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.coverage.antecedents import Antecedent, Claim, Trigger, claims, of_formula
+from dsmc.checker.coverage.antecedents import (
+    Antecedent,
+    Claim,
+    Trigger,
+    claims,
+    list_ltl_claims,
+    of_formula,
+)
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.build import any_of
@@ -102,6 +109,7 @@ class _Prober:
         self._first = len(system.properties)
         self._probes: list[y.Property] = []
         self._numbers: dict[tuple[type, x.Expr], int] = {}
+        self._run_probes: dict[tuple[str, Trigger], int] = {}
 
     def probed(self) -> Probed:
         asked: dict[int, tuple[tuple[Asked, ...], ...]] = {}
@@ -123,6 +131,11 @@ class _Prober:
             if observer.promise.guarantee != "linearizable"
             and isinstance(self._system.properties[number], y.Invariant)
         }  # fmt: skip
+        # Checkpoints name probes by position, so those inside `ltl` formulas must follow all others.
+        for number, prop in enumerate(self._system.properties):
+            if isinstance(prop, y.Temporal) and prop.form == "ltl":
+                nested = list_ltl_claims(prop.shown or prop.formula)
+                asked[number] = tuple(self._triggers(prop, claim) for claim in nested)
         properties = (*self._system.properties, *self._probes)
         return Probed(replace(self._system, properties=properties), asked, untold)
 
@@ -154,9 +167,12 @@ class _Prober:
 
     def _of_runs(self, prop: _Asking, trigger: Trigger) -> Asked:
         """It holds if no fair run does that."""
-        name = f"{prop.name} {len(self._probes)}?"
-        self._probes.append(y.Temporal(name, PROBE, Not(trigger.formula)))
-        return Asked(trigger.never, self._first + len(self._probes) - 1)
+        key = (prop.name, trigger)
+        if key not in self._run_probes:
+            self._run_probes[key] = self._first + len(self._probes)
+            name = f"{prop.name} {len(self._probes)}?"
+            self._probes.append(y.Temporal(name, PROBE, Not(trigger.formula)))
+        return Asked(trigger.never, self._run_probes[key])
 
     def _asked(self, prop: _Asking, antecedent: Antecedent | Trigger) -> Asked:
         if isinstance(antecedent, Trigger):

@@ -66,6 +66,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
     yield from map(Suspect, broadcasts.check_broadcasts(program, written))
+    yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)
     yield from map(Suspect, recovery.check_writes(program))
     yield from map(Suspect, rows.check_missing_rows(program))

@@ -11,7 +11,7 @@ from dsmc.frontend.pitfalls.values import UNDEFINED, possible_values
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import certain
 from dsmc.ir.system import NoDeadlock, Quiescent, Temporal
-from dsmc.ir.temporal import conditions
+from dsmc.ir.temporal import Now, conditions
 
 
 def checks_liveness(program: Program) -> bool:
@@ -26,6 +26,19 @@ def checks_progress(program: Program) -> bool:
     terminal = any(isinstance(p, Quiescent | NoDeadlock) for p in program.properties)
     quiescent = any(has_quiescent_part(program, promise) for promise in program.promises)
     return terminal or quiescent or checks_liveness(program)
+
+
+def check_first_state(program: Program) -> Iterator[Diagnostic]:
+    """An `ltl` formula without a temporal operator looks like an invariant, but ignores every step."""
+    for prop in program.properties:
+        if isinstance(prop, Temporal) and isinstance(prop.formula, Now):
+            yield Diagnostic(
+                "D880",
+                f"`{prop.name}` is checked only in the initial state",
+                prop.formula.span,
+                "has no temporal operator",
+                "to check every state, write `always (…)`, or declare an `invariant`",
+            )
 
 
 def check_undefined(program: Program) -> Iterator[Suspect]:

@@ -115,8 +115,10 @@ def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
     counts = [
         *filter(None, describe_symbolic(report)),
         _rounds(report) or _covered(report),
-        *_other_searches(report, are_listed=lists_attempts),
     ]
+    if report.skips_range_errors:
+        counts.append("did not look for later range errors; `--property no_range_error` does")
+    counts += _other_searches(report, are_listed=lists_attempts)
     advice = _explosion(report)
     if report.smaller:
         from dsmc.reports.smaller import describe_instances

@@ -1,0 +1,68 @@
+"""A report claims no more than was checked, and a model need not list derived violations."""
+
+import pytest
+from click.testing import CliRunner
+from dsmc.cli import main
+
+from dsmc.checker.api import Options, check, load
+from dsmc.checker.coverage.vacuity import probed
+from dsmc.reports.commands.check import report_text
+from dsmc.reports.json import as_data
+
+pytestmark = pytest.mark.slow
+
+COUNTER = "var x: 0..2 = 0\nfair action grow when x < 1 { x += 1 }\n"
+DELIVERS_TWICE = """history b: broadcast<0..1>
+role P { on start { b.send(0); either { b.deliver(0); b.deliver(0) } or { %s } } }
+guarantee exactly_once(b)
+model m { expect exactly_once violated; expect all hold; %s }
+"""
+
+
+@pytest.mark.parametrize(("goal", "is_skipped"), [("x == 0", True), ("x == 2", False)])
+def test_an_early_stop_mentions_range_errors(spec, goal, is_skipped):
+    report = check(*load(spec(f"{COUNTER}reachable goal {{ {goal} }}")), Options())
+    assert ("did not look for later range errors" in report_text(report)) == is_skipped
+    assert as_data(report)["skips_range_errors"] == is_skipped
+
+
+@pytest.mark.parametrize(
+    "formula",
+    [
+        "always (PREMISE implies x > 0)",
+        "eventually always (PREMISE implies x > 0)",
+        "always (x == 0 implies always (PREMISE implies x > 0))",
+        "eventually always (PREMISE implies next x > 0)",
+        "forall n in 1..2: always (PREMISE implies x <= n)",
+        "(eventually x > 0) implies always (PREMISE implies eventually x > 0)",
+    ],
+)
+def test_an_ltl_formula_is_vacuous_if_its_premise_is_never_true(checked, formula):
+    never, once = (formula.replace("PREMISE", premise) for premise in ("x == 2", "x == 1"))
+    vacuous, tested = checked(f"{COUNTER}ltl a {{ {never} }}\nltl b {{ {once} }}").results
+    assert vacuous.vacuity.text == "but vacuously: `x == 2` was never true"
+    assert (tested.word, tested.vacuity, tested.vacuity_doubt) == ("holds", None, "")
+
+
+def test_probes_keep_the_names_that_checkpoints_have_stored(lowered):
+    text = "ltl p { always (x == 1 implies x > 0) }\ninvariant q { x == 2 implies x > 1 }"
+    properties = probed(lowered(COUNTER + text)).system.properties
+    assert [prop.name for prop in properties[-2:]] == ["q 0?", "p 1?"]
+
+
+@pytest.mark.parametrize(
+    ("command", "other_run", "expectation", "exit_code"),
+    [
+        ("check", "b.deliver(0)", "", 0),
+        ("simulate", "b.deliver(0)", "", 0),
+        ("check", "skip", "", 1),
+        ("check", "b.deliver(0)", "expect exactly_once_at_rest holds", 1),
+    ],
+)
+def test_all_hold_ignores_only_a_derived_violation(
+    spec, command, other_run, expectation, exit_code
+):
+    path = spec(DELIVERS_TWICE % (other_run, expectation))
+    result = CliRunner().invoke(main, [command, str(path)])
+    assert result.exit_code == exit_code, result.output
+    assert ("expected: exactly_once_at_rest holds" in result.output) == bool(exit_code)
