@@ -17,7 +17,7 @@ from dsmc.backends.objects import Typed, declared
 from dsmc.backends.tracking import MachineBuilder, Tracker
 from dsmc.base.aliases import forward
 from dsmc.histories.budget import Budget
-from dsmc.histories.check import guarantee
+from dsmc.histories.check import GUARANTEES, guarantee
 from dsmc.histories.declarations.clauses import select_saga_clauses
 from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Name, Value
@@ -27,7 +27,13 @@ from dsmc.histories.observing.database.observer import Connection, DatabaseEvent
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.linearizability import Linearizable
 from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
-from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, MisuseError, ObserverState
+from dsmc.histories.observing.observers import (
+    VIOLATED,
+    HistoryEvent,
+    MisuseError,
+    ObserverState,
+    UnknownGuaranteeError,
+)
 from dsmc.histories.observing.observers import Observer as Remembers
 from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recorded import SessionObserver
@@ -284,7 +290,7 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return AtomicCommit(map(Name, observer.members), observer.promise.words, other)
         case "saga", "exactly_once":
             return SagaOnce(is_delegated=observer.history.delegated)
-        case "saga", _:
+        case "saga", "all_or_compensated":
             (of,) = observer.history.methods[0].asks
             steps = [
                 plain(of, step) for step in list_required_steps(observer.history, observer.promise)
@@ -298,8 +304,10 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return Converged(
                 map(Name, observer.members), plain(of, t.default(of), observer.history.options)
             )
-        case "replicas", _:
+        case "replicas", "strong_convergence":
             return StrongConvergence()
+        case "saga" | "replicas", other:
+            raise UnknownGuaranteeError(other)
         case "transactions", "atomicity":
             return _observe_recoveries(observer, Atomicity)
         case "transactions", "durability":
@@ -309,6 +317,8 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
         case "transactions", other:
             recorder = _recorder(observer.history, timed=other.startswith(("strict", "strong")))
             return TransactionObserver(recorder, other)
+        case _, other if all(known.name != other for known in GUARANTEES):
+            raise UnknownGuaranteeError(other)
         case _, "linearizable":
             return Linearizable(specification(observer.history))
         case _, other:

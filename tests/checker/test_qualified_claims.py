@@ -2,10 +2,10 @@
 
 import pytest
 from click.testing import CliRunner
-from dsmc.cli import main
 
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.coverage.vacuity import probed
+from dsmc.cli import main
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
 

@@ -32,7 +32,7 @@ class Setting(NamedTuple):
 def list_broadcast_guarantees(*allowed):
     found = []
     for one in list_declarations(Subject.BROADCAST):
-        if one.is_temporal:  # it has no observer
+        if one.name not in definitions.BROADCAST_GUARANTEES:
             continue
         words = [word for word in one.modifiers if word in allowed]
         choices = dict.fromkeys(["", *words, ", ".join(words)])

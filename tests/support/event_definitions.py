@@ -28,6 +28,12 @@ def is_correct(history, node, words):
 
 # ---------------------------------------------------------------- broadcast
 
+#: The guarantees that are defined below.
+BROADCAST_GUARANTEES = (
+    "fifo_order", "causal_order", "total_order", "uniform_total_order",
+    "no_duplication", "no_creation", "reliable", "uniform", "exactly_once",
+)  # fmt: skip
+
 
 def is_addressed(history, message, node):
     return all(

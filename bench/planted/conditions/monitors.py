@@ -33,7 +33,7 @@ FAULTS = {
     ),
     "monitors: no guarantee is about recoveries": Fault(
         f"{_TEST}only_built_in_objects_and_isolation_levels_have_monitors",
-        Edit(_TRANSACTIONS, "judges_recoveries(observer.promise.guarantee)", "False"),
+        Edit(_TRANSACTIONS, "not can_check(observer.promise.guarantee)", "False"),
     ),
     "monitors: a store is one register": Fault(
         f"{_TEST}a_guarantee_of_one_register_is_not_checked_key_by_key",

@@ -130,3 +130,12 @@ def _attribute(history: AmbiguousHistory, chosen: tuple[Access, ...]) -> Transac
         for one, own in zip(transactions, accesses, strict=True)
     )
     return replace(history.newest, transactions=tuple(changed))
+
+
+def can_check(guarantee: str) -> bool:
+    """Return whether a declared guarantee is a level or an anomaly that has a checker."""
+    from dsmc.histories.isolation.anomalies import ANOMALIES
+    from dsmc.histories.isolation.levels import LEVELS
+
+    name = list_parts(Subject.TRANSACTIONS, guarantee)[0].name
+    return name in LEVELS or name in ANOMALIES

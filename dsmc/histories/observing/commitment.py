@@ -12,7 +12,12 @@ from dsmc.histories.declarations import Subject, list_parts
 from dsmc.histories.declarations.clauses import COMMIT_CLAUSES
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
-from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.observers import (
+    VIOLATED,
+    HistoryEvent,
+    ObserverState,
+    UnknownGuaranteeError,
+)
 
 
 class Choice(NamedTuple):
@@ -62,6 +67,8 @@ class AtomicCommit:
     ) -> None:
         self._members = tuple(members)
         self._parts = {part.variant for part in list_parts(Subject.COMMIT, guarantee, parts)}
+        if not self._parts <= {clause.name for clause in COMMIT_CLAUSES}:
+            raise UnknownGuaranteeError(guarantee)
         self.initial: ObserverState = Ballot()
         self.undecided_reason = ""
 

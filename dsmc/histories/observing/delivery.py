@@ -14,7 +14,13 @@ from typing import NamedTuple
 from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
-from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, MisuseError, ObserverState
+from dsmc.histories.observing.observers import (
+    VIOLATED,
+    HistoryEvent,
+    MisuseError,
+    ObserverState,
+    UnknownGuaranteeError,
+)
 
 
 class NodeLog(NamedTuple):
@@ -147,8 +153,10 @@ class Broadcast:
             case "uniform_total_order":
                 gap = _check_prefix(state, log, message)
                 return gap or _check_total_order(state, log, message, is_global=self._is_global)
+            case "reliable" | "uniform":
+                return None  # only an omission violates these
             case _:
-                return None
+                raise UnknownGuaranteeError(self._guarantee)
 
     def find_omission(self, state: ObserverState) -> Breach | None:
         """Return a message that a correct destination has not delivered in a quiescent state."""

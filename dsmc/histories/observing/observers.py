@@ -36,6 +36,13 @@ class MisuseError(Exception):
     """The events are not a well-formed history, for example because a response has no invocation."""
 
 
+class UnknownGuaranteeError(NotImplementedError):
+    """A guarantee is declared, but no observer checks it. That is a defect of dsmc, not of the spec."""
+
+    def __str__(self) -> str:
+        return f"no observer checks the guarantee `{self.args[0]}`"
+
+
 class _Sink:
     """A state that no event leaves."""
 

@@ -27,6 +27,7 @@ from dsmc.histories.observing.attribution import (
     AmbiguousHistory,
     AmbiguousRead,
     Checked,
+    can_check,
     check_attributions,
 )
 from dsmc.histories.observing.observers import (
@@ -35,6 +36,7 @@ from dsmc.histories.observing.observers import (
     HistoryEvent,
     MisuseError,
     ObserverState,
+    UnknownGuaranteeError,
 )
 from dsmc.histories.verdict import Undecided, Violated
 
@@ -288,6 +290,8 @@ class TransactionObserver:
         self.initial: ObserverState = TransactionLog()
         self.undecided_reason = ""
         self._recorder = recorder
+        if not can_check(guarantee):
+            raise UnknownGuaranteeError(guarantee)
         self._check = functools.cache(functools.partial(check_attributions, guarantee=guarantee))
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:

@@ -71,7 +71,9 @@ class BroadcastMonitor(Monitor):
 
     @staticmethod
     def supports(observer: Observer) -> bool:
-        """Accept a broadcast with few possible messages."""
+        """Accept the known guarantees of a broadcast with few possible messages."""
+        if observer.promise.guarantee not in _CHECKS:
+            return False
         history = observer.history
         return history.object == "broadcast" and is_small(_get_message_type(history))
 

@@ -35,6 +35,7 @@ _NO_NEEDLESS_ABORT = "ac3"
 _FINALITY = "ac4"
 #: In the end, every correct member has decided.
 _TERMINATION = "ac5"
+_CONDITIONS = (_AGREEMENT, _UNANIMITY, _NO_NEEDLESS_ABORT, _FINALITY, _TERMINATION)
 
 
 class CommitMonitor(Monitor):
@@ -42,8 +43,11 @@ class CommitMonitor(Monitor):
 
     @staticmethod
     def supports(observer: Observer) -> bool:
-        """Accept every history of votes and decisions."""
-        return observer.history.object == "commit"
+        """Accept a history of votes and decisions, if the guarantee consists of known conditions."""
+        if observer.history.object != "commit":
+            return False
+        parts = list_parts(Subject.COMMIT, observer.promise.guarantee, observer.promise.words)
+        return all(part.variant in _CONDITIONS for part in parts)
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:

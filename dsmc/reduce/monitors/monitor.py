@@ -99,7 +99,7 @@ class Monitor(abc.ABC):
     @staticmethod
     @abc.abstractmethod
     def supports(observer: Observer) -> bool:
-        """Return whether this class can follow the observer's history."""
+        """Return whether this class can follow the observer's history, and knows its guarantee."""
 
     @staticmethod
     @abc.abstractmethod

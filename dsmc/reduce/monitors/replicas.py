@@ -45,6 +45,8 @@ class ReplicaMonitor(Monitor):
         """Accept replicas whose values, and sets of updates if those matter, fit into variables."""
         if observer.history.object != "replicas":
             return False
+        if observer.promise.guarantee not in ("convergent", "strong_convergence"):
+            return False
         update_type, value_type = _get_types(observer.history)
         if not t.fixed(value_type):
             return False

@@ -16,9 +16,8 @@ A protocol that serializes in another order raises a false alarm, and is left to
 
 from __future__ import annotations
 
-from dsmc.histories.declarations import judges_recoveries
-from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
 from dsmc.histories.isolation.levels import SYNONYMS, implied
+from dsmc.histories.observing.attribution import can_check
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -65,8 +64,7 @@ class TransactionMonitor(Monitor):
         write = observer.history.method("write")
         if observer.history.object != "transactions" or write is None:
             return False
-        guarantee = observer.promise.guarantee
-        if judges_recoveries(guarantee) or guarantee == NO_UNCOMMITTED_READ:
+        if not can_check(observer.promise.guarantee):
             return False
 
         key_type, value_type = write.asks

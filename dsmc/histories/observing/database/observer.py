@@ -9,7 +9,12 @@ from dsmc.histories.declarations import Subject, list_parts
 from dsmc.histories.model import Value
 from dsmc.histories.observing.database.cycles import RULES, SEARCH_RULES, Rule
 from dsmc.histories.observing.database.graph import DependencyGraph, Evidence, Item, Path
-from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.observers import (
+    VIOLATED,
+    HistoryEvent,
+    ObserverState,
+    UnknownGuaranteeError,
+)
 
 COMMITS = ("commit", "autocommit")
 
@@ -71,7 +76,10 @@ class DatabaseObserver:
         self.initial: ObserverState = _State()
         self.undecided_reason = ""
         rules = RULES | SEARCH_RULES if has_searches else RULES
-        self._rule = rules[list_parts(Subject.TRANSACTIONS, guarantee)[0].name]
+        name = list_parts(Subject.TRANSACTIONS, guarantee)[0].name
+        if name not in rules:
+            raise UnknownGuaranteeError(guarantee)
+        self._rule = rules[name]
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`. The value of the event is a `DatabaseEvent`."""
