@@ -147,6 +147,7 @@ def add_ghost(draft):
 
 @construct(1)
 def add_buffered(draft):
+    """Return the role that gets the variable."""
     site = draft.choose(site for site in draft.sites if site.owner.name)
     writes = {
         "int": "@int := $int",
@@ -160,6 +161,7 @@ def add_buffered(draft):
     statements = code.expand(f"{write}; {sync}", **{of: name})
     draft.insert(site.node.body.span.start + 1, f" {statements};")
     draft.relevant_faults += ["restart", "outage"]
+    return site.owner
 
 
 def add_hazard(draft):

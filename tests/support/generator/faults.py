@@ -40,6 +40,10 @@ def add_fault(draft, name=None):
     form = FAULTS[name]
     if not draft.messages and (form.takes is Takes.MESSAGE or form.groups):
         raise Unavailable
+    if TORN in form.words and draft.chance(0.15):
+        role = constructs.add_buffered(draft)
+        draft.declare(f"faults {{ {name} {role.name} at most 1 {TORN} }}")
+        return
     words, add = _NEEDS.get(name, (("",), None))
     if not any(word in draft.text for word in words):
         add(draft)
