@@ -90,7 +90,8 @@ def _state_reading(program: Program, promise: Promise, reading: Reading) -> Prom
         parts = list_parts(subject, reading.guarantee, reading.words)
         kept = tuple(word for word in kept if word in parts[0].modifiers)
     name = reading.guarantee or promise.guarantee
-    return Promise(_NAME, name, promise.history, (*kept, *reading.words)).at(promise.span)
+    words = tuple(sorted({*kept, *reading.words}))
+    return Promise(_NAME, name, promise.history, words).at(promise.span)
 
 
 def _implies(program: Program, known: Promise, wanted: Promise) -> bool:

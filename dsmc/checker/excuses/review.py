@@ -5,9 +5,11 @@ from __future__ import annotations
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
+from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
 from dsmc.checker.excuses.search import Answer, ReadingSearch
+from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import schedule
@@ -16,7 +18,7 @@ from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import add_details
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import INTERRUPTED
+from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import list_properties, write_guarantee
 from dsmc.frontend.lower.topology import find_topology
@@ -60,14 +62,15 @@ class _Review:
     """Collects the excuses of one report."""
 
     def __init__(self, check: Check, report: Report) -> None:
+        self._check = check
         self._job = report.job
         self._results = report.results
         self.warnings = list(report.warnings)
 
         share = schedule.BUDGET * sum(entry.work for entry in report.attempts)
         self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, share))
-        #: Several guarantees may have the same reading.
-        self._answers: dict[Promise, Answer] = {}
+        #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
+        self._answers: dict[tuple[Promise, str], Answer] = {}
         #: By the name of the property.
         self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
         self._doubts: dict[str, str] = {}
@@ -83,15 +86,32 @@ class _Review:
             parts = [result for result in self._results if result.name in names]
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
-                self._check_readings(promise, parts[0].name)
+                self._check_guarantee(promise, parts[0].name)
 
-    def _check_readings(self, promise: Promise, name: str) -> None:
+    def _check_guarantee(self, promise: Promise, name: str) -> None:
+        """Check the readings of one guarantee. A limit or Ctrl-C only leaves a note."""
+        readings = list(find_readings(self._program, promise))
+        if not readings:
+            return
+        runner = self._check.runner
+        with (
+            catch_stop(runner.notice) as caught,
+            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+            phase("checking stricter guarantees"),
+        ):
+            runner.raise_if_stopped()
+            self._check_readings(promise, name, readings)
+        if caught.reason:
+            self._doubts.setdefault(name, f"the stricter checks were cut short: {caught.reason}")
+
+    def _check_readings(self, promise: Promise, name: str, readings: list[StatedReading]) -> None:
         """Check the readings of a guarantee until one is violated."""
-        for stated in find_readings(self._program, promise):
+        for stated in readings:
             variant, statement = self._derive_variant(stated)
-            if stated.promise not in self._answers:
-                self._answers[stated.promise] = self._search.decide(variant)
-            answer = self._answers[stated.promise]
+            key = (stated.promise, statement)
+            if key not in self._answers:
+                self._answers[key] = self._search.decide(variant)
+            answer = self._answers[key]
             warning = self._find_warning(promise, stated.reading)
 
             if answer.is_violated:

@@ -5,15 +5,13 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.base.phases import phase
-from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import Cause, catch_stop, cause_of
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.variants import JobVariant
 
 _NO_BUDGET = "it needs a longer search"
@@ -37,19 +35,11 @@ class ReadingSearch:
         self._work = work
 
     def decide(self, variant: JobVariant) -> Answer:
-        """Check the properties that a variant selects. A limit or Ctrl-C gives a doubt."""
-        runner = self._check.runner
-        with (
-            catch_stop(runner.notice) as caught,
-            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
-            phase("checking stricter guarantees"),
-        ):
-            runner.raise_if_stopped()
-            try:
-                return self._recall_or_search(variant)
-            except Mistakes as mistakes:  # another observer may exceed a limit of the language
-                return Answer(doubt=mistakes.diagnostics[0].message)
-        return Answer(doubt=caught.reason)
+        """Check the properties that a variant selects."""
+        try:
+            return self._recall_or_search(variant)
+        except Mistakes as mistakes:  # another observer may exceed a limit of the language
+            return Answer(doubt=mistakes.diagnostics[0].message)
 
     def _recall_or_search(self, variant: JobVariant) -> Answer:
         cache = self._check.cache
