@@ -90,6 +90,7 @@ class Recorded:
         self._object = None if self._is_transactional else object
         self._initial = initial
         self._keyed = keyed or model == "lin_kv"
+        self.notes = self._record.notes if isinstance(self._record, Calls) else ()
         others = self._record.alternatives if isinstance(self._record, Calls) else ()
         self._alternatives = {
             other.order: Recorded(path, form, object, initial, keyed=keyed, record=other)

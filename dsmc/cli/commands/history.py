@@ -190,7 +190,7 @@ class _Report:
                 while remaining:
                     self._judge(recorded, remaining[0], seconds or _SECONDS)
                     remaining.pop(0)
-            self._report_skipped(recorded.skipped.lines)
+            self._report_reading(recorded.skipped.lines, recorded.notes)
             self._tell("\n")
         except LIMITS as error:
             self._report_limit(remaining, describe_limit(error))
@@ -245,11 +245,12 @@ class _Report:
             if not recorded.has_success(name):
                 click.echo(f"warning: nothing succeeded in {self._file}", err=True)
 
-    def _report_skipped(self, skipped: dict[str, list[int]]) -> None:
+    def _report_reading(self, skipped: dict[str, list[int]], notes: tuple[str, ...]) -> None:
         from dsmc.traces.render.history_text import describe_skipped
 
         self.data["skipped"] = [{"reason": why, "lines": lines} for why, lines in skipped.items()]
-        self._notes = describe_skipped(skipped)
+        self.data["notes"] = list(notes)
+        self._notes = [*describe_skipped(skipped), *(f"note: {note}" for note in notes)]
         self._tell("".join(f"{note}\n" for note in self._notes))
 
     def _report_limit(self, guarantees: Iterable[str], why: str) -> None:

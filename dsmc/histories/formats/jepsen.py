@@ -198,7 +198,7 @@ def _sort_by(source: Source, history: Sequence[Event], field: str) -> list[Event
 
     An event without the field stays after the previous line and the previous event of its process.
     """
-    stamps = [_parse_stamp(event.fields.get(field)) for event in polled(history)]
+    stamps = [parse_stamp(event.fields.get(field)) for event in polled(history)]
     if all(stamp is None for stamp in stamps):
         return None
     last: dict[Hashable, tuple[float, str]] = {}
@@ -214,7 +214,7 @@ def _sort_by(source: Source, history: Sequence[Event], field: str) -> list[Event
     return [history[place] for place in sorted(range(len(keys)), key=keys.__getitem__)]
 
 
-def _parse_stamp(value: Any) -> Any:
+def parse_stamp(value: Any) -> Any:
     """A number from a number, a string of digits or an ISO 8601 time; otherwise None."""
     if not isinstance(value, str):
         return value if NUMBER.has(value) else None

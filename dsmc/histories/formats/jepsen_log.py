@@ -7,9 +7,11 @@ may follow the value.
 from __future__ import annotations
 
 import re
-from typing import Any
+from collections.abc import Hashable, Sequence
+from typing import Any, NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
+from dsmc.base.limits import polled
 from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
 from dsmc.histories.formats.files import split_lines
@@ -39,7 +41,15 @@ _SPLIT_NUMBER = re.compile(r"[+-]?(?:[\d.]+,\d[\d.,]*|[1-9]\d{0,2}(?:[^\S\t]\d{3
 _BEFORE_CODE = re.compile(r" (?!0\d\d\b)")
 _COLOUR = re.compile(r"\x1b\[[0-9;]*[mK]")
 _TIME = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?")
+_THREAD = re.compile(r"\bjepsen worker \d+")
 _SHAPE = "an event line ends in `PROCESS :TYPE :F VALUE`, separated by tabs or spaces"
+
+
+class Log(NamedTuple):
+    """The events of clients, and what a report should say about their order."""
+
+    events: tuple[jepsen.Event, ...]
+    notes: tuple[str, ...]
 
 
 def has_event(text: str) -> bool:
@@ -49,6 +59,43 @@ def has_event(text: str) -> bool:
 
 def events(source: Source, skip: Skip = discard) -> tuple[jepsen.Event, ...]:
     """The events of clients. Raises `Mistakes`."""
+    return read(source, skip).events
+
+
+def read(source: Source, skip: Skip = discard) -> Log:
+    """Read a log, and drop its timestamps if the logger's clock was set back. Raises `Mistakes`."""
+    rows = _read_rows(source, skip)
+    notes = []
+    if step := _find_clock_step(rows):
+        line, _ = source.position(step.at)
+        notes.append(
+            f"the log's clock steps back by line {line}, so the order of the lines is used"
+        )
+        for row in rows:
+            row.pop("time", None)
+    return Log(jepsen.events(source, rows, skip), tuple(notes))
+
+
+def _find_clock_step(rows: Sequence[edn.Map]) -> edn.Map | None:
+    """Return the first event that is stamped earlier than the previous one of its process or thread.
+
+    The stamps of different threads prove nothing, since their lines may be written out of order.
+    """
+    latest: dict[tuple[str, Hashable], float] = {}
+    for row in polled(rows):
+        time = jepsen.parse_stamp(row.get("time"))
+        if time is None:
+            continue
+        # A worker thread gets a new process number after each :info.
+        writers = [(field, row[field]) for field in ("process", "thread") if field in row]
+        for writer in writers:
+            if time < latest.get(writer, time):
+                return row
+            latest[writer] = time
+    return None
+
+
+def _read_rows(source: Source, skip: Skip) -> list[edn.Map]:
     rows, at = [], 0
     for raw in split_lines(source.text):
         line = _COLOUR.sub("", raw.removesuffix("\n"))
@@ -61,7 +108,7 @@ def events(source: Source, skip: Skip = discard) -> tuple[jepsen.Event, ...]:
         at += len(raw)
     if not rows:
         refuse(source, 0, "the log contains no events", _SHAPE)
-    return jepsen.events(source, rows, skip)
+    return rows
 
 
 def _parse_row(source: Source, at: int, line: re.Match[str]) -> edn.Map:
@@ -74,6 +121,8 @@ def _parse_row(source: Source, at: int, line: re.Match[str]) -> edn.Map:
     row.at = at
     if time := _TIME.search(prefix):
         row["time"] = time[0]
+    if thread := _THREAD.search(prefix):
+        row["thread"] = thread[0]
     if process != jepsen.NEMESIS and (values := _parse_values(source, at, line["value"])):
         text = line["value"]
         if line["type"] in ("fail", "info") or "\t" not in line[0].strip():

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NoReturn, assert_never
 
 from dsmc.base.diagnostics import did_you_mean
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Source
 from dsmc.histories.formats import (
     awdit,
@@ -46,6 +46,8 @@ class Calls(Frozen):
     #: What the events are ordered by, and the same calls in each conflicting order.
     order: str = "line"
     alternatives: tuple[Calls, ...] = ()
+    #: What a report should say about the choice of the order.
+    notes: tuple[str, ...] = ()
 
 
 class Origin(Frozen):
@@ -125,18 +127,28 @@ def _text(read: Callable[[Source], Record]) -> Reader:
 def _calls(events: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
     def read(path: Path, content: bytes, skip: Skip) -> Calls:
         source = decode(path, content)
-        (order, first), *others = jepsen.find_orders(source, events(source, skip)).items()
-        alternatives = tuple(Calls(source, jepsen.calls(source, one), name) for name, one in others)
-        return Calls(source, jepsen.calls(source, first, skip), order, alternatives)
+        return _pair_events(source, events(source, skip), skip)
 
     return read
+
+
+def _read_log(path: Path, content: bytes, skip: Skip) -> Calls:
+    source = decode(path, content)
+    log = jepsen_log.read(source, skip)
+    return replace(_pair_events(source, log.events, skip), notes=log.notes)
+
+
+def _pair_events(source: Source, events: Sequence[Event], skip: Skip) -> Calls:
+    (order, first), *others = jepsen.find_orders(source, events).items()
+    alternatives = tuple(Calls(source, jepsen.calls(source, one), name) for name, one in others)
+    return Calls(source, jepsen.calls(source, first, skip), order, alternatives)
 
 
 FORMATS = (
     Format("cobra", "a folder with one Cobra log per session",
            lambda path, _: cobra.seems(path), lambda path, *_: cobra.transactions(path),
            read_raw=lambda path, *_: cobra.parse(path)),
-    Format("jepsen-log", "a Jepsen or Maelstrom text log", _is_log, _calls(jepsen_log.events)),
+    Format("jepsen-log", "a Jepsen or Maelstrom text log", _is_log, _read_log),
     Format("edn", "events of Jepsen, Knossos or Elle, in EDN", _is_edn,
            _calls(lambda source, skip: jepsen.events(source, edn.read(source), skip)),
            ("elle-edn",)),
