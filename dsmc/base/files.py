@@ -5,11 +5,12 @@ dsmc replaces a file only if an option names it (`write_named_file`) or `may_rep
 
 from __future__ import annotations
 
+import errno
 import io
 import os
 import stat
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
@@ -17,6 +18,8 @@ from dsmc.base.accesses import Temporary, Write, announce
 from dsmc.base.limits import poll, polled
 
 _CREATE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
+#: The errors of a file that may be writable, but is in a read-only folder or mounted into a container.
+_CANNOT_RENAME = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 #: The items of a longer JSON list are not indented.
 _LONG_LIST = 1000
 
@@ -45,6 +48,15 @@ def find_code_cache() -> Path | None:
     return Path(chosen) if chosen else home()
 
 
+@contextmanager
+def name_failures(path: Path) -> Iterator[None]:
+    """Make an `OSError` name this file. That of a full disk names none."""
+    try:
+        yield
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from error
+
+
 def write_file(path: Path, text: str | bytes) -> None:
     """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it."""
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"
@@ -52,23 +64,43 @@ def write_file(path: Path, text: str | bytes) -> None:
     announce(Temporary(temporary))
     announce(Write(path, data))
     try:
-        with os.fdopen(os.open(temporary, _CREATE, 0o666), "wb") as file:
-            _copy_permissions(path, temporary)
-            file.write(data)
-        temporary.replace(path)
-    except OSError as error:
-        raise OSError(error.errno, error.strerror, str(path)) from error
+        with name_failures(path):
+            with os.fdopen(os.open(temporary, _CREATE, 0o666), "wb") as file:
+                _copy_permissions(path, temporary)
+                file.write(data)
+            temporary.replace(path)
     finally:
         with suppress(OSError):
             temporary.unlink()
 
 
 def write_named_file(path: Path, text: str | bytes) -> None:
-    """Write a file that an option names, through a link and to a device too. Raises `OSError`."""
-    if path.is_symlink() or (path.exists() and not path.is_file()):
-        path.write_bytes(_encode(text))
-    else:
-        write_file(path, text)
+    """Write a file that an option names, through a link and to a device too.
+
+    Raises `OSError`, which names the file. A full disk leaves its old content whole.
+    """
+    data = _encode(text)
+    with name_failures(path):
+        if not os.path.lexists(path):
+            write_file(path, data)
+        elif not path.is_file():
+            path.write_bytes(data)  # a device, a pipe, or a link to a new file
+        elif path.is_symlink() and path.as_posix().startswith(("/dev/", "/proc/")):
+            _overwrite(path, data)  # such as `/dev/stdout`, whose open file a rename would detach
+        else:
+            rewrite_file(path, data)
+
+
+def append_to_file(path: Path, text: str | bytes) -> None:
+    """Add all of a text to the end of a file, or none of it. Raises `OSError`, which names the file."""
+    size = path.stat().st_size if path.exists() else 0
+    try:
+        with name_failures(path), path.open("ab") as file:
+            file.write(_encode(text))
+    except OSError:
+        with suppress(OSError):
+            os.truncate(path, size)
+        raise
 
 
 def may_replace(path: Path, is_own: Callable[[bytes], object]) -> bool:
@@ -140,14 +172,23 @@ def format_json(data: object) -> str:
 
 def rewrite_file(path: Path, data: bytes) -> None:
     """Replace the content of a user's file, keeping its symbolic and hard links."""
-    if path.stat().st_nlink == 1:
-        write_file(path.resolve(), data)
+    if path.stat().st_nlink > 1:
+        _overwrite(path, data)  # a rename would detach the other hard links
         return
-    with path.open("r+b") as file:  # a rename would detach the other hard links
-        size = file.seek(0, os.SEEK_END)
-        file.write(b"\n" * (len(data) - size))  # a full disk fails here, before anything is lost
-        file.flush()
-        file.seek(0)
+    try:
+        write_file(path.resolve(), data)
+    except OSError as error:
+        if error.errno not in _CANNOT_RENAME:
+            raise
+        _overwrite(path, data)
+
+
+def _overwrite(path: Path, data: bytes) -> None:
+    """Replace the content of a file in place."""
+    announce(Write(path, data))
+    growth = len(data) - path.stat().st_size
+    append_to_file(path, b"\n" * growth)  # a full disk fails here, before anything is lost
+    with name_failures(path), path.open("r+b") as file:
         file.write(data)
         file.truncate()
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from dsmc.base.escaping import escape_workflow_commands
+from dsmc.base.files import append_to_file
 from dsmc.reports.cases import Case, Finding, Skipped, list_causes, list_findings
 from dsmc.reports.markdown import render_markdown
 
@@ -32,12 +33,11 @@ def render_annotations(cases: Sequence[Case]) -> str:
 
 def append_summary(cases: Sequence[Case], skipped: Sequence[Skipped]) -> None:
     """Add the Markdown summary to the job's page, if there is one. Raises `OSError`."""
-    if path := os.environ.get("GITHUB_STEP_SUMMARY"):
-        with Path(path).open("ab") as file:
-            room = _MAX_SUMMARY - os.fstat(file.fileno()).st_size - 1
-            file.write(
-                f"{render_markdown(cases, skipped, room)}\n".encode(errors="backslashreplace")
-            )
+    if name := os.environ.get("GITHUB_STEP_SUMMARY"):
+        path = Path(name)
+        used = path.stat().st_size if path.exists() else 0
+        summary = render_markdown(cases, skipped, _MAX_SUMMARY - used - 1)
+        append_to_file(path, f"{summary}\n")
 
 
 def relate_to_workspace(name: str) -> Path:

@@ -372,7 +372,8 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         patch.setattr(checkpointer, "MIN_INTERVAL", 0)
         patch.setattr(checkpointer, "INTERVAL_FACTOR", 0)
         stopped = search(system, limits=Limits(4000), checkpoint=again)
-    assert "the last checkpoint could not be written: No space left on device" in stopped.notes
+    note = f"the last checkpoint could not be written: No space left on device: {tmp_path / 'm'}"
+    assert note in stopped.notes
     resumed = search(system, checkpoint=again)
     assert resumed.statistics.complete
     assert all_of(resumed) == all_of(search(system))

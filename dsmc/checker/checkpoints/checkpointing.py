@@ -473,4 +473,4 @@ class CheckFolder:
         try:
             write_entry(entry, machine, found, milestones, label, labels)
         except OSError as error:
-            self._notes.append(f"a result could not be saved: {error.strerror or error}")
+            self._notes.append(f"a result could not be saved: {error.strerror or error}: {entry}")

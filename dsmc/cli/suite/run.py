@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from dsmc.base.executor import WorkerLost, open_executor
-from dsmc.base.files import describe_os_error
+from dsmc.base.files import describe_os_error, write_named_file
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, worst
@@ -69,7 +69,7 @@ def run_suite(
         if path is not None:
             with _report_os_error(codes):
                 path.parent.mkdir(parents=True, exist_ok=True)
-                path.write_bytes(render(cases, skipped).encode(errors="backslashreplace"))
+                write_named_file(path, render(cases, skipped))
     if outputs.github:
         with print_verbatim():
             click.echo(render_annotations(cases), nl=False, err=settings.with_data)

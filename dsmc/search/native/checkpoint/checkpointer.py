@@ -317,7 +317,7 @@ class Checkpointer:
         try:
             self._folder.save(extent, decisions, contents, milestones, self._identity)
         except OSError as error:
-            self._write_error = error.strerror or str(error)
+            self._write_error = f"{error.strerror or error}: {self._folder.path}"
         else:
             self._saved_extent = extent
             self._write_error = ""

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, TypeAlias
 
+from dsmc.base.files import name_failures
 from dsmc.engine.progress import Progress
 from dsmc.search.native.binding import WORD_BYTES, Decision, Event, Extent, HitKind
 from dsmc.search.native.checkpoint.errors import report_damage, report_mismatch
@@ -164,7 +165,7 @@ def write_sealed(path: Path, data: object) -> None:
     """Replace a file atomically and durably by JSON, preceded by its hash. Raises `OSError`."""
     body = json.dumps(data)
     temporary = path.with_name(f".{path.name}.new")
-    with temporary.open("w", encoding="utf-8") as file:
+    with name_failures(path), temporary.open("w", encoding="utf-8") as file:
         file.write(f"{hash_text(body)}\n{body}")
         file.flush()
         os.fsync(file.fileno())
