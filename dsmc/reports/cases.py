@@ -210,7 +210,8 @@ def summarise(cases: Sequence[Case]) -> str:
 
 
 def format_counts(case: Case) -> tuple[str, str, str]:
-    """Return the cells for states, transitions and seconds."""
-    if (s := case.statistics) is None:
-        return "", "", ""
-    return f"{s.states:,}", f"{s.transitions:,}", "cached" if case.cached else f"{s.seconds:.2f}"
+    """Return the cells for states, transitions and the seconds that the whole model took."""
+    if case.statistics is None:
+        return "", "", f"{case.seconds:.2f}" if case.seconds else ""
+    seconds = "cached" if case.cached else f"{case.seconds:.2f}"
+    return f"{case.statistics.states:,}", f"{case.statistics.transitions:,}", seconds

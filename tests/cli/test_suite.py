@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -194,3 +195,33 @@ def test_update_keeps_an_edit_made_during_the_run(file, monkeypatch):
     result = run("--update")
     assert (result.exit_code, file.read_text()) == (2, "edited")
     assert "changed during the run" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("names", "code"), [(["good"], 0), (["good", "bad"], 1)], ids=["one", "two"]
+)
+def test_models_are_selected_by_their_whole_names(file, names, code):
+    file.write_text(SPEC + MODELS + "model good_too { expect below_2 holds }")
+    result = run("--json", *(f"--model={name}" for name in names))
+    assert [report["model"] for report in json.loads(result.stdout)] == names
+    assert result.exit_code == code
+
+
+def test_a_misspelt_model_fails_the_run():
+    result = run("-m", "good", "-m", "bda")
+    assert result.exit_code == 2
+    assert "D705" in result.stderr
+    assert "did you mean `bad`?" in result.stderr
+
+
+def test_the_seconds_are_those_of_the_whole_model(monkeypatch):
+    clock = SimpleNamespace(perf_counter=iter([100.0, 109.5]).__next__)
+    monkeypatch.setattr("dsmc.cli.suite.cases.time", clock)
+    assert " 9.50" in run("-m", "good", "--markdown", "report.md").stdout
+    assert " 9.50" in Path("report.md").read_text()
+
+
+def test_the_text_of_a_junit_failure_names_the_traces():
+    run("-m", "bad", "--junit", "report.xml", "--out", "traces")
+    (case,), _ = read_junit("report.xml")
+    assert "\ntraces: traces" in case.result[0].text

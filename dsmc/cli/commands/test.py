@@ -17,9 +17,11 @@ from dsmc.cli.options import (
     MAX_STATES,
     MAX_TIME,
     MISTAKE,
+    MODEL,
     NO_CACHE,
     NO_MINIMISE,
     THREADS,
+    complain,
     reductions,
 )
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures
@@ -50,6 +52,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
     metavar="TEXT",
     help="Test only models whose `file::model` contains TEXT; `*` is a wildcard. Repeatable.",
 )
+@MODEL
 @parallel_options
 @click.option(
     "--update",
@@ -86,6 +89,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
 def test(
     paths: tuple[Path, ...],
     patterns: tuple[str, ...],
+    model: tuple[str, ...],
     workers: int,
     cluster: str,
     update: bool,
@@ -110,6 +114,7 @@ def test(
     PATHS are files, or directories that are searched recursively. The default is the current
     directory.
     """
+    from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.api import Options
     from dsmc.cli.suite.cases import Settings
     from dsmc.cli.suite.collect import collect
@@ -117,7 +122,11 @@ def test(
     from dsmc.engine.outcome import Limits
     from dsmc.frontend.project import Job
 
-    items, skipped = collect(paths or (Path(),), patterns)
+    try:
+        items, skipped = collect(paths or (Path(),), patterns, model)
+    except Mistakes as mistakes:
+        complain(mistakes)
+        sys.exit(MISTAKE)
     cluster = stay_connected(cluster, workers, (one for one in items if isinstance(one, Job)))
     limits = Limits(max_states, max_time, max_memory)
     options = Options(

@@ -75,8 +75,14 @@ class Settings(Frozen):
 
 
 def run_case(settings: Settings, job: Job) -> Case:
-    """Check a model under its limits."""
-    began, options = time.perf_counter(), settings.options
+    """Check a model under its limits, and measure all the time that it takes."""
+    began = time.perf_counter()
+    case = _check_model(settings, job)
+    return replace(case, seconds=time.perf_counter() - began)
+
+
+def _check_model(settings: Settings, job: Job) -> Case:
+    options = settings.options
     if apply_settings(job, options).limits.memory is None:
         options = replace(options, limits=replace(options.limits, memory=settings.default_memory))
     cache = known_answers() if settings.use_cache else None
@@ -89,10 +95,10 @@ def run_case(settings: Settings, job: Job) -> Case:
         return make_stopped_case(job, stop_of(error))
     except Mistakes as mistakes:
         return make_error_case(job, mistakes)
-    return _summarise_report(report, settings, time.perf_counter() - began)
+    return _summarise_report(report, settings)
 
 
-def _summarise_report(report: Report, settings: Settings, seconds: float) -> Case:
+def _summarise_report(report: Report, settings: Settings) -> Case:
     job = report.job
     findings = (
         *(_describe_surprise(report, surprise, settings) for surprise in report.surprises),
@@ -106,7 +112,6 @@ def _summarise_report(report: Report, settings: Settings, seconds: float) -> Cas
         {OK: Status.PASSED, SURPRISE: Status.FAILED, LIMIT: Status.UNKNOWN}[code_of(report)],
         findings,
         report.warnings,
-        seconds=seconds,
         title=title(report),
         text=report_text(report, traces=bool(report.surprises)),
         statistics=report.statistics,

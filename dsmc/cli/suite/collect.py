@@ -7,9 +7,11 @@ from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from dsmc.base.diagnostics import Mistakes
+from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.files import find_specs
 from dsmc.base.limits import LimitReached
+from dsmc.base.source import NOWHERE
+from dsmc.cli.guesses import suggest_model
 from dsmc.cli.options import enforce_limits
 from dsmc.cli.suite.cases import make_error_case, make_stopped_case
 from dsmc.engine.stop import stop_of
@@ -19,10 +21,10 @@ from dsmc.reports.cases import Case, Skipped, name_case
 
 
 def collect(
-    paths: Iterable[Path], patterns: Sequence[str]
+    paths: Iterable[Path], patterns: Sequence[str], models: Sequence[str] = ()
 ) -> tuple[list[Job | Case], list[Skipped]]:
     """Return the selected models, with a finished case for each file that cannot be loaded, and the
-    files that no model checks.
+    files that no model checks. Raises `Mistakes` if no file has one of the named `models`.
     """
     files: dict[Path, None] = {}
     skipped: dict[Path, str] = {}
@@ -36,16 +38,41 @@ def collect(
         try:
             with enforce_limits():
                 jobs = load(file)
-            found += [job for job in jobs if _is_selected(job, patterns)]
+            found += jobs
             used.update(os.path.realpath(one.source.name) for job in jobs for one in job.all_files)
         except Mistakes as mistakes:
             found.append(make_error_case(file, mistakes))
         except (LimitReached, MemoryError) as error:
             found.append(make_stopped_case(file, stop_of(error)))
+
+    _require_models(models, found)
+    selected = [item for item in found if _is_selected(item, patterns, models)]
     unused = sorted(path for path in skipped if os.path.realpath(path) not in used)
-    return found, [Skipped(path, skipped[path]) for path in unused]
+    return selected, [Skipped(path, skipped[path]) for path in unused]
 
 
-def _is_selected(job: Job, patterns: Sequence[str]) -> bool:
-    name = name_case(job.path, job.name).lower()
+def _require_models(models: Sequence[str], found: Sequence[Job | Case]) -> None:
+    """Refuse a misspelt name, so that the tests do not pass without that model."""
+    jobs = [item for item in found if isinstance(item, Job)]
+    if not jobs or len(jobs) < len(found):
+        return  # the run fails anyway, and the model may be in a file that did not load
+    known = sorted({job.name for job in jobs if job.name})
+    files = {job.path for job in jobs}
+
+    for name in models:
+        if name in known:
+            continue
+        if len(files) == 1:
+            help = suggest_model(jobs[0].path, name, known)
+        else:
+            help = did_you_mean(name, known) or "`-k` selects models by a part of their names"
+        raise Mistakes((Diagnostic("D705", f"there is no model `{name}`", NOWHERE, help=help),))
+
+
+def _is_selected(item: Job | Case, patterns: Sequence[str], models: Sequence[str]) -> bool:
+    if isinstance(item, Case):
+        return True  # a file that cannot be loaded may have any model
+    if models and item.name not in models:
+        return False
+    name = name_case(item.path, item.name).lower()
     return not patterns or any(fnmatchcase(name, f"*{text.lower()}*") for text in patterns)
