@@ -212,6 +212,8 @@ class ComponentInstance(Node):
     name: str
     #: Whether the component comes from the standard library.
     is_standard: bool = False
+    #: The qualified names of its constants that are true.
+    switches: tuple[str, ...] = ()
 
 
 class QuorumClient(Frozen):

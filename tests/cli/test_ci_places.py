@@ -61,7 +61,7 @@ def make_finding(steps=0, name="", level="error"):
 
 def test_an_error_in_the_library_is_placed_at_the_use(run_test):
     output, result = run_test(TOPIC.replace("PARTITIONS = 1", "PARTITIONS = 24"))
-    assert "::error file=a.dsm,line=2,col=5,title=dsmc D306::prelude/std/topic.dsm:" in output
+    assert "::error file=a.dsm,line=2,col=5,title=dsmc D306::cannot iterate" in output
     assert get_line(result["locations"][0]) == ("a.dsm", 2)
     assert 'file="a.dsm"' in Path("r.xml").read_text()
 

@@ -67,5 +67,5 @@ async def test_an_error_in_the_library_is_shown_at_the_use(edit):
     )
     (found,) = await buffer.diagnose()
     assert found.range == lsp.Range(lsp.Position(1, 4), lsp.Position(1, 8))
-    assert found.message.startswith("prelude/std/topic.dsm:")
-    assert "help: use a smaller type" in found.message
+    assert found.message.startswith("cannot iterate")
+    assert "help: change its argument `PARTITIONS`" in found.message

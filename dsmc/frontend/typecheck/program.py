@@ -32,7 +32,8 @@ from dsmc.frontend.typecheck import (
     variables,
 )
 from dsmc.frontend.typecheck.declare import declare
-from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances
+from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances, list_uses
+from dsmc.frontend.typecheck.expansion.argument_errors import AttributedProblems, move_to_uses
 from dsmc.frontend.typecheck.expansion.renaming import DatabaseName
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.protocol import Items, declared_as
@@ -76,8 +77,9 @@ def check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
 
 def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     files, instance, errors = expand(files, instance)
-    problems = Problems()
+    problems = AttributedProblems()
     scope, items = scope_of(files, instance, problems)
+    problems.checking = scope.busy
     if errors:  # the code that could not be expanded would cause more
         return Checked(None, (*errors, *problems.sorted()))
     try:
@@ -87,7 +89,7 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
         where = items[0][0].span if items else NOWHERE
         problems.add("D104", where, "this spec is nested too deeply to type-check")
         return Checked(None, problems.sorted())
-    found = annotate(problems.sorted(), files)
+    found = annotate(move_to_uses(problems, list_uses(files)), files)
     values = tuple(scope.constants.items())
     compares = tuple(scope.compares.items())
     if found:
@@ -182,7 +184,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         detector=assumptions.check_detector(scope, detectors, instance.detector),
         events=tuple(scope.events.values()), abstractions=tuple(refined.values()),
         file=items[-1][1].source.name if items else "",
-        instances=list_instances(parsed for _, parsed in items[:1]),
+        instances=list_instances((parsed for _, parsed in items[:1]), scope.constants),
         fault_handlers=tuple(scope.fault_handlers),
         histories=tuple(
             definitions.complete(histories.begun(scope, h), pure) for h in scope.histories.values()
@@ -265,13 +267,14 @@ def _assume(scope: Scope, node: ast.Assume) -> None:
         if isinstance(n, ast.Name) and n.ident.text in scope.constants
     }
     values = ", ".join(f"{name} = {scope.constants[name].value}" for name in sorted(used))
-    scope.problems.add(
-        "D403",
-        node.condition.span,
-        "the constants do not satisfy this assumption",
-        label=f"with {values}" if values else "",
-        help="choose other values in the model or with `-D`",
-    )
+    with scope.checking(min(used, default="")):  # in a component, this tells the instance
+        scope.problems.add(
+            "D403",
+            node.condition.span,
+            "the constants do not satisfy this assumption",
+            label=f"with {values}" if values else "",
+            help="choose other values in the model or with `-D`",
+        )
 
 
 def _variables(scope: Scope, items: Items) -> tuple[y.Variable, ...]:

@@ -7,7 +7,7 @@ syntax keeps its place in the source. Nothing after this knows of imports or com
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from copy import copy
 from itertools import islice
@@ -20,6 +20,7 @@ from dsmc.frontend.prelude.library import is_library, is_prelude
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.expansion.argument_errors import ComponentUse
 from dsmc.frontend.typecheck.expansion.hosts import assign_instances
 from dsmc.frontend.typecheck.expansion.instances import RoleExpander, set_constants
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Project, kinds
@@ -34,14 +35,15 @@ from dsmc.frontend.typecheck.expansion.precedence import list_overridden
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import make_threads, restore_thread_counts
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
+from dsmc.ir.expr import Lit
 from dsmc.ir.protocol import ComponentInstance
 
 
 class Expanded(Parsed):
-    """The declarations of all `files` as one. `uses` has the place of each instance's component."""
+    """The declarations of all `files` as one. `uses` has the instances of components."""
 
     files: tuple[Parsed, ...] = ()
-    uses: tuple[tuple[Span, ast.Ident], ...] = ()
+    uses: tuple[ComponentUse, ...] = ()
     #: The places of the instances of standard components that cannot call the user's code.
     closed: frozenset[Span] = frozenset()
     #: See `Project.internals`.
@@ -63,7 +65,7 @@ class _Common(Frozen):
 
     project: Project
     items: tuple[ast.Declaration, ...]
-    uses: tuple[tuple[Span, ast.Ident], ...]
+    uses: tuple[ComponentUse, ...]
     closed: frozenset[Span]
 
 
@@ -124,7 +126,11 @@ def _expand_common(spec: _Spec) -> _Common:
     project = Project(spec.files, Problems())
     roles = RoleExpander(project)
     items = _name_properties(_expand_items(project, roles, project.root))
-    uses = tuple((of.component.span, use.name) for of, use in roles.uses.items() if of.component)
+    uses = tuple(
+        ComponentUse(of.component, use, of.prefix, of.member_prefix)
+        for of, use in roles.uses.items()
+        if of.component
+    )
     closed = frozenset(use.name.span for of, use in roles.uses.items() if _is_closed(of))
     return _Common(project, tuple(items), uses, closed)
 
@@ -135,9 +141,14 @@ def _is_closed(instance: Namespace) -> bool:
     return not instance.list_names(kinds(ast.Callback | ast.Use))
 
 
+def list_uses(files: Iterable[Parsed]) -> list[ComponentUse]:
+    """Return the first `use` of each instance in expanded files."""
+    return [use for parsed in files if isinstance(parsed, Expanded) for use in parsed.uses]
+
+
 def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[Diagnostic, ...]:
     """Return the errors of expanded files. Those inside a component also point to its instances."""
-    uses = dict.fromkeys(use for one in files if isinstance(one, Expanded) for use in one.uses)
+    uses = dict.fromkeys((used.component.span, used.use.name) for used in list_uses(files))
 
     def list_notes(at: Span) -> Iterator[Note]:
         for span, name in uses:
@@ -151,13 +162,21 @@ def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[D
     )
 
 
-def list_instances(files: Iterable[Parsed]) -> tuple[ComponentInstance, ...]:
+def list_instances(
+    files: Iterable[Parsed], constants: Mapping[str, Lit]
+) -> tuple[ComponentInstance, ...]:
     """Return the instances of components in expanded files."""
-    uses = (use for one in files if isinstance(one, Expanded) for use in one.uses)
-    return tuple(
-        ComponentInstance(name.text, is_standard=is_prelude(component.source)).at(name.span)
-        for component, name in uses
-    )
+    switched_on = [name for name, constant in constants.items() if constant.value is True]
+    instances = []
+    for used in list_uses(files):
+        own = [name for name in switched_on if name.startswith(used.prefix)]
+        instance = ComponentInstance(
+            used.use.name.text,
+            is_standard=is_prelude(used.component.span.source),
+            switches=tuple(own),
+        )
+        instances.append(instance.at(used.use.name.span))
+    return tuple(instances)
 
 
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008

@@ -104,9 +104,40 @@ class RoleExpander:
                 used.add(member.name.text)
                 yield from self._instantiate(member, user, handlers)
         for name, handler in handlers.items() if not self._problems else ():
+            self._report_uncalled(name, handler, user)
+
+    def _report_uncalled(self, name: str, handler: ast.Handler, user: Renamer) -> None:
+        """Report the handler of a callback that this role does not get."""
+        inner = user.space.find_namespace(name.rpartition(".")[0])
+        if inner and (misfit := self._find_non_role(inner)):
+            parameter, argument = misfit
+            message = f"the argument `{parameter}` must be a role, and `{argument.text}` is not one"
+            help = f"pass a role, such as `{self._host}`"
+            self._problems.add("D214", argument, message, help=help)
+        else:
             message = f"the role `{self._host}` has no callback `{name}`"
             help = "handle a callback next to its `use`, in the role for which it is declared"
             self._problems.add("D214", handler.pattern.span, message, help=help)
+
+    def _find_non_role(self, inner: Namespace) -> tuple[str, Span] | None:
+        """Return a parameter that has a `role` block, and its argument, if that is no role."""
+        if inner.component is None or inner not in self.uses:
+            return None
+        roles = {"Node"}
+        for space, items in self._project.items.items():
+            roles.update(
+                space.prefix + item.name.text for item in items if isinstance(item, ast.Role)
+            )
+        sides = [member.role for member in inner.component.members if isinstance(member, ast.Side)]
+
+        arguments = self.uses[inner].arguments
+        for parameter, argument in zip(inner.component.type_parameters, arguments, strict=False):
+            if (
+                parameter in sides
+                and self._resolve_type(inner.prefix + parameter.text) not in roles
+            ):
+                return parameter.text, argument.span
+        return None
 
     def _instantiate(
         self, use: ast.Use, user: Renamer, handlers: dict[str, ast.Handler]
@@ -138,7 +169,7 @@ class RoleExpander:
         for member in code:
             if is_hidden and member.span in mine and isinstance(member, _STEPS):
                 called = (span for name, span in places.items() if calls(member, {name}))
-                member = _relocate(member, next(called, self.uses[inner].name.span))
+                member = _relocate_step(member, next(called, self.uses[inner].name.span))
             if isinstance(member, ast.Process) and member.name is None:
                 text = inner.member_prefix[:-1] + next(suffixes)
                 member = replace(member, name=ast.Ident(text).at(use.name.span))
@@ -339,6 +370,14 @@ def _hide(member: Any, component: ast.Component) -> Any:
     is_named = isinstance(member, ast.Variable) and member.name.span.text in hidden
     is_hidden = is_named or (hidden and isinstance(member, ast.Procedure))
     return replace(member, is_hidden=True) if is_hidden else member
+
+
+def _relocate_step(step: Any, span: Span) -> Any:
+    """Like `_relocate`. The thread count keeps its place, so that an error can name its constant."""
+    moved = _relocate(step, span)
+    if isinstance(step, ast.Handler | ast.Timeout):
+        return replace(moved, threads=step.threads)
+    return moved
 
 
 def _relocate(node: Any, span: Span) -> Any:
