@@ -19,6 +19,7 @@ from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.prelude.components import STANDARD_FILES
 from dsmc.frontend.prelude.library import suggest_example
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.foreign import report_foreign
 from dsmc.frontend.syntax.parser import Parsed, list_files, parse
 from dsmc.frontend.syntax.stored import load_library_file, parse_once
 from dsmc.frontend.typecheck.instance import Instance
@@ -193,7 +194,12 @@ class _Loader:
         text = self._texts[path] if path in self._texts else text_of(path, asked_at, self._problems)
         # Only the library has names that begin with `prelude/`.
         name = f"./{path}" if path.parts[:1] == ("prelude",) else str(path)
-        return None if text is None else _parsed(name, text)
+        if text is None:
+            return None
+        if error := report_foreign(Source(name, text), lambda: _parsed(name, text)):
+            self._problems.extend([error])
+            return None
+        return _parsed(name, text)
 
     def _exists(self, path: Path) -> bool:
         announce(Read(path))

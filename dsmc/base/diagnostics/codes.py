@@ -65,6 +65,7 @@ _FOLLOWER = (
     "  process { tx.begin; tx.read(0, row.0); if row.1 { tx.commit } else "
 )
 _KV_STORE = 'import "std/store.dsm"\nuse kv: Store<0..0, bool> { const VERSIONS = 2 }\n'
+_BUCKET = 'import "std/store.dsm"\nuse s3: Store<0..1, bool> { const CONTENT_VERSIONS = true }\n'
 _DATABASE = 'import "std/database.dsm"\nuse db: Database<0..0, bool>\n'
 _DEPENDENT_WRITE = "  db.write(0, row == none); db.commit()\n} }\nguarantee serializable(db)"
 _AUDITED_READ = (
@@ -134,6 +135,14 @@ CODES: dict[str, Page] = {
         "`|` separates the alternatives of a pattern, in the arm of a `match` or the field of a"
         " message. It is not an operator on values.",
         _VAR + "invariant small { x == (0 | 1) }",
+        _VAR + "invariant small { x in {0, 1} }",
+    ),
+    "D110": Page(
+        "the file is not a spec",
+        "The file does not parse, and its name or text suggests another kind of file. Check a recorded"
+        " history with `dsmc history check`, and a log with `dsmc log check`. To translate a model for"
+        " another checker, see `dsmc manual modelling`.",
+        "```dsm\n" + _VAR + "```",
         _VAR + "invariant small { x in {0, 1} }",
     ),
     # ------------------------------------------------------------ names
@@ -1577,6 +1586,15 @@ CODES: dict[str, Page] = {
         _SIDE_CHANNEL + "send Go to A.2 } }\n  on Go { b.send(2); broadcast M(2) to A }\n}",
         _SIDE_CHANNEL + "b.send(3, to: A.2); send Go to A.2 } }\n"
         "  on Go { b.deliver(3); b.send(2); broadcast M(2) to A }\n}",
+    ),
+    "D892": Page(
+        "a feature of the store that S3 lacks",
+        "A `Store` with `CONTENT_VERSIONS` stands for S3. There, a plain delete also succeeds if the key"
+        " is missing, no write can depend on another key, and no client can grant a lease or set an"
+        " expiry. A design that relies on one of these may hold here and fail on S3."
+        " `dsmc manual components` lists the calls of each product.",
+        _BUCKET + "role R { process { if s3.delete(0) { s3.put(1, true) } } }",
+        _BUCKET + "role R { process { s3.delete(0); s3.put(1, true) } }",
     ),
 }
 

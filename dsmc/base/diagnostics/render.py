@@ -3,19 +3,36 @@
 from __future__ import annotations
 
 import unicodedata
+from collections import Counter
 from collections.abc import Iterable
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE, Span
 
 #: No more of a line than this is shown, and no more of it before the wrong words than that.
 _LONGEST = 100
 _BEFORE = 40
+#: How many errors of one file are shown.
+_MAX_ERRORS = 20
 
 
 def render_all(diagnostics: Iterable[Diagnostic]) -> str:
-    """All of them, a blank line apart."""
-    return "\n".join(render(d) for d in diagnostics)
+    """Return the warnings and each file's first errors, a blank line apart, and count the rest."""
+    blocks = []
+    errors: Counter[str] = Counter()
+    for diagnostic in diagnostics:
+        file = diagnostic.span.source.name
+        if not diagnostic.is_warning:
+            errors[file] += 1
+        if diagnostic.is_warning or errors[file] <= _MAX_ERRORS:
+            blocks.append(render(diagnostic))
+
+    for file, count in errors.items():
+        if count > _MAX_ERRORS:
+            place = f" in `{file}`" if file else ""
+            blocks.append(f"not shown: {many(count - _MAX_ERRORS, 'more error')}{place}\n")
+    return "\n".join(blocks)
 
 
 def render(diagnostic: Diagnostic) -> str:

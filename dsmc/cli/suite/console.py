@@ -15,7 +15,7 @@ from typing import Any
 import click
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.diagnostics.render import render
+from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.frozen import replace
 from dsmc.cli.pictures import Pictures, update_class_traces, update_smaller_traces
 from dsmc.cli.process.facts import keep
@@ -57,8 +57,8 @@ class Console:
             if settled and (removed := self._pictures.remove_stale(settled)):
                 click.echo(f"removed stale traces: {removed}", err=self._as_json)
         new = _take_new(case, self._seen)
-        for diagnostic in new:
-            click.echo(render(diagnostic), err=True)
+        if new:
+            click.echo(render_all(new), err=True)
         if new and case.status is Status.ERROR:
             click.echo(f"{len(new)} error{'s' * (len(new) != 1)}.", err=True)
         return self._add_file_names(case)

@@ -9,6 +9,7 @@ from lark import Token
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Source
+from dsmc.frontend.syntax.foreign import report_foreign
 from dsmc.frontend.syntax.generics import type_ends
 from dsmc.frontend.syntax.layout import CONTEXTUAL, Layout, ends_between
 from dsmc.frontend.syntax.parser import parse, tokenize
@@ -42,6 +43,8 @@ class Piece(Frozen):
 def format_source(name: str, text: str) -> str:
     """The text laid out. Raises `Mistakes` if it cannot be parsed."""
     source = Source(name, text)
+    if error := report_foreign(source, lambda: parse(source)):
+        raise Mistakes((error,))
     parsed = parse(source)
     if parsed.problems:
         raise Mistakes(parsed.problems)
