@@ -40,7 +40,7 @@ _SPLIT_NUMBER = re.compile(r"[+-]?(?:[\d.]+,\d[\d.,]*|[1-9]\d{0,2}(?:[^\S\t]\d{3
 #: After a failure, or in a line without tabs, a space may separate the value from a status code.
 _BEFORE_CODE = re.compile(r" (?!0\d\d\b)")
 _COLOUR = re.compile(r"\x1b\[[0-9;]*[mK]")
-_TIME = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?")
+_TIME = re.compile(r"\d{4}-\d\d-\d\d[\sT]\d\d:\d\d:\d\d(?:[.,]\d+)?")
 _THREAD = re.compile(r"\bjepsen worker \d+")
 _SHAPE = "an event line ends in `PROCESS :TYPE :F VALUE`, separated by tabs or spaces"
 
