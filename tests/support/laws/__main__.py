@@ -28,7 +28,7 @@ from tests.support.fuzz.trial import prepare_process
 from tests.support.laws import corpus
 from tests.support.laws.table import LAWS
 from tests.support.laws.tally import Tally
-from tests.support.laws.trial import run_trial, try_source
+from tests.support.laws.trial import run_trial, try_task
 
 COMMAND = "python -m tests.support.laws"
 _DEFAULT_SECONDS = 300
@@ -82,16 +82,11 @@ def list_tasks(options, tally):
         yield seed, names
 
 
-def _run_task(task, seed):
-    source, names = task
-    return try_source(source, names, seed)
-
-
 def main(arguments=None):
     options = parse_arguments(arguments)
     failed, problems = [], []
     tally = Tally([LAWS[name] for name in options.law or LAWS])
-    run = functools.partial(_run_task, seed=options.seed)
+    run = functools.partial(try_task, seed=options.seed)
     print(f"seed {options.seed}", flush=True)
     with suppress(KeyboardInterrupt), open_executor(options.processes) as executor:
         for trials in executor.map(run, list_tasks(options, tally)):

@@ -94,3 +94,9 @@ def _record(trial, name, outcomes):
     except Exception as error:  # noqa: BLE001 - reported as a difference
         recorded.append(Outcome((describe_error("dsmc", error),)))
     trial.seconds[name] = time.process_time() - began
+
+
+def try_task(task, seed):
+    """Apply laws to a spec in a worker process, which cannot import a function of `__main__`."""
+    source, names = task
+    return try_source(source, names, seed)
