@@ -115,7 +115,9 @@ def classify(job: Job, options: Options, watch: Watcher | None = None) -> Matrix
         raise Mistakes((_NO_HISTORY,))
     seconds_left = TimeLeft(options.limits.seconds)
     probe = FamilyChecker(derive(job, faults=[]).job, replace(options, cluster=""), watch)
-    families = {history.name: _select_families(history, probe) for history in program.histories}
+    families = {
+        history.name: _select_families(program, history, probe) for history in program.histories
+    }
     tasks = []
     for faults, clauses in _list_fault_classes(job, program).items():
         faulty = derive(job, faults=clauses).job
@@ -162,9 +164,9 @@ def _list_fault_classes(job: Job, program: Program) -> dict[str, list[ast.FaultC
     return {"no faults": [], **kinds, **({"all faults": clauses} if len(kinds) > 1 else {})}
 
 
-def _select_families(history: History, probe: FamilyChecker) -> list[Family]:
+def _select_families(program: Program, history: History, probe: FamilyChecker) -> list[Family]:
     """Operations can fail to converge only if reads go on forever."""
-    families = list_families(history)
+    families = list_families(history, program.promises)
     others = [family for family in families if family.name != _CONVERGENT]
     if others == families or find_subject(history) is not Subject.OPERATIONS:
         return families

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_variant
@@ -18,7 +18,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
-from dsmc.ir.history import RECOVER, History
+from dsmc.ir.history import RECOVER, History, Promise, RowsPromise
 from dsmc.ir.system import is_time_passes
 
 _UNORDERED = (
@@ -77,11 +77,17 @@ def is_vacuous(result: Result) -> bool:
     return result.vacuous is Vacuous.YES
 
 
-def list_families(history: History) -> list[Family]:
-    """Return the families of a history. A guarantee that is comparable to no other is its own family."""
+def list_families(history: History, promises: Iterable[Promise] = ()) -> list[Family]:
+    """Return the families of a history. A guarantee that is comparable to no other is its own family.
+
+    Atomicity and durability need `recover` events, or rows in one of the spec's `promises`.
+    """
+    own = [promise for promise in promises if promise.history == history.name]
+    with_rows = {promise.guarantee for promise in own if isinstance(promise, RowsPromise)}
     titles: dict[str, list[str]] = {}
     for one in list_applicable(history):
-        lacks_recovery = one.family is declarations.Family.RECOVERY and not history.method(RECOVER)
+        sees_rows = history.method(RECOVER) is not None or one.name in with_rows
+        lacks_recovery = one.family is declarations.Family.RECOVERY and not sees_rows
         if one.stands_for or lacks_recovery or one.family is declarations.Family.COMPLETION:
             continue
         if one.family is not declarations.Family.ANOMALY and not one.parts:

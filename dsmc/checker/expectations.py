@@ -250,13 +250,14 @@ def drop_derived(
 
 
 def _note_derived_run(result: Result) -> Result:
-    """Mark a guarantee's part about quiescence if its run has violated the guarantee itself before."""
+    """Mark the second property of a guarantee if an event of its run has violated the guarantee itself."""
     trace = result.trace
     if trace is None or trace.execution is None:
         return result
     for observer in trace.execution.system.observers:
-        whole, at_rest = observer.properties
-        if result.name == at_rest and trace.states[-1].get(observer.variable) == BROKEN:
+        whole = observer.promise.property
+        is_derived = result.name != whole and result.name in observer.properties
+        if is_derived and trace.states[-1].get(observer.variable) == BROKEN:
             return replace(result, follows_from=whole)
     return result
 

@@ -60,7 +60,7 @@ def describe_unrecorded_recoveries(system: System) -> Iterator[str]:
     ]
     for name in dict.fromkeys(names):
         yield (
-            "assumes that no rolled-back transaction returns;"
+            "assumes that no later transaction revives one that a restart rolled back;"
             f" to check that, end `on restart` with `{name}.recover(rows)`"
         )
 

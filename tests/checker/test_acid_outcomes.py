@@ -151,6 +151,18 @@ def test_a_dead_store_can_be_left_out(spec, rows, anomalies):
 
 
 @pytest.mark.slow
+def test_rows_out_of_range_are_named(spec):
+    anomalies = name_anomalies(spec, write_in_place("[k: Store.rows[k] + 1 for k in 1..2]"))
+    assert anomalies == {"atomicity": "undefined rows", "durability": "undefined rows"}
+
+
+@pytest.mark.slow
+def test_classify_judges_the_rows(spec):
+    output = CliRunner().invoke(main, ["classify", str(spec(write_in_place()))]).output
+    assert "durability" in output
+
+
+@pytest.mark.slow
 def test_rows_may_test_labels(spec):
     text = write_in_place("if Store.at(halfway) then Store.rows else {}", pause="await rows[2] > 0")
     (job,) = load(spec(text))
@@ -196,6 +208,9 @@ def list_codes(spec, text):
     ("own", "rows", "count"),
     [
         ("skip", "", 1),
+        ("skip", ", {}", 1),
+        ("skip", ", [k: 0 for k in 1..2 if k == 2]", 1),
+        ("skip", ", [k: 0 for k in 1..2 if Store.up]", 0),
         ("tx.recover([1: 0])", "", 1),
         ("tx.recover([k: 0 for k in 1..2 if has_begun])", "", 1),
         ("tx.recover([k: 0 for k in 1..2])", "", 0),

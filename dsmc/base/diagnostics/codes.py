@@ -1518,7 +1518,7 @@ CODES: dict[str, Page] = {
         _DATABASE + "role R { process { db.read(0); db.write(0, true) } }\nno lost_update(db)",
     ),
     "D868": Page(
-        "no recovery lists all rows",
+        "the guarantee never sees all rows",
         "Without a second argument, `acid`, `atomicity` and `durability` see only the rows that a"
         " `tx.recover` lists. A shard that never restarts is then never examined, so it may disagree"
         " with the others. Give the guarantee a map of all rows, which it judges whenever no work is left.",

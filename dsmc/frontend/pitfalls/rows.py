@@ -19,6 +19,7 @@ from dsmc.ir.fresh import code_of
 from dsmc.ir.history import History, Promise, RowsPromise
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
+from dsmc.ir.show import show
 
 
 def check_missing_rows(program: Program) -> list[Diagnostic]:
@@ -39,16 +40,24 @@ def _check_guarantee(
     promise: Promise, history: History, recoveries: Sequence[s.Event]
 ) -> Iterator[Diagnostic]:
     name = promise.stated_by or promise.guarantee
+    key_type, _ = history.get_row_types()
     every_key = "[k: rows.get(k) for k in Key]"
     if isinstance(promise, RowsPromise):
         if _lists_existing_rows(promise.rows):
             yield _describe_absent_keys(promise.span, f"{name}({history.name}, {every_key})")
+        elif key := _find_unlisted_key(promise.rows, key_type):
+            yield Diagnostic(
+                "D868",
+                f"`{name}` never sees all rows of `{history.name}` together",
+                promise.span,
+                f"these rows never include the key `{key}`",
+                "list every key, and leave one out only while its store is dead or in doubt",
+            )
         return
 
     stores = {t.parts(event.client.type)[0] for event in recoveries}
     has_shards = sum(store.size for store in stores if isinstance(store, t.Role)) > 1
     sparse = [event for event in recoveries if _omits_absent_keys(event.args[0])]
-    key_type, _ = history.get_row_types()
     if sparse and not has_shards:
         for event in sparse:
             yield _describe_absent_keys(event.span, f"{history.name}.recover({every_key})")
@@ -73,42 +82,51 @@ def _describe_absent_keys(span: Span, example: str) -> Diagnostic:
     )
 
 
+def _find_unlisted_key(rows: x.Expr, key_type: t.Type) -> str:
+    """Return a key of a history that a map never has, or an empty string."""
+    presence = _decide_keys(rows)
+    unlisted = (key for key in t.values(key_type) if presence.get(key, False) is False)
+    return next((show(key_type, key) for key in unlisted), "")
+
+
 def _lists_all_keys(rows: x.Expr, key_type: t.Type) -> bool:
     """Return whether a map is certain to have every key of a history."""
-    own_key_type, _ = t.parts(rows.type)
-    return own_key_type == key_type and len(_list_certain_keys(rows)) == t.size(key_type)
+    presence = _decide_keys(rows)
+    return len(presence) == t.size(key_type) and all(presence.values())
 
 
-def _list_certain_keys(rows: x.Expr) -> set[t.Value]:
-    """Return the keys that a map has in every state."""
+def _decide_keys(rows: x.Expr) -> dict[t.Value, bool | None]:
+    """Return for each key whether a map has it, or None if that may depend on the state."""
     key_type, _ = t.parts(rows.type)
     keys = list(t.values(key_type))
     match rows:
         case _ if not _is_partial_map(rows):
-            return set(keys)
+            return dict.fromkeys(keys, True)
         case x.Lit(slots):
-            return {key for key, (is_present, *_) in zip(keys, slots, strict=True) if is_present}
-        case x.Fold(_, (binder,), slot):
+            return {key: bool(case) for key, (case, *_) in zip(keys, slots, strict=True)}
+        case x.Fold(x.Quantifier.MAP, (binder,), slot):
             slots = {key: x.substitute(slot, {binder.name: x.Lit(key, key_type)}) for key in keys}
-            return {key for key in keys if _is_present(slots[key])}
-        case x.Apply(Op.PUT, (other_rows, x.Lit(key), slot)) if _is_present(slot):
-            return _list_certain_keys(other_rows) | {key}
-        case x.Apply(Op.PUT, (_, _, slot)) if len(keys) == 1 and _is_present(slot):
-            return set(keys)
+            return {key: _decide_slot(slots[key]) for key in keys}
+        case x.Apply(Op.PUT, (other_rows, x.Lit(key), slot)):
+            return _decide_keys(other_rows) | {key: _decide_slot(slot)}
+        case x.Apply(Op.PUT, (_, _, slot)) if len(keys) == 1:
+            return dict.fromkeys(keys, _decide_slot(slot))
         case x.Cond(_, yes, no):
-            return _list_certain_keys(yes) & _list_certain_keys(no)
+            first, second = _decide_keys(yes), _decide_keys(no)
+            return {key: first[key] if first[key] == second[key] else None for key in keys}
         case x.Let(_, _, body):
-            return _list_certain_keys(body)
-    return set()
+            return _decide_keys(body)
+    return dict.fromkeys(keys)
 
 
-def _is_present(slot: x.Expr) -> bool:
+def _decide_slot(slot: x.Expr) -> bool | None:
     match slot:
         case x.Make(case=1) | x.Lit((1, _)):
             return True
-        case x.Cond(is_listed, entry) if not any(isinstance(e, x.Call) for e in x.walk(is_listed)):
-            return bool(decide(is_listed, {}, {})) and _is_present(entry)
-    return False
+        case x.Cond(is_listed, entry, x.Lit((0,))) if _decide_slot(entry):
+            has_calls = any(isinstance(part, x.Call) for part in x.walk(is_listed))
+            return None if has_calls else decide(is_listed, {}, {})
+    return None
 
 
 def _omits_absent_keys(rows: x.Expr) -> bool:

@@ -7,12 +7,14 @@ from collections.abc import Sequence
 from dsmc.backends.observing import build_event, find_initial_value
 from dsmc.base.frozen import replace
 from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach
 from dsmc.histories.naming.outcomes import RecordedEvent, name_breach
 from dsmc.histories.observing.observers import HistoryEvent
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.history import RECOVER, History
 from dsmc.ir.names import split_qualified
+from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Observer, Property, Quiescent, System
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Tag
@@ -20,6 +22,11 @@ from dsmc.traces.record.events import DOES, Entry, Story
 from dsmc.traces.record.operations import Transaction, list_transactions
 from dsmc.traces.record.phrases import Phrase, Prose
 from dsmc.traces.wording.diagnosis.observed import list_events, observe
+
+_UNDEFINED = Breach(
+    "undefined rows",
+    "a key or value in the guarantee's second argument is undefined, or outside the history's types",
+)
 
 
 def diagnose_recovery(
@@ -39,7 +46,14 @@ def diagnose_recovery(
     if violating is None:
         if not isinstance(prop, Quiescent):
             return replace(trace, reasons=list_events(entries))
-        at_rest = _build_rest_event(observer.history, prop, make_world(system, trace.states[-1]))
+        world = make_world(system, trace.states[-1])
+        try:
+            at_rest = _build_rest_event(observer.history, prop, world)
+        except RangeError:
+            diagnosis = Diagnosis(_UNDEFINED.name, _UNDEFINED.sentence)
+            return replace(
+                trace, reasons=(Phrase(Prose(_UNDEFINED.sentence)),), diagnosis=diagnosis
+            )
         events.append(RecordedEvent(RECOVER, "", rows=_get_rows(at_rest)))
     breach = name_breach(observer.promise.guarantee, events, find_initial_value(observer.history))
 

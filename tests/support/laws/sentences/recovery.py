@@ -7,6 +7,7 @@ import functools
 from dsmc.backends.observing import build_event
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import evaluate
+from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Quiescent
 from dsmc.traces.explanation.why import make_world
 from tests.support.laws.sentences.events import ANOMALY, is_before, write
@@ -36,15 +37,31 @@ def recovers(history, store, *parts):
     return found and (rows, found)
 
 
-@RECOVERED("the run ends with {key} = {value}[ and {key} = {value}]")
-def ends_with(history, *parts):
-    run, rows = history.run, dict(_list_pairs(*parts))
-    if not isinstance(run.prop, Quiescent):
-        return False
+def _evaluate_rows(run):
+    """Return the types and values that a guarantee passes to its observer in the last state."""
     (call,) = (part for part in x.walk(run.prop.expr) if isinstance(part, x.Observe))
     world = make_world(run.system, run.trace.states[-1])
-    types = [argument.type for argument in call.args[1:]]
-    values = [evaluate(argument, world, {}) for argument in call.args[1:]]
+    _, *arguments = call.args
+    return [e.type for e in arguments], [evaluate(e, world, {}) for e in arguments]
+
+
+@ANOMALY(
+    "a key or value in the guarantee's second argument is undefined, or outside the history's types"
+)
+def has_undefined_rows(history):
+    try:
+        _evaluate_rows(history.run)
+    except RangeError:
+        return True
+    return False
+
+
+@RECOVERED("the run ends with {key} = {value}[ and {key} = {value}]")
+def ends_with(history, *parts):
+    if not isinstance(history.run.prop, Quiescent):
+        return False
+    rows = dict(_list_pairs(*parts))
+    types, values = _evaluate_rows(history.run)
     end = (len(history.events),)
     return _has_rows(history, types, values, rows) and (rows, [end])
 
