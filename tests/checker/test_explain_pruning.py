@@ -90,7 +90,48 @@ def test_the_interpreter_never_takes_a_side_that_is_marked(condition, count):
     text = f"""role A {{ var a: 0..9 = 0
     process {{ pick n in 1..4; a := n; if {condition} {{ a := 0 }} }} }}"""
     trial = run_trial(Spec("marked", text), [LAWS["pruned-sides"]])
-    assert [outcome.agrees for outcome in trial.outcomes.get("pruned-sides", ())] == [True] * count
+    outcomes = trial.outcomes.get("pruned-sides", ())
+    # The law repeats each comparison with a crash.
+    assert [outcome.agrees for outcome in outcomes] == [True] * 2 * count
+
+
+FOLDED = """var big: bool = false; var low: 0..9 = 0
+fun is_big(cents: 0..9999): bool = cents > 5000
+proc book(cents: 0..9999, counts: bool) { if cents not in 0..5000 and counts { big := true } }
+action small(a in 0..1000) { book(a, true); if is_big(a) { big := true } }
+invariant p { low == 0 }
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("code", "possible"),
+    [
+        ("action b { book(9000, true) }", ["cents not in 0..5000"]),
+        ("action b(a in 0..9999) { book(a, false) }", ["cents not in 0..5000"]),
+        ("role R { process { book(9000, true) } }", ["cents not in 0..5000"]),
+        ("init { book(9000, true) }", ["cents not in 0..5000"]),
+        ("action b { if is_big(9000) { big := true } }", ["cents > 5000"]),
+        ("action b when not is_big(9000) { big := true }", ["cents > 5000"]),
+        ("role R { on crash { book(9000, true) } }\nfaults { crash R }", ["cents not in 0..5000"]),
+        ("action b { book(7, true) }", []),
+        ("action b when low == 1 { book(9000, true) }", []),
+    ],
+)
+def test_a_copy_that_lowering_folds_counts_where_it_runs(run, code, possible):
+    pruning = run(FOLDED + code).pruning
+    sides = [side for side in pruning.sides if not side.range]
+    assert (len(sides), pruning.statistics.complete) == (2, True)
+    assert [side.span.text for side in sides if not side.every_time] == possible
+
+
+@pytest.mark.slow
+def test_a_folded_range_check_counts(run):
+    report = run("""var low: 0..9 = 0
+    proc store(n: 0..9999) { low := n }
+    action constant { store(5) }
+    action wide(a in 100..1000) { store(a) }""")
+    assert [(side.outcome, side.every_time) for side in report.pruning.sides] == [(True, False)]
 
 
 def test_a_side_that_known_values_take_after_a_violation_is_not_marked(run):

@@ -52,6 +52,11 @@ class ConditionLog:
         self.comparisons = find_comparisons(job)
         self.tallies = defaultdict[Site, _Tally](_Tally)
 
+    def add_possible(self, other: ConditionLog) -> None:
+        """Accept the outcomes that another search has seen, without counting its evaluations."""
+        for site, tally in self.tallies.items():
+            tally.possible |= other.tallies[site].possible
+
     def list_sides(self) -> tuple[PrunedSide, ...]:
         """Return the outcomes that were pruned, in the order of the source."""
         sides = []

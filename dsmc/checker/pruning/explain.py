@@ -10,6 +10,7 @@ import time
 from functools import partial
 
 from dsmc.backends.python.wide import build_machine
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.findings import skip_search
@@ -19,14 +20,19 @@ from dsmc.checker.options import Options, Report
 from dsmc.checker.pruning.conditions import ConditionLog, RecordingMachine
 from dsmc.checker.pruning.facts import list_facts
 from dsmc.checker.pruning.results import Pruning
+from dsmc.checker.pruning.unfolding import has_same_code, lower_unfolded
 from dsmc.checker.run.context import RunState
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, catch_stop
+from dsmc.frontend.lower import lower
+from dsmc.frontend.project import Job
+from dsmc.frontend.variants import derive
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.build import apply
 from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
 from dsmc.ir.width import NARROW, list_wide_choices
 from dsmc.reduce.delays.step import add_long_delays
 from dsmc.search.goal import Goal
@@ -62,6 +68,11 @@ def add_pruned_sides(report: Report, options: Options, watch: Watcher | None) ->
         if not list_wide_choices(system):
             return report
         statistics = record_conditions(system, log, limits, watch)
+        if statistics.stopped != INTERRUPTED:
+            program = derive(report.job, properties=options.properties or None).program
+            stopped = record_folded_copies(report.job, program, log, limits, watch)
+            if stopped:
+                statistics = replace(statistics, complete=False, stopped=stopped)
     if caught.reason:
         statistics = skip_search(caught.reason).statistics
 
@@ -90,6 +101,41 @@ def record_conditions(
         make_machine=partial(RecordingMachine, log),
     )
     return explore(space, goal, limits, watch).statistics
+
+
+def record_folded_copies(
+    job: Job,
+    program: Program,
+    log: ConditionLog,
+    limits: Limits,
+    watch: Watcher | None = None,
+    narrow: int = NARROW,
+) -> str:
+    """Seek the sides that the log has never seen, in the copies of their code that lowering folds.
+
+    Return why that search stopped early, or nothing.
+    """
+    places = set()
+    for side in log.list_sides():
+        is_range_error = side.range and not side.outcome  # lowering never removes one
+        if side.every_time and not is_range_error:
+            places.add(side.span)
+    if not places:
+        return ""
+
+    try:
+        system = lower_unfolded(program, places)
+    except Mistakes as mistakes:  # in code that folding removes
+        return mistakes.diagnostics[0].message
+    if has_same_code(system, lower(program)):
+        return ""
+
+    unfolded_log = ConditionLog(job)
+    try:
+        system = add_long_delays(system) or system
+        return record_conditions(system, unfolded_log, limits, watch, narrow).stopped
+    finally:
+        log.add_possible(unfolded_log)
 
 
 def _keep_undecided(prop: y.Property) -> y.Property:

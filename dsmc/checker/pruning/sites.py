@@ -58,6 +58,12 @@ def find_comparisons(job: Job) -> dict[Span, Site]:
     return sites
 
 
+def is_connective(e: x.Expr) -> bool:
+    """Return whether it is a `not` or a written `and`, which have the span of their last operand."""
+    is_negation = isinstance(e, x.Apply) and e.op is Op.NOT
+    return is_negation or len(x.list_written_conjuncts(e)) > 1
+
+
 class Recorder(Protocol):
     """What the generated code calls."""
 
@@ -88,11 +94,10 @@ class RecordingExpressions(Expressions):
     def write(self, e: x.Expr) -> str:
         """See `Expressions`."""
         match e:
-            # Lowering gives a negation or a conjunction the span of its last operand.
-            case x.Apply(Op.NOT):
+            case x.Apply(Op.AND) if is_connective(e):
+                return f"({' and '.join(map(self.write, x.list_written_conjuncts(e)))})"
+            case x.Apply() if is_connective(e):
                 return super().write(e)
-            case x.Apply(Op.AND) if len(parts := x.list_written_conjuncts(e)) > 1:
-                return f"({' and '.join(map(self.write, parts))})"
             case x.Convert(value, t.Int() as target) if not fits(value.type, target):
                 return self._write_range_check(e, target)
             case x.Local() | x.Global() | x.Field() | x.Apply(Op.GET | Op.AT):

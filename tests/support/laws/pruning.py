@@ -5,13 +5,14 @@ from __future__ import annotations
 from unittest import mock
 
 from dsmc import Limits
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import compile_job, program_of
 from dsmc.checker.pruning.conditions import ConditionLog
-from dsmc.checker.pruning.explain import record_conditions
+from dsmc.checker.pruning.explain import record_conditions, record_folded_copies
 from dsmc.frontend.syntax import ast
 from dsmc.smt.workspace import new_workspace
 from tests import reference
 from tests.reference.dispatch import EXPRESSIONS
+from tests.support.laws.crashes import list_with_crash
 from tests.support.laws.law import AGREES, Law, differ, skip
 from tests.support.laws.subject import MAX_STATES, RANGE_ERROR
 from tests.support.symbolic.compare import has_integer_choice
@@ -35,14 +36,24 @@ def enumerate_outcomes(path, model=None):
     return outcomes
 
 
-def check_sides(subject, _rng):
+def check_sides(subject, rng):
+    for variant in list_with_crash(subject, rng):
+        yield from compare_sides(variant)
+
+
+def compare_sides(subject):
     system = compile_job(subject.job)
     if not has_integer_choice(system) or subject.verdicts[RANGE_ERROR] != "holds":
         return
     log = ConditionLog(subject.job)
     with new_workspace():
-        statistics = record_conditions(system, log, Limits(_SYMBOLIC_STATES), narrow=1)
-    if not statistics.complete or statistics.stopped:
+        limits = Limits(_SYMBOLIC_STATES)
+        statistics = record_conditions(system, log, limits, narrow=1)
+        if not statistics.complete or statistics.stopped:
+            return
+        stopped = record_folded_copies(subject.job, program_of(subject.job), log, limits, narrow=1)
+    if stopped:
+        yield skip(f"the search with folded copies stopped: {stopped}")
         return
     sides = [side for side in log.list_sides() if side.every_time and not side.range]
     if not sides:
