@@ -25,7 +25,8 @@ A *crash* or *restart* between steps is unobserved if:
 The node can then stop taking steps instead. If the state with the crash violates a property, so does the
 state without it. A crash *inside* a step is omitted as well, if:
 
-9. the step cannot block, and at most its first effect is an observable write (`is_redundant`).
+9. the step cannot block, and at most its first effect is an observable write (`is_redundant`);
+10. it asserts only what the whole step asserts, and nothing after the crash (`_has_own_assertion`).
 
 Before that write, the step need not be taken. After it, the step can be completed, and the extra messages,
 such as the rest of a partial broadcast, stay in flight. Other interrupted steps are still explored.
@@ -423,11 +424,28 @@ class _Crash:
         whole_bodies = self._list_bodies(whole_names)
         if not whole_bodies or not all(map(always_completes, whole_bodies)):
             return False
+        if any(
+            self._has_own_assertion(body, whole_bodies) for body in self._list_bodies({interrupted})
+        ):
+            return False
 
         if self._network.checks_rest:
             # Completing the step would leave extra messages, which can prevent quiescence.
             return all(map(self._crashes_before_any_effect, self._list_bodies({interrupted})))
         return all(map(self._only_sends_after_first_effect, whole_bodies))
+
+    def _has_own_assertion(self, body: s.Block, whole_bodies: Sequence[s.Block]) -> bool:
+        """Return whether an interrupted step may violate an assertion although the whole step does not.
+
+        A spec cannot write such an assertion, but an analysis can add one after lowering.
+        """
+        shared = set[int]().union(*map(_list_assertions, whole_bodies))
+        if not _list_assertions(body) <= shared:
+            return True
+        return may_follow(body, self._is_crash, lambda later: isinstance(later, s.Assert))
+
+    def _is_crash(self, statement: s.Statement) -> bool:
+        return isinstance(statement, s.Mark) and statement.kind == self._fault
 
     def _notices_missing_messages(self) -> bool:
         """Return whether a message that was never sent differs from one that stays in flight.
@@ -472,17 +490,14 @@ class _Crash:
         # The crash does not reset these, so code that follows it could pass their values on.
         surviving = self._hidden - self._step.writes
 
-        def is_crash(statement: s.Statement) -> bool:
-            return isinstance(statement, s.Mark) and statement.kind == self._fault
-
         def reads_hidden(statement: s.Statement) -> bool:
             return not surviving.isdisjoint(self._network.reads(*s.exprs_of(statement)))
 
         # An earlier reduction may have appended code that runs after the crash too, such as the update
         # of a ghost variable in `quiescence`.
-        if may_follow(body, is_crash, reads_hidden):
+        if may_follow(body, self._is_crash, reads_hidden):
             return False
-        return not may_follow(body, self._has_effect, is_crash)
+        return not may_follow(body, self._has_effect, self._is_crash)
 
     def find_sole_budget(self) -> x.Expr | None:
         """Return the number of crashes left, if it is limited and nothing else stops the role's nodes."""
@@ -575,8 +590,12 @@ def list_targets(block: s.Block) -> list[s.Place]:
     return [assignment.place for assignment in list_assignments(block)]
 
 
+def _list_assertions(block: s.Block) -> set[int]:
+    return {statement.number for statement in s.walk(block) if isinstance(statement, s.Assert)}
+
+
 def _has_assertion(block: s.Block) -> bool:
-    return any(isinstance(statement, s.Assert) for statement in s.walk(block))
+    return bool(_list_assertions(block))
 
 
 def _only_writes(statement: s.Statement, variables: set[str]) -> bool:

@@ -1,28 +1,25 @@
 """`dsmc graph --roles` and `--variable`."""
 
-import functools
 import shutil
 import subprocess
-from random import Random
 
 import pytest
 from click.testing import CliRunner
 
 from dsmc.analyses.state_graph import state_graph
 from dsmc.analyses.views import state_machine
-from dsmc.analyses.views.projection import select_variables
 from dsmc.analyses.views.roles import find_architecture
 from dsmc.analyses.views.state_machine import find_state_machine
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, load
 from dsmc.cli import main
-from dsmc.engine.judge import is_within
-from dsmc.engine.sampling import list_nearest
-from dsmc.frontend.compile import program_of
-from dsmc.ir.system import Purpose
 from dsmc.reduce.plan import Reductions
 from tests.support.common import ROOT
 from tests.support.generator import generate, load_text
+from tests.support.laws.law import AGREES
+from tests.support.laws.subject import Spec
+from tests.support.laws.table import LAWS
+from tests.support.laws.trial import run_trial
+from tests.support.laws.views import compare_state_machine
 
 COMMIT = ROOT / "specs/guide/atomic_commit.dsm"
 #: No random walk is long enough to reach `finish`.
@@ -252,34 +249,69 @@ role Graph {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(1, 24))
-def test_generated_specs_agree_with_an_unreduced_search(monkeypatch, seed):
-    monkeypatch.setattr(state_machine, "_BATCH_STEPS", 5)
-    job = load_text(generate(seed).text)
-    declared = Purpose.DECLARED.select(program_of(job).variables).values()
-    variable = Random(seed).choice([v for v in declared if not v.is_hidden])
-    projection = select_variables(program_of(job), [variable.name])
-    machine = PythonMachine(state_machine._lower_for(job, projection))
-    changes = set()
+@pytest.mark.parametrize("seed", range(1, 13))
+def test_generated_specs_agree_with_an_unreduced_search(seed):
+    trial = run_trial(
+        Spec("generated", generate(seed).text), [LAWS["state-machine"], LAWS["probes"]]
+    )
+    assert trial.outcomes.keys() & {"state-machine", "probes"}
+    assert trial.list_failures() == []
 
-    @functools.cache
-    def project(state):
-        return projection.list_local_states(machine.decode(state))
 
-    def expand(state):
-        successors = []
-        if is_within(machine, state):
-            machine.expand(state, successors, [])
-        for successor in successors:
-            changes.update(zip(project(state), project(successor), strict=True))
-        return successors
+@pytest.mark.slow
+def test_a_value_that_only_a_crash_exposes_survives_the_reductions():
+    job = load_text("""message Go(is_large: bool)
+role Env {
+  var n: 0..4 = 0
+  action more when n < 3 { n += 1 }
+  action go when n < 4 { pick s in Shard; send Go(n == 3) to s; n := 4 }
+}
+role Shard[2] {
+  stable phase: 0..2 = 0
+  on Go(is_large) { if is_large { phase := 1 }; phase := 2 }
+}
+faults { crash Shard at most 1 }""")
+    assert list(compare_state_machine(job, "Shard.phase")) == [AGREES]
 
-    initial, _ = machine.initial()
-    assert len(list_nearest(initial, expand, 1000)) < 1000, "choose a seed with fewer states"
 
-    options = Options(engine="python", hunt=False, reductions=Reductions(after=0))
-    found = find_state_machine(job, [variable.name], options)
-    assert not found.stopped
-    assert found.initial == {local for state in initial for local in project(state)}
-    drawn = {(edge.source, edge.target) for edge in found.edges}
-    assert drawn == {(old, new) for old, new in changes if old != new}
+#: The client's count puts `finish` beyond the walks, and beyond the search that finds the growth.
+RETRIES = """message Ask
+message Answer
+role Client {
+  var phase: 0..2 = 0
+  var n: 0..120 = 0
+  timeout ask when phase == 0 { send Ask to Server }
+  on Answer { if phase == 0 { phase := 1 } }
+  action count when phase == 1 and n < 120 { n += 1; assert n < 5 }
+  action finish when n == 120 { phase := 2 }
+}
+role Server { on Ask { reply Answer } }
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "line", ["", "network fifo", "faults { lose at most 1; crash Server }", "faults { duplicate }"]
+)
+def test_retries_are_merged_and_add_no_edge(spec, line):
+    expected = {"0 -> 1: on Answer", "1 -> 2: finish"}
+    assert list_edges(spec(RETRIES + line), "Client.phase") == expected
+
+
+@pytest.mark.slow
+def test_retries_with_a_delay_bound(spec):
+    path = spec("""network unordered delay at most 1
+message Beat
+role A { timeout beat { send Beat to B } }
+role B { var heard: bool = false; on Beat { heard := true } }""")
+    assert list_edges(path, "B.heard") == {"false -> true: on Beat"}
+
+
+@pytest.mark.slow
+def test_an_edge_that_only_a_duplicate_of_the_abstraction_takes_is_not_drawn(spec):
+    path = spec("""message M(is_first: bool)
+role A { start { send M(true) to B }; timeout beat { send M(false) to B } }
+role B { var n: 0..2 = 0; on M(is_first) { if is_first and n < 2 { n += 1 } } }""")
+    machine = find_state_machine(load(path)[0], ["B.n"], Options(threads=1))
+    assert [(edge.source, edge.target) for edge in machine.edges] == [((0,), (1,))]
+    assert machine.stopped

@@ -55,6 +55,10 @@ FAULTS = {
         f"{_NEEDED}test_an_interrupted_step_stays_if_the_whole_step_blocks",
         Edit("reduce.unobserved", "all(map(always_completes, whole_bodies))", "True"),
     ),
+    "unobserved faults: an interrupted step asserts nothing new": Fault(
+        "analyses/test_views.py::test_a_value_that_only_a_crash_exposes_survives_the_reductions",
+        Skip("reduce.unobserved", "_Crash._has_own_assertion", "False"),
+    ),
     "unobserved faults: a role has one crash": Fault(
         f"{_NEEDED}test_an_interrupted_step_stays_if_it_may_belong_to_another_crash",
         Skip("reduce.unobserved", "_Crash._is_declared_twice", "False"),

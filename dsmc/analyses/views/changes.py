@@ -39,8 +39,26 @@ def report_changes(
     system: y.System, projection: Projection, names: TriggerNames, report: Report
 ) -> y.System:
     """Return the system in which each step that may change a local state runs a `report`."""
-    actions = tuple(_instrument(action, projection, names, report) for action in system.actions)
-    return replace(system, variables=(*system.variables, _STRUCK), actions=actions)
+    consuming = _map_consuming_origins(system)
+    actions = []
+    for action in system.actions:
+        # A receipt that leaves a duplicate in flight is the same edge as the one that does not.
+        origin = action.origin
+        if plain := consuming.get(replace(origin, whole="")):
+            origin = replace(origin, kind=plain.kind, fault=plain.fault)
+        instrumented = _instrument(replace(action, origin=origin), projection, names, report)
+        actions.append(replace(action, body=instrumented.body))
+    return replace(system, variables=(*system.variables, _STRUCK), actions=tuple(actions))
+
+
+def _map_consuming_origins(system: y.System) -> dict[y.Origin, y.Origin]:
+    """Return the origin of each receipt, by that of its copy under unlimited duplication."""
+    origins = {}
+    for action in system.actions:
+        origin = action.origin
+        if origin.fault != "duplicate" and not origin.is_forgery:
+            origins[replace(origin, kind=y.Kind.FAULT, fault="duplicate", whole="")] = origin
+    return origins
 
 
 def for_each_node(

@@ -7,6 +7,9 @@ The picture is small even if the state space is not, so the edges are guessed an
    every engine and reduction applies.
 3. A counterexample gives a new edge, and the walks go on from there. A proof ends the loop.
 
+If retries make a channel unbounded, step 2 goes on with the abstractions that a check uses. Their
+counterexamples count only if they are runs of the spec itself.
+
 Every edge thus comes from a real step, and a limit can only leave edges out.
 """
 
@@ -22,7 +25,7 @@ from dsmc.analyses.views.changes import for_each_node, report_changes
 from dsmc.analyses.views.projection import LocalState, Projection, select_variables
 from dsmc.analyses.views.triggers import Trigger, TriggerNames
 from dsmc.backends.python.events import COMPARED, Compared
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -33,6 +36,7 @@ from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.options import Options, apply_settings
 from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.instrumented import decide_instrumented
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
@@ -40,7 +44,7 @@ from dsmc.engine.outcome import Run
 from dsmc.engine.progress import Watcher
 from dsmc.engine.sampling import repeat_walks
 from dsmc.engine.splitmix import SplitMix
-from dsmc.engine.stop import catch_stop
+from dsmc.engine.stop import Cause, catch_stop
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.lower.procs import append_to_exits
@@ -52,7 +56,10 @@ from dsmc.ir import system as y
 from dsmc.ir.build import any_of, apply, conj, lit, read
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
 from dsmc.smt.workspace import new_workspace
+from dsmc.traces.model import Trace
+from dsmc.traces.wording import growth
 
 #: A picture with more states than this cannot be read.
 MAX_LOCAL_STATES = 40
@@ -88,13 +95,12 @@ def find_state_machine(
     job: Job, names: Sequence[str], options: Options, watch: Watcher | None = None
 ) -> StateMachine:
     """Return the state machine of the named variables. Raises `Mistakes`."""
-    program = program_of(job)
-    projection = select_variables(program, names)
-    system = _lower_for(job, projection)
-    options = apply_settings(job, options)
-    check = Check(job, options, Runner(options.limits, watch))
+    projection = select_variables(program_of(job), names)
+    options = replace(apply_settings(job, options), minimise=False)
+    bare = derive(job, rewrite=functools.partial(probe, ()))
+    check = Check(bare.job, options, Runner(options.limits, watch))
 
-    sample = _Sample(system, projection, TriggerNames(program, system))
+    sample = _Sample(bare.program, projection)
     stopped = ""
     with catch_stop() as caught:
         sample.walk_from_start()
@@ -104,12 +110,12 @@ def find_state_machine(
         sample.initial,
         sample.edges,
         stopped=caught.reason or stopped,
-        is_bounded=system.within != x.TRUE,
+        is_bounded=sample.system.within != x.TRUE,
     )
 
 
-def _lower_for(job: Job, projection: Projection) -> y.System:
-    """Return the job's system without its declared properties.
+def lower_for(program: Program, projection: Projection) -> y.System:
+    """Return the program's system without its declared properties.
 
     Lowering leaves out the crash points that no property could notice. A temporary property that
     reads the selected variables keeps those that matter to them.
@@ -117,15 +123,14 @@ def _lower_for(job: Job, projection: Projection) -> y.System:
     values = [read(variable) for variable in projection.variables]
     unchanged = conj(*(apply(Op.EQ, value, x.before(value)) for value in values))
     reader = y.Transition(own("drawn"), unchanged)
-    program = derive(job, rewrite=functools.partial(probe, (reader,))).program
-    system = lower(replace(program, marks_handlers=True))
+    system = lower(replace(probe((reader,), program), marks_handlers=True))
     implicit = tuple(prop for prop in system.properties if prop.name != reader.name)
     return replace(system, properties=implicit)
 
 
 def _complete_sample(check: Check, sample: _Sample) -> str:
     """Add the missing edges to a sample. Return why that stopped early, or nothing."""
-    number = sample.assertion
+    number = len(sample.system.properties)  # that of the added assertion
     while True:
         probes = Probes(sample.update_machine(), frozenset({number}), lifts_runs=True)
         outcome = run_nested(check, probes, Purpose.ANALYSIS)
@@ -134,8 +139,21 @@ def _complete_sample(check: Check, sample: _Sample) -> str:
             sample.add_counterexample(run)
         elif number in outcome.ledger.proved:
             return ""
+        elif outcome.pump and outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL:
+            unbounded = growth.kinds(probes.machine, outcome.pump)
+            return _complete_despite_retries(check, sample, unbounded)
         else:
             return next(filter(None, outcome.list_stops()), "it was inconclusive")
+        check.runner.raise_if_stopped()
+
+
+def _complete_despite_retries(check: Check, sample: _Sample, unbounded: frozenset[str]) -> str:
+    """Like `_complete_sample`, for a spec in which some kinds of message pile up."""
+    while True:
+        result = decide_instrumented(check, sample.program, sample.build_variant, unbounded)
+        if result.counterexample is None:
+            return result.stopped
+        sample.add_trace(result.counterexample)
         check.runner.raise_if_stopped()
 
 
@@ -152,33 +170,42 @@ def _is_among(expressions: Sequence[x.Expr], rows: Iterable[LocalState]) -> x.Ex
 class _Sample:
     """The initial values and the edges that have been seen so far."""
 
-    def __init__(self, system: y.System, projection: Projection, names: TriggerNames) -> None:
+    def __init__(self, program: Program, projection: Projection) -> None:
         self.initial: set[LocalState] = set()
         self.edges: set[Edge] = set()
-        #: The number of the property that says that nothing is missing.
-        self.assertion = len(system.properties)
-        self._system = system
+        self.program = program
+        self.system = lower_for(program, projection)
         self._projection = projection
-        self._names = names
         self._local_states: set[LocalState] = set()
-        #: The trigger of each mark, by the text of the mark.
-        self._triggers: dict[str, Trigger] = {}
+        #: The text of a mark is a position in this list.
+        self._triggers: list[Trigger] = []
         self._random = SplitMix(0)
         self.update_machine()
 
     def update_machine(self) -> PythonMachine:
         """Return a machine that asserts that the sample is complete. Later walks use it too."""
-        self._triggers.clear()
-        system = report_changes(self._system, self._projection, self._names, self._assert_edge)
-        initial_check = for_each_node(self._projection, self._assert_initial)
-        system = replace(
+        wide_values = Random(len(self.edges))  # noqa: S311 - only for sampling
+        self._machine = build_machine(self._instrument(self.system), wide_values)
+        return self._machine
+
+    def build_variant(self, variant: Program) -> y.System:
+        """Return the system of a variant of the program, with the same assertion."""
+        return self._instrument(lower_for(variant, self._projection))
+
+    def _instrument(self, system: y.System) -> y.System:
+        number = len(system.properties)
+        assertion = y.Assertion(own("all_edges_known"), number, "the sample has every edge")
+        assert_edge = functools.partial(self._assert_edge, number)
+        assert_initial = functools.partial(self._assert_initial, number)
+
+        names = TriggerNames(self.program, system)
+        system = report_changes(system, self._projection, names, assert_edge)
+        initial_check = for_each_node(self._projection, assert_initial)
+        return replace(
             system,
             init=append_to_exits(system.init, (initial_check,)),
-            properties=(*system.properties, y.Assertion(own("all_edges_known"), self.assertion)),
+            properties=(*system.properties, assertion),
         )
-        wide_values = Random(len(self.edges))  # noqa: S311 - only for sampling
-        self._machine = build_machine(system, wide_values)
-        return self._machine
 
     def walk_from_start(self) -> None:
         """Add what random walks from the initial states find."""
@@ -199,6 +226,13 @@ class _Sample:
         assert len(self.initial) + len(self.edges) > known, "the counterexample shows nothing new"
         self._walk(successors)
 
+    def add_trace(self, trace: Trace) -> None:
+        """Add the steps of a variant's counterexample. No walk can start in the states of a variant."""
+        assert trace.execution is not None
+        known = len(self.edges)
+        self._add_steps(trace.execution.steps)
+        assert len(self.edges) > known, "the counterexample shows nothing new"
+
     def _walk(self, starts: Sequence[State]) -> None:
         """Take batches of random steps, until one finds no new edge."""
         walks = repeat_walks(starts, functools.cache(self._expand), self._random, _WALK_LENGTH)
@@ -213,26 +247,30 @@ class _Sample:
         if not is_within(self._machine, state):
             return []
         steps = [step for step in self._machine.steps_from(state) if step.target is not None]
+        self._add_steps(steps)
+        return [step.target for step in steps]
+
+    def _add_steps(self, steps: Iterable[TracedStep]) -> None:
         for step in steps:
             for event in Compared.among(step.events):
                 if event.old != event.new:
                     self._count(event.new)
-                    self.edges.add(Edge(event.old, event.new, self._triggers[event.text]))
-        return [step.target for step in steps]
+                    self.edges.add(Edge(event.old, event.new, self._triggers[int(event.text)]))
 
     def _assert_edge(
-        self, trigger: Trigger, old: Sequence[x.Expr], new: Sequence[x.Expr]
+        self, number: int, trigger: Trigger, old: Sequence[x.Expr], new: Sequence[x.Expr]
     ) -> s.Block:
         """Return code that marks the values for the walks, and asserts that they are no new edge."""
         known = [(*edge.source, *edge.target) for edge in self.edges if edge.trigger == trigger]
-        mark = s.Mark(COMPARED, (*old, *new), str(len(self._triggers)))
-        self._triggers[mark.text] = trigger
+        if trigger not in self._triggers:
+            self._triggers.append(trigger)
+        mark = s.Mark(COMPARED, (*old, *new), str(self._triggers.index(trigger)))
         is_unchanged = conj(*(apply(Op.EQ, *pair) for pair in zip(old, new, strict=True)))
         is_known = _is_among((*old, *new), known)
-        return (mark, s.Assert(any_of([is_unchanged, is_known]), self.assertion))
+        return (mark, s.Assert(any_of([is_unchanged, is_known]), number))
 
-    def _assert_initial(self, values: Sequence[x.Expr]) -> s.Statement:
-        return s.Assert(_is_among(values, self.initial), self.assertion)
+    def _assert_initial(self, number: int, values: Sequence[x.Expr]) -> s.Statement:
+        return s.Assert(_is_among(values, self.initial), number)
 
     def _add_initial(self, states: Iterable[State]) -> None:
         for state in polled(states):

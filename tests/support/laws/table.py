@@ -27,6 +27,7 @@ from tests.support.laws import (
     specialising,
     spellings,
     termination,
+    views,
     waits,
     widths,
     zones,
@@ -62,6 +63,7 @@ _MODULES = (
     specialising,
     spellings,
     termination,
+    views,
     waits,
     widths,
 )
