@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dsmc.backends.python.enumeration import refuse_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base import graphviz
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import escape_dot as quoted
 from dsmc.base.files import write_named_file, write_new_file
@@ -120,10 +121,12 @@ def draw(job: Job, property_: str | None, max_states: int = MAX_STATES) -> Drawi
     states = _States(job, max_states, () if property_ is None else (property_,))
     path = _highlighted(job, states, property_) if property_ is not None else []
     edges = set(pairwise(path))
+    layout = graphviz.choose_layout(len(states.number), len(states.steps))
     lines = [
         "digraph states {",
         "  node [shape=box, fontname=Helvetica, fontsize=10];",
         "  edge [fontname=Helvetica, fontsize=9];",
+        *(f"  {setting};" for setting in layout),
     ]
     for number, label in enumerate(states.labels()):
         colour = ", color=red, penwidth=2" if number in path else ""
@@ -163,24 +166,34 @@ def check_suffix(path: Path | None) -> None:
         raise Mistakes((Diagnostic("D719", message, NOWHERE, "", help),))
 
 
+class Written(NamedTuple):
+    """What to say of a drawing's file, and whether a limit or Ctrl-C has stopped Graphviz."""
+
+    message: str
+    is_stopped: bool = False
+
+
 def write_drawing(drawing: Drawing, path: Path) -> str:
-    """Write a drawing as its file's name says; what was written, in words.
+    """Like `save_drawing` with the default limits, but return only the message."""
+    return save_drawing(drawing, path).message
 
-    Pictures need the program `dot`; without it the DOT text is written beside.
-    """
-    if path.suffix == ".dot":
-        write_named_file(path, drawing.dot)
-        return f"wrote {path}"
-    import graphviz
 
+def save_drawing(
+    drawing: Drawing, path: Path, seconds: float | None = None, memory: int | None = None
+) -> Written:
+    """Write a drawing in the format of the file's suffix, or else its DOT text beside that file."""
+    picture: str | bytes = drawing.dot
     try:
-        picture = graphviz.Source(drawing.dot).pipe(format=path.suffix.lstrip("."))
-    except graphviz.ExecutableNotFound:
-        return f"The program `dot` is not installed: wrote {_write_source(drawing, path)} instead."
-    except (graphviz.CalledProcessError, ValueError) as error:
-        return f"`dot` could not draw it ({error}): wrote {_write_source(drawing, path)} instead."
+        if path.suffix != ".dot":
+            picture = graphviz.draw_picture(drawing.dot, path.suffix[1:], seconds, memory)
+    except graphviz.DrawingError as error:
+        message = f"{error}: wrote {_write_source(drawing, path)} instead."
+        return Written(message, is_stopped=isinstance(error, graphviz.DrawingLimitError))
+    except KeyboardInterrupt:
+        message = f"`dot` was interrupted: wrote {_write_source(drawing, path)} instead."
+        return Written(message, is_stopped=True)
     write_named_file(path, picture)
-    return f"wrote {path}"
+    return Written(f"wrote {path}")
 
 
 def _write_source(drawing: Drawing, picture: Path) -> Path:

@@ -31,6 +31,8 @@ _IMAGES = ("png", "pdf")
 #: The file extension of each format.
 _EXTENSIONS = FORMATS | {name: name for name in _IMAGES}
 _SELECTED = "dsmc.trace_formats"
+#: Context key: the first failure of Graphviz, which is reported once the other files are written.
+_UNDRAWN = "dsmc.undrawn_picture"
 
 __getattr__ = forward(__name__, "dsmc.reports.html", "draw_svg")
 
@@ -164,6 +166,9 @@ class Pictures:
         """That was all. Raises the first `OSError`."""
         if self._refused is not None:
             raise self._refused
+        context = click.get_current_context(silent=True)
+        if context and _UNDRAWN in context.meta:
+            raise context.meta.pop(_UNDRAWN)
 
 
 def update_traces(pictures: Pictures, *reports: Drawable) -> list[str]:
@@ -327,7 +332,7 @@ def write_traces(
 
 
 def _write_trace(trace: Trace, stem: Path, extensions: Sequence[str], source: Path) -> list[str]:
-    """Write one trace of the model in `source`, and return the extensions that fitted in memory."""
+    """Write one trace of the model in `source`, and return the extensions that could be written."""
     from dsmc.reports.trace_owners import add_owner
     from dsmc.traces.render import OPTIONAL, RENDERERS
 
@@ -341,10 +346,10 @@ def _write_trace(trace: Trace, stem: Path, extensions: Sequence[str], source: Pa
             continue
         # One record is enough, and pictures without a path are the same wherever they are written.
         owner = source if extension == "json" or "json" not in extensions else None
-        if extension in _IMAGES:
-            _write_image(path, text, owner)
-        else:
+        if extension not in _IMAGES:
             write_file(path, add_owner(text, path, owner) if owner else text)
+        elif not _write_image(path, text, owner):
+            continue
         made.append(extension)
     return made
 
@@ -395,10 +400,15 @@ def _write_graph(stem: Path, source: str, extensions: Sequence[str]) -> str:
     if wanted and not _has_graphviz():
         wanted = ["dot"]
     stem = find_free_stem(stem, wanted)
+    made = []
     for extension in wanted:
-        write = write_file if extension == "dot" else _write_image
-        write(Path(f"{stem}.{extension}"), source)
-    return f"{stem}.{_brace(wanted)}" if wanted else ""
+        path = Path(f"{stem}.{extension}")
+        if extension == "dot":
+            write_file(path, source)
+        elif not _write_image(path, source):
+            continue
+        made.append(extension)
+    return f"{stem}.{_brace(made)}" if made else ""
 
 
 def find_free_stem(stem: Path, extensions: Sequence[str]) -> Path:
@@ -414,24 +424,50 @@ def _are_replaceable(stem: Path, extensions: Sequence[str]) -> bool:
 
 
 def _has_graphviz() -> bool:
-    import shutil
+    from dsmc.base.graphviz import is_installed
 
-    return shutil.which("dot") is not None
+    return is_installed()
 
 
-def _write_image(path: Path, source: str, owner: Path | None = None) -> None:
-    """Draw DOT source in the format of the file's extension. Raises `OSError`."""
-    import graphviz
+def _write_image(path: Path, source: str, owner: Path | None = None) -> bool:
+    """Draw DOT source in the format of the file's extension. Raises `OSError`.
 
+    If Graphviz fails, write the source instead, leave the error to `Pictures.end`, and return False.
+    """
+    from dsmc.base.graphviz import DrawingError, draw_picture
     from dsmc.reports.stale_traces import mark_image
     from dsmc.reports.trace_owners import add_image_owner
 
+    context = click.get_current_context(silent=True)
+    flags = context.params if context else {}
     extension = path.suffix[1:]
     try:
-        image = mark_image(graphviz.pipe("dot", extension, source.encode()), extension)
-        write_file(path, add_image_owner(image, path, owner) if owner else image)
-    except (graphviz.CalledProcessError, graphviz.ExecutableNotFound) as error:
-        raise OSError(errno.EIO, "Graphviz could not draw the file", str(path)) from error
+        image = draw_picture(source, extension, flags.get("max_time"), flags.get("max_memory"))
+    except KeyboardInterrupt:
+        _replace_by_source(path, source, owner)
+        raise
+    except DrawingError as error:
+        kept = _replace_by_source(path, source, owner)
+        failure = OSError(errno.EIO, f"{error}, so {kept.name} replaces this file", str(path))
+        if context is None:
+            raise failure from error
+        context.meta.setdefault(_UNDRAWN, failure)
+        return False
+
+    image = mark_image(image, extension)
+    write_file(path, add_image_owner(image, path, owner) if owner else image)
+    return True
+
+
+def _replace_by_source(picture: Path, source: str, owner: Path | None) -> Path:
+    """Write the DOT text of a picture that could not be drawn, and return its path."""
+    from dsmc.reports.trace_owners import add_owner
+
+    stem = find_free_stem(picture.with_suffix(""), ["dot"])
+    path = Path(f"{stem}.dot")
+    write_file(path, add_owner(source, path, owner) if owner else source)
+    picture.unlink(missing_ok=True)  # it would show an earlier result
+    return path
 
 
 def _brace(words: Sequence[str]) -> str:

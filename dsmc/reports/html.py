@@ -8,17 +8,20 @@ import click
 
 from dsmc.analyses.views.dot import render_roles
 from dsmc.analyses.views.roles import find_architecture
+from dsmc.base import graphviz
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.frozen import replace
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table, outcome
 from dsmc.reports.excuses import list_excuse_lines
 from dsmc.traces.model import Trace
 from dsmc.traces.page import document as page
 from dsmc.traces.page.trace_view import view_trace
+
+#: The figures of a page are small, and its verdicts should not wait long for one.
+_FIGURE_SECONDS = 10
 
 
 def render_section(
@@ -43,12 +46,13 @@ def render_section(
     table = document.page_table or document.table or Table((), ())
     rows = [tuple(map(render_cell, row)) for row in table.rows]
     notes = [click.unstyle(one.text if isinstance(one, Alert) else one) for one in document.notes]
-    figures = [(caption, draw_svg(render_dot())) for caption, render_dot in document.lattices]
-    if not all(svg for _, svg in figures):
-        figures, notes = [], [*notes, "the lattices are not drawn: that needs Graphviz"]
-    roles = _draw_roles(document.roles_of) if document.roles_of else ""
-    if document.roles_of and not roles:
-        notes.append("the roles are not drawn: that needs Graphviz")
+    figures = []
+    for caption, render_dot in document.lattices:
+        if svg := _draw_figure("the lattices", render_dot(), notes):
+            figures.append((caption, svg))
+    roles = ""
+    if document.roles_of:
+        roles = _draw_figure("the roles", render_roles(find_architecture(document.roles_of)), notes)
     notes += [] if document.states_basis else basis.render_lines()
     summary, warnings = render_cell(document.summary), render_all(basis.warnings)
     return page.Section(
@@ -63,15 +67,21 @@ def _qualify(cell: page.Cell, result: Result) -> page.Cell:
     return replace(cell, is_qualified=result.is_qualified, notes=tuple(notes))
 
 
-def _draw_roles(job: Job) -> str:
-    return draw_svg(render_roles(find_architecture(job)))
+def _draw_figure(name: str, source: str, notes: list[str]) -> str:
+    """Return DOT source as SVG. If that fails, return nothing, and add the reason to the notes."""
+    try:
+        return graphviz.draw_picture(source, "svg", _FIGURE_SECONDS).decode()
+    except graphviz.DrawingError as error:
+        reason = f"{error}. The DOT text is: {source}"
+
+    if not graphviz.is_installed():
+        reason = "that needs Graphviz"
+    note = f"{name} are not drawn: {reason}"
+    if note not in notes:
+        notes.append(note)
+    return ""
 
 
 def draw_svg(source: str) -> str:
     """Return DOT source as SVG, or an empty string if Graphviz cannot draw it."""
-    import graphviz
-
-    try:
-        return str(graphviz.pipe_string("dot", "svg", source, encoding="utf-8"))
-    except (graphviz.CalledProcessError, graphviz.ExecutableNotFound):
-        return ""
+    return _draw_figure("the graphs", source, notes=[])

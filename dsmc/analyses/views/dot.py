@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.analyses.views.roles import TOP_LEVEL, Architecture, LinkKind
 from dsmc.base.escaping import escape_dot, escape_markup
+from dsmc.base.graphviz import choose_layout
 from dsmc.ir import types as t
 from dsmc.ir.system import Variable
 
@@ -96,6 +97,7 @@ def render_state_machine(machine: StateMachine) -> str:
     for edge in edges:
         key = edge.trigger.is_fault, numbers[edge.source], numbers[edge.target]
         arrows[key].add(edge.trigger.text)
+    statements += choose_layout(len(states), len(arrows))
     for (is_fault, source, target), triggers in sorted(arrows.items()):
         style = _FAULT_STYLE if is_fault else "style=solid"
         label = _render_lines(sorted(triggers))

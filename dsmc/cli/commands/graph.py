@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -77,7 +78,7 @@ def graph(
 
     Without --roles or --variable, it draws the whole state graph, which suits only a small model.
     """
-    from dsmc.analyses.state_graph import MAX_STATES, check_suffix, draw, write_drawing
+    from dsmc.analyses.state_graph import MAX_STATES, check_suffix, draw, save_drawing
     from dsmc.checker.options import Options
     from dsmc.engine.outcome import Limits
 
@@ -98,6 +99,7 @@ def graph(
             return _draw_state_machine(job, variables, options)
         return draw(job, property_, max_states or MAX_STATES)
 
+    began = time.monotonic()
     drawing = or_mistakes(drawn)
     if drawing.note:
         click.echo(drawing.note, err=True)
@@ -105,7 +107,11 @@ def graph(
         use_utf8()
         click.echo(drawing.dot, nl=False)
     else:
-        click.echo(write_drawing(drawing, out), err=True)
+        seconds_left = None if max_time is None else max_time - (time.monotonic() - began)
+        written = save_drawing(drawing, out, seconds_left, max_memory)
+        click.echo(written.message, err=True)
+        if written.is_stopped:
+            sys.exit(LIMIT)
     sys.exit(LIMIT if drawing.note else OK)
 
 
