@@ -36,6 +36,11 @@ class NetworkKind(enum.Enum):
     SYNCHRONOUS = "synchronous"
 
 
+#: The options of a message that set the field of that name in `MessageDecl`, and all its options.
+MESSAGE_FLAGS = ("lossy", "signed", "counted", "fair")
+MESSAGE_OPTIONS = (*(kind.value for kind in NetworkKind), *MESSAGE_FLAGS)
+
+
 class Detector(enum.Enum):
     """The class of the failure detector behind `suspects`."""
 

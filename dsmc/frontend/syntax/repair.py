@@ -16,6 +16,7 @@ from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.context import explain_unfinished
 from dsmc.frontend.syntax.elsewhere import meant
+from dsmc.frontend.syntax.message_options import explain_misplaced_option
 from dsmc.frontend.syntax.recognize import Recognizer
 from dsmc.frontend.syntax.suggest import explain, explain_form, is_word_for_name, word_for_name
 from dsmc.frontend.syntax.tree import Tree, make_tree
@@ -37,7 +38,8 @@ def parse_tokens(
             return _tree(lark, tokens), wrong
         is_known_name = at < len(tokens) and tokens[at] in words
         unfinished = None if is_known_name else explain_unfinished(lark, tokens, at, source)
-        word = None if unfinished else _word_for_name(lark, tokens, at, words)
+        misplaced = explain_misplaced_option(lark, tokens, at, source)
+        word = None if unfinished or misplaced else _word_for_name(lark, tokens, at, words)
         form = None if word is None else explain_form(tokens, word, source)
         if word is not None and not form:
             problems.extend([] if tokens[word] in words else [word_for_name(tokens[word], source)])
@@ -47,7 +49,7 @@ def parse_tokens(
             tokens = [*tokens[:word], name, *tokens[word + 1 :]]
             continue
         if at == len(tokens) or not _is_repair(tokens[at], source):
-            problems.extend([unfinished or form or explain(lark, tokens, at, source)])
+            problems.extend([unfinished or misplaced or form or explain(lark, tokens, at, source)])
         start, end = _part_around(tokens, at)
         wrong += tokens[start:end]
         tokens = [*tokens[:start], _broken(tokens, start, end, source), *tokens[end:]]

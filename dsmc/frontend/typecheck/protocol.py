@@ -16,7 +16,7 @@ from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import types as t
 from dsmc.ir.expr import Lit
-from dsmc.ir.protocol import MessageDecl, NetworkKind
+from dsmc.ir.protocol import MESSAGE_FLAGS, MESSAGE_OPTIONS, MessageDecl, NetworkKind
 
 Items = list[tuple[ast.Declaration, Parsed]]
 
@@ -122,14 +122,19 @@ def _message(
     scope: Scope, node: ast.Message, kind: t.MessageKind, network: NetworkKind, delay: int
 ) -> MessageDecl:
     networks = [k.value for k in NetworkKind]
-    flags = dict.fromkeys(("lossy", "signed", "counted", "fair"), False)
+    flags = dict.fromkeys(MESSAGE_FLAGS, False)
     for option in node.options:
         if option.text in flags:
             flags[option.text] = True
         elif option.text in networks:
             network = NetworkKind(option.text)
         else:
-            scope.unknown(option.text, option.span, "message option", [*networks, *flags], few=True)
+            help = ""
+            if node.name.text in MESSAGE_OPTIONS:  # as in `message lossy Ack`
+                help = f"options come after the name: `message {option.text} {node.name.text}`"
+            scope.unknown(
+                option.text, option.span, "message option", MESSAGE_OPTIONS, few=True, help=help
+            )
     sender, receiver = scope.senders[kind.name], scope.receivers[kind.name]
     synchronous = network is NetworkKind.SYNCHRONOUS
     if node.delay and is_prelude(node.span.source):  # 0 leaves the bound of the network

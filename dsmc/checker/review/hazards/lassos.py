@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import count
 
-from dsmc.backends.python.events import Envelope, MessageEvent, Received, Renumbered
+from dsmc.backends.python.events import Envelope, MessageEvent, Purged, Received
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
@@ -81,15 +81,9 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
         if (kind := told_kind(mark, "receive")) in kinds and action.fairness is not y.Fairness.NONE
     }
     machine = _restrict(cycle.system, [action for action, _ in handlers.values()])
-    moving = {
-        event.envelope
-        for step in cycle.steps
-        for event in MessageEvent.among(step.events)
-        if not isinstance(event, Renumbered)
-    }
     for step in (step for state in cycle.states for step in machine.steps_from(state)):
         message = _find_received(step)
-        if message and step.owed in met and message not in moving:
+        if message and step.owed in met and not _is_removed(message, cycle):
             kind = handlers[step.action.name][1]
             help = f"if every message must arrive, add `fair` to the declaration of `{kind}`"
             if program.message(kind).instance:
@@ -101,6 +95,19 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
                 "fairness requires only that some message is received here",
                 help,
             )
+
+
+def _is_removed(message: Envelope, cycle: Cycle) -> bool:
+    """Return whether the cycle takes a message out of its channel. Sending it again does not."""
+    for step in cycle.steps:
+        for event in MessageEvent.among(step.events):
+            if event.kind in ("receive", "lose", "drop") and event.envelope == message:
+                return True
+        if any(
+            purge.covers(message.sender, message.receiver) for purge in Purged.among(step.events)
+        ):
+            return True
+    return False
 
 
 def _find_received(step: TracedStep) -> Envelope | None:
