@@ -31,11 +31,10 @@ class Remedy(enum.Enum):
     ONE_CALLER = "give each thread its own `RemoteCall`, with a `serve` that does not wait"
     GHOST = "record what it needs in a ghost variable"
     FIRE_ONCE = "let the handler make its own guard false"
-    WHOLE_VOTES = "collect the fields of the votes as they are, and compute in the handler"
-    PLAIN_TALLY = "count the votes in an `on` handler"
     CORRECT_NODES = "state it only for the correct nodes"
     DEFINED = "test first that it is defined"
-    PLAIN_FAULT = "give the fault a budget with `at most`, and no `when`"
+    PLAIN_FAULT = "remove the `when` of the fault"
+    ANY_NODE = "let the fault name the role instead of one node"
     BOUND_FAULT = "give the fault a budget with `at most`"
     BOUND_STEP = (
         "bound it by a counter or a clock, or state the property as an invariant with a ghost timer"
@@ -59,6 +58,14 @@ class Refusal(NamedTuple):
     remedy: Remedy
 
 
+class CitedFault(NamedTuple):
+    """The offsets of a fault's step in its file, and the name of the fault if the step is not its own."""
+
+    start: int
+    end: int
+    name: str
+
+
 class Declined(Frozen):
     """Why the reduction of a switch was not applied, and the place in the spec that prevented it."""
 
@@ -67,6 +74,8 @@ class Declined(Frozen):
     file: str
     line: int
     remedy: Remedy = Remedy.NONE
+    #: The fault that the remedy would edit. One line may declare several.
+    fault: CitedFault | None = None
 
     def describe(self) -> str:
         """Return the reason with its place and its remedy."""
@@ -77,11 +86,16 @@ class Declined(Frozen):
 _COLLECTED: ContextVar[list[Declined] | None] = ContextVar("declined", default=None)
 
 
-def decline(switch: str, reason: str, span: Span, remedy: Remedy) -> None:
-    """Record why the reduction of a switch does not apply. Outside `collect_declined`, do nothing."""
+def decline(switch: str, reason: str, span: Span, remedy: Remedy, *, inner_fault: str = "") -> None:
+    """Record why the reduction of a switch does not apply. Outside `collect_declined`, do nothing.
+
+    `inner_fault` names the fault to edit, if `span` is the code in which it strikes.
+    """
     reasons = _COLLECTED.get()
     if reasons is not None:
-        reasons.append(Declined(switch, reason, span.source.name, span.line, remedy))
+        edits_fault = remedy in (Remedy.PLAIN_FAULT, Remedy.BOUND_FAULT)
+        fault = CitedFault(span.start, span.end, inner_fault) if edits_fault else None
+        reasons.append(Declined(switch, reason, span.source.name, span.line, remedy, fault))
 
 
 # Code written for earlier releases omits `span` and `remedy`. Their defaults are not in the signature,

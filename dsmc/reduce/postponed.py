@@ -98,7 +98,8 @@ def find_budgets(
         is_fault = fault.origin.kind is y.Kind.FAULT  # healing a partition is not
         if len(own_budgets) != 1 or has_condition or not is_fault:
             reason = f"`{fault.origin.fault or fault.origin.title}` is unlimited or has a condition"
-            decline("unobserved_faults", reason, fault.origin.span, Remedy.PLAIN_FAULT)
+            remedy = Remedy.PLAIN_FAULT if own_budgets else Remedy.BOUND_FAULT
+            decline("unobserved_faults", reason, fault.origin.span, remedy)
             return ()
         spent |= own_budgets
 

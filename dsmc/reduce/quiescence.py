@@ -145,6 +145,15 @@ def find_invariant(formula: f.Formula) -> x.Expr | None:
     return conj(*conditions)
 
 
+def _has_until_or_next(formula: f.Formula) -> bool:
+    match formula:
+        case f.Not(inner) | f.Always(inner) | f.Eventually(inner):
+            return _has_until_or_next(inner)
+        case f.Both(left, right) | f.Either(left, right):
+            return _has_until_or_next(left) or _has_until_or_next(right)
+    return isinstance(formula, f.Until | f.Next)
+
+
 def _select_restatable(system: y.System, properties: Iterable[y.Property]) -> list[y.Temporal]:
     """Return the temporal properties that can be restated, and record why the spec's others cannot."""
     restatable = []
@@ -155,7 +164,8 @@ def _select_restatable(system: y.System, properties: Iterable[y.Property]) -> li
             restatable.append(prop)
         elif prop.form:
             reason = f"`{prop.name}` depends on more than the end of a run"
-            decline("quiescence", reason, prop.span, Remedy.SIMPLE_FORMULA)
+            remedy = Remedy.SIMPLE_FORMULA if _has_until_or_next(prop.formula) else Remedy.NONE
+            decline("quiescence", reason, prop.span, remedy)
     return restatable
 
 

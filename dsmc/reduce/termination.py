@@ -84,9 +84,13 @@ def prove_termination(network: Network) -> bool:
 
     cause = proof.guess_cause()
     title = cause.title if cause else "a delivery"
-    span = cause.span if cause else NOWHERE
-    remedy = Remedy.BOUND_FAULT if cause and cause.fault else Remedy.BOUND_STEP
-    decline("quiescence", f"{failure} that `{title}` cannot repeat forever", span, remedy)
+    reason = f"{failure} that `{title}` cannot repeat forever"
+    if cause is None:
+        decline("quiescence", reason, NOWHERE, Remedy.BOUND_STEP)
+    elif cause.fault:
+        decline("quiescence", reason, cause.span, Remedy.BOUND_FAULT, inner_fault=cause.fault)
+    else:
+        decline("quiescence", reason, cause.span, Remedy.BOUND_STEP)
     return False
 
 
@@ -152,15 +156,26 @@ class _Proof:
 
     def guess_cause(self) -> y.Origin | None:
         """Return the step that most likely keeps a run going, for the report."""
+        budgets = y.Purpose.BUDGET.select(self._system.variables)
+
+        def is_innocent(step: Step) -> bool:
+            """A loss needs another step to send, and an interruption has the limits of its crash."""
+            origin = step.action.origin
+            has_budget = origin.kind is y.Kind.FAULT and not step.writes.isdisjoint(budgets)
+            return has_budget or origin.fault == "lose" or origin.is_interrupted
 
         def rate_suspicion(step: Step) -> tuple[bool, ...]:
             origin = step.action.origin
-            is_fault = origin.kind is y.Kind.FAULT
+            is_duplicate = origin.fault == "duplicate"
+            is_fault = origin.kind is y.Kind.FAULT and not is_duplicate
             is_tick = origin.construct is y.Construct.TICK
-            # Suspect an unlimited fault first, and then a step that sends without having received.
-            return is_fault, not is_tick, self._network.sends(step.body), not origin.receives
+            sends = self._network.sends(step.body)
+            is_retry = sends and not origin.receives
+            # A retry precedes a duplicate, since the checker itself adds duplicates to merge retries.
+            return is_fault, not is_tick, is_retry, is_duplicate, sends, not origin.receives
 
         suspects = [step for step in self._steps if step.writes & self.changing]
+        suspects = [step for step in suspects if not is_innocent(step)]
         return max(suspects, key=rate_suspicion).action.origin if suspects else None
 
     def _proves(self, step: Step, claim: x.Expr, instrumented: s.Block | None = None) -> bool:

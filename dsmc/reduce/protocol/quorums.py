@@ -502,7 +502,7 @@ class Quorum:
             self.counts(collector.sender),
         )
         reason = "what is kept of a vote depends on when it arrives"
-        _require(self._is_entry_timeless(collector, at_firing), reason, Remedy.WHOLE_VOTES)
+        _require(self._is_entry_timeless(collector, at_firing), reason)
         return conj(*(test for test in tests if self._lasts(test, stored, at_firing)))
 
     def _is_entry_timeless(self, collector: Collector, at_firing: x.Expr) -> bool:

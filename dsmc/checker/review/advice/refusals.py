@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Options, Report
+from dsmc.checker.review.advice.remedies import fit_to_source
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
@@ -22,7 +23,8 @@ _OTHER_CHECKS = (Remedy.SHORT_DURATIONS, Remedy.FEWER_NODES, Remedy.OWN_MODEL, R
 def list_declined(report: Report) -> list[Declined]:
     """Return the refusals in the searches for the report's own verdicts."""
     deciding = (entry for entry in report.attempts if not entry.variant.startswith(LABELS))
-    return list(dict.fromkeys(one for entry in deciding for one in entry.declined))
+    recorded = (declined for entry in deciding for declined in entry.declined)
+    return list(dict.fromkeys(fit_to_source(declined, report.job) for declined in recorded))
 
 
 def explain_refusals(report: Report) -> list[str]:
@@ -37,7 +39,7 @@ def explain_refusals(report: Report) -> list[str]:
 def advise_on_refusals(report: Report) -> Iterator[str]:
     """Yield the edits that would allow a reduction, and keep the nodes and constants as they are."""
     for declined in _rank_refusals(report):
-        if declined.remedy not in _OTHER_CHECKS:
+        if declined.remedy not in (*_OTHER_CHECKS, Remedy.NONE):
             place = f", see {declined.file}:{declined.line}" if declined.file else ""
             yield f"to reduce by {SWITCHES[declined.switch].title}{place}: {declined.remedy.value}"
 
