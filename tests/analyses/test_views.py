@@ -274,6 +274,20 @@ faults { crash Shard at most 1 }""")
     assert list(compare_state_machine(job, "Shard.phase")) == [AGREES]
 
 
+@pytest.mark.slow
+def test_a_dead_message_may_hide_an_interrupted_step_that_equals_a_crash():
+    job = load_text("""message Ask
+message Answer
+role A {
+  var busy: bool = false
+  action work { busy := true }
+  on Ask { reply Answer; reply Answer }
+}
+role B { on start { send Ask to A }; on Answer { skip } }
+faults { crash A at most 1 }""")
+    assert list(compare_state_machine(job, "A.busy")) == [AGREES]
+
+
 #: The client's count puts `finish` beyond the walks, and beyond the search that finds the growth.
 RETRIES = """message Ask
 message Answer

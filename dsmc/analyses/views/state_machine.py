@@ -261,7 +261,13 @@ class _Sample:
         self, number: int, trigger: Trigger, old: Sequence[x.Expr], new: Sequence[x.Expr]
     ) -> s.Block:
         """Return code that marks the values for the walks, and asserts that they are no new edge."""
-        known = [(*edge.source, *edge.target) for edge in self.edges if edge.trigger == trigger]
+        edges = [edge for edge in self.edges if edge.trigger == trigger]
+        if trigger.is_interrupted:
+            # The picture omits such an edge beside a whole step's, and reductions may replace a step
+            # that crashes before any effect by a plain crash. So the two must not be distinguished.
+            edges += [edge for edge in self.edges if not edge.trigger.is_interrupted]
+        known = {(*edge.source, *edge.target) for edge in edges}
+
         if trigger not in self._triggers:
             self._triggers.append(trigger)
         mark = s.Mark(COMPARED, (*old, *new), str(self._triggers.index(trigger)))
