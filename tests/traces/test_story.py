@@ -339,7 +339,7 @@ def test_the_effect_of_a_saga_is_that_of_the_acting_node():
     trace = check(job, Options(("all_or_compensated",))).result("all_or_compensated").trace
     effects = [text for step in trace.steps for text in step.said if " step " in text]
     assert effects
-    assert all(re.fullmatch(r"(performs|compensates) step \w+ for \w+", one) for one in effects)
+    assert all(re.fullmatch(r"(performs|cancels) step \w+ for \w+", one) for one in effects)
 
 
 DEFERRING = """
