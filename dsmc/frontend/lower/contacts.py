@@ -177,7 +177,8 @@ class ContactProof:
         return known
 
     def _assign(self, assignment: s.Assign, known: _Knowledge) -> _Knowledge:
-        place, value = assignment.place, assignment.value
+        place = assignment.place
+        value = assignment.value
         known = self._forget_variables({place.base.name}, known)
         if place.base.name in self._code.list_reads([value]):
             return known

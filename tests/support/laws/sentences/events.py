@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import combinations
 from typing import NamedTuple
 
 from dsmc.backends.observing import plain
@@ -244,7 +245,10 @@ def _list_in_effect(history, saga, until=None):
     steps = []
     for one in sorted(history.find(saga, "step") + history.find(saga, "compensate")):
         if until is None or one < until:
-            steps = [step for step in steps if step != one.texts[0]]
+            # An orchestrator that records its own steps may have one in effect twice.
+            replaces = one.method != "step" or history.declaration.delegated
+            if replaces and one.texts[0] in steps:
+                del steps[-1 - steps[::-1].index(one.texts[0])]
             steps += one.texts[:1] if one.method == "step" else ()
     return steps
 
@@ -324,7 +328,7 @@ def is_late_effect(history, text, saga):
 def is_out_of_order(history, saga, *texts):
     events = history.find(_read_saga(saga), "compensate", texts[0])
     lists = (_list_in_effect(history, _read_saga(saga), one) for one in events)
-    return any(tuple(one for one in steps if one in texts) == texts for steps in lists)
+    return any(texts in combinations(steps, 2) for steps in lists)
 
 
 @ANOMALY(
