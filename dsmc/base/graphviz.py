@@ -88,6 +88,7 @@ def _start(source: IO[bytes], extension: str) -> Iterator[subprocess.Popen[bytes
                 yield child
             finally:
                 child.kill()
+                child.wait()  # after Ctrl-C, `Popen` itself does not wait
     finally:
         os.close(reader)
         os.close(writer)
