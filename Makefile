@@ -49,12 +49,15 @@ $(MADE):
 	$(PYTHON) -m venv $(VENV)
 	@touch $@
 
-$(RUN): $(MADE) pyproject.toml
+# Installing builds the parse tables.
+GRAMMAR := dsmc/frontend/syntax/grammar.lark
+
+$(RUN): $(MADE) pyproject.toml $(GRAMMAR)
 	$(INSTALL) --editable .
 	$(COMPILE)
 	@touch $@
 
-$(DEV): $(MADE) pyproject.toml
+$(DEV): $(MADE) pyproject.toml $(GRAMMAR)
 	$(INSTALL) --editable '.[dev]'
 	$(COMPILE)
 	@touch $@ $(RUN)
@@ -182,5 +185,5 @@ wheel: $(DEV)
 	$(BIN)/python -m pip wheel --quiet --no-deps --wheel-dir dist .
 
 clean:
-	rm -rf $(VENV) build dist out *.egg-info .hypothesis .*_cache
+	rm -rf $(VENV) build dist out *.egg-info .hypothesis .*_cache dsmc/frontend/syntax/shipped
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

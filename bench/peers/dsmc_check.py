@@ -44,7 +44,7 @@ def prepare(folder: Path, limit: float, python: str = sys.executable) -> None:
     """Compile what is the same for all specs, and keep it in the folder."""
     dsmc = invoke(python)
     run([*dsmc, "cache", "--prepare"], ROOT, limit, DSMC_CACHE=str(folder))
-    # A first check builds the parser's tables, which takes about a second.
+    # A first check builds the parser's tables, unless the installed ones fit.
     run([*dsmc, "check", "specs/tcommit.dsm", "--no-cache"], ROOT, limit, DSMC_CACHE=str(folder))
 
 

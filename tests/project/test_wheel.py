@@ -6,6 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import lark
 import pytest
 
 from tests.support.common import ROOT
@@ -25,7 +26,9 @@ def package(tmp_path_factory):
     folder = tmp_path_factory.mktemp("wheel")
     source = folder / "source"
     for name in ("dsmc", "specs", "models", "docs"):
-        shutil.copytree(ROOT / name, source / name, ignore=shutil.ignore_patterns("*.pyc"))
+        shutil.copytree(
+            ROOT / name, source / name, ignore=shutil.ignore_patterns("*.pyc", "*.tables")
+        )
     for name in (
         "pyproject.toml",
         "setup.py",
@@ -48,7 +51,7 @@ def package(tmp_path_factory):
 @pytest.fixture
 def run(package, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    environment = {**os.environ, "PYTHONPATH": str(package.parent)}
+    environment = {**os.environ, "PYTHONPATH": str(package.parent), "DSMC_CACHE": "cache"}
     return lambda *args: subprocess.check_output(
         [sys.executable, "-m", "dsmc", *args], env=environment, text=True
     )
@@ -70,6 +73,26 @@ def test_it_imports_the_standard_components(package, run):
     imports = 'import "std/retry.dsm"\nimport "std/broadcast.dsm"\n'
     Path("user.dsm").write_text(imports + "invariant i { FROM_THE_WHEEL }")
     assert "holds" in run("check", "user.dsm")
+
+
+def test_it_builds_parse_tables_only_if_the_shipped_ones_do_not_fit(package, run):
+    Path("user.dsm").write_text("var x: bool\n")
+    run("fmt", "user.dsm")
+    assert not list(Path("cache").glob("*.tables"))
+
+    grammar = package / "frontend/syntax/grammar.lark"
+    original = grammar.read_bytes()
+    append(grammar, "// edited\n")
+    run("fmt", "user.dsm")
+    grammar.write_bytes(original)
+    assert list(Path("cache").glob("*.tables"))
+
+
+def test_building_the_parse_tables_needs_only_lark(package, tmp_path):
+    shutil.copytree(Path(lark.__file__).parent, tmp_path / "lark")
+    without_other_libraries = [sys.executable, "-S", "-c", "import dsmc.frontend.syntax.parser"]
+    environment = {**os.environ, "PYTHONPATH": str(package.parent)}
+    subprocess.run(without_other_libraries, cwd=tmp_path, env=environment, check=True)
 
 
 def test_it_prints_the_manual(package, run):

@@ -172,18 +172,23 @@ class _KeepTrivia:
         return stream
 
 
+LARK_OPTIONS: dict[str, Any] = {
+    "parser": "lalr",
+    "lexer": "basic",
+    "maybe_placeholders": True,
+    "postlex": _KeepTrivia(),
+}
+
+
+def read_grammar() -> str:
+    """Return the grammar of the language, in Lark's notation."""
+    path = resources.files("dsmc.frontend.syntax") / "grammar.lark"
+    return path.read_text(encoding="utf-8")
+
+
 @compute_once
 def _lark() -> Lark:
-    grammar = (
-        resources.files("dsmc.frontend.syntax").joinpath("grammar.lark").read_text(encoding="utf-8")
-    )
-    options: dict[str, Any] = {
-        "parser": "lalr",
-        "lexer": "basic",
-        "maybe_placeholders": True,
-        "postlex": _KeepTrivia(),
-    }
-    return load_parser(grammar, options)
+    return load_parser(read_grammar(), LARK_OPTIONS)
 
 
 @compute_once

@@ -1,4 +1,7 @@
-"""The cache of the parse tables: building them takes 1.5 s, loading them a few milliseconds.
+"""Stores the parse tables: building them takes 1.5 s, loading them a few milliseconds.
+
+`setup.py` ships them with the package. They fit one grammar and one version of Lark. With any other,
+the first command builds its own tables and caches them.
 
 A spec needs a fifth of the parser's states and rules. Lark would make objects of all of them, which
 takes a third of the time of a small check. So each is pickled separately, and loaded on first use.
@@ -10,8 +13,7 @@ import functools
 import hashlib
 import io
 import pickle
-import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -27,18 +29,20 @@ from dsmc.base.files import home, write_file
 #: Without a writable cache directory the tables are stored with the bytecode. Like it, they depend
 #: only on the installed sources.
 _BYTECODE = Path(__file__).parent / "__pycache__"
-_FORMAT = 3
+#: The folder of the shipped tables, relative to this file's.
+_SHIPPED = "shipped"
+_FORMAT = 4
+#: Fixed, because the Python that builds a wheel may be newer than the one that runs it.
+_PICKLE_PROTOCOL = 5
 _HASH = "[0-9a-f]" * 16
 _NAMES = ("grammar.tables", f"grammar-{_HASH}.tables", f"library-{_HASH}.tree")
 
 
 def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
-    """Load the parser from cached tables. Build and cache them if they are missing or damaged."""
-    settings = options | {"postlex": options["postlex"].always_accept}
-    versions = _FORMAT, lark_version, sys.version_info[:2]
-    key = hashlib.sha256(f"{grammar} {settings} {versions}".encode())
-    name = f"grammar-{key.hexdigest()[:16]}.tables"
-    for body in read_stored(name):
+    """Load the parser from shipped or cached tables. Build and cache them if none fit."""
+    name = _name_tables(grammar, options)
+    shipped = Path(__file__).parent / _SHIPPED / name
+    for body in _read_undamaged([shipped, *_list_paths(name)]):
         with suppress(pickle.UnpicklingError):
             saved = _unpickle(body)
             saved["data"]["options"]["_plugins"] = {"LALR_Parser": _LazyParser}
@@ -48,22 +52,46 @@ def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
     return parser
 
 
+def ship_tables(grammar: str, options: dict[str, Any], package: Path) -> None:
+    """Build the tables for the copy of this package in the folder `package`. Raises `OSError`."""
+    folder = package / _SHIPPED
+    for outdated in folder.glob("*.tables"):
+        outdated.unlink()
+    body = _pickle_in_parts(Lark(grammar, **options))
+    _write_with_checksum(folder / _name_tables(grammar, options), body)
+
+
+def _name_tables(grammar: str, options: dict[str, Any]) -> str:
+    """Return a file name that changes with everything that the tables depend on."""
+    settings = options | {"postlex": options["postlex"].always_accept}
+    key = hashlib.sha256(f"{grammar} {settings} {_FORMAT} {lark_version}".encode())
+    return f"grammar-{key.hexdigest()[:16]}.tables"
+
+
 def read_stored(name: str) -> Iterator[bytes]:
     """Yield the content of each undamaged file that was stored under a name."""
-    for path in _list_paths(name):
-        with suppress(OSError):
-            checksum, _, body = path.read_bytes().partition(b"\n")
-            if checksum == _checksum(body):
-                yield body
+    return _read_undamaged(_list_paths(name))
 
 
 def store(name: str, body: bytes) -> None:
     """Write a file with a checksum to the first folder that allows it, if there is one."""
     for path in _list_paths(name):
         with suppress(OSError):
-            path.parent.mkdir(parents=True, exist_ok=True)
-            write_file(path, _checksum(body) + b"\n" + body)
+            _write_with_checksum(path, body)
             break
+
+
+def _read_undamaged(paths: Iterable[Path]) -> Iterator[bytes]:
+    for path in paths:
+        with suppress(OSError):
+            checksum, _, body = path.read_bytes().partition(b"\n")
+            if checksum == _checksum(body):
+                yield body
+
+
+def _write_with_checksum(path: Path, body: bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_file(path, _checksum(body) + b"\n" + body)
 
 
 def _list_paths(name: str) -> list[Path]:
@@ -97,11 +125,15 @@ def _pickle_in_parts(parser: Lark) -> bytes:
     saved = _unpickle(buffer.getvalue())
     data, memo = saved["data"], saved["memo"]
     table = data["parser"]["parser"]
-    table["actions"] = {state: pickle.dumps(row) for state, row in table["states"].items()}
-    table["rules"] = {rule["@"]: pickle.dumps(memo.pop(rule["@"])) for rule in data["rules"]}
+    table["actions"] = {state: _pickle(row) for state, row in table["states"].items()}
+    table["rules"] = {rule["@"]: _pickle(memo.pop(rule["@"])) for rule in data["rules"]}
     table["states"] = {}
     data["rules"] = data["parser"]["parser_conf"]["rules"] = []
-    return pickle.dumps(saved)
+    return _pickle(saved)
+
+
+def _pickle(value: object) -> bytes:
+    return pickle.dumps(value, _PICKLE_PROTOCOL)
 
 
 def _unpickle(body: bytes) -> Any:
