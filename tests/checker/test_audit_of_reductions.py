@@ -171,3 +171,22 @@ def test_a_probe_of_an_observer_is_no_claim_of_its_monitor():
     parts = passes.reduce_system(system, make_goal(system, allow("monitors")))
     tested = audit_reductions(parts, STEPS)
     assert (tested.failure, bool(tested.by_switch["monitors"])) == ("", True)
+
+
+DRAINING = """role Peer[2] {
+  var buffer: set<0..39> = {}
+  var n: 0..3 = 0
+  action put when n < 3 { buffer += n; n += 1 }
+  action drain { while buffer != {} { pick m in buffer; buffer -= m }; require n > 0 and n mod 2 == 0 }
+}
+invariant small { forall p in Peer: 7 not in p.buffer or p.n == 0 }
+"""
+
+
+@pytest.mark.slow
+def test_a_loop_through_an_invented_buffer_ends_only_its_own_test():
+    parts = reduce(DRAINING, allow("symmetry"))
+    tested = audit_reductions(parts, 4 * STEPS)
+    assert tested.inconclusive > 1
+    assert tested.passed
+    assert not tested.failure

@@ -10,7 +10,8 @@ from dsmc.analyses.simulation import simulate
 from dsmc.backends.python.wide import build_machine, needs_sampling
 from dsmc.backends.symbolic.combinations import Sampling
 from dsmc.checker.api import check, load
-from dsmc.checker.audit.values import TooManyValuesError, thin_out
+from dsmc.checker.audit.effort import Effort, OverrunError
+from dsmc.checker.audit.values import thin_out
 from dsmc.engine.judge import expand
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.simulate import Plan
@@ -77,8 +78,8 @@ def test_the_audit_of_reductions_leaves_a_step_that_rejects_all_its_values(lower
     text = PICKS.replace(" where v > 100 * k", "").replace(
         ":= v }", ":= v }; require m[10] == 4711"
     )
-    machine = thin_out(lowered(text))
-    with pytest.raises(TooManyValuesError):
+    machine = thin_out(lowered(text), Effort(1).count_iterations)
+    with pytest.raises(OverrunError):
         expand(machine, machine.initial()[0][0])
 
 

@@ -12,6 +12,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.wide import build_machine
 from dsmc.backends.symbolic.machine import SymbolicMachine
 from dsmc.backends.symbolic.paths import Condition, Path, UnsupportedError
+from dsmc.base.work import add_work
 from dsmc.checker.api import compile_job
 from dsmc.checker.ledger import record_search
 from dsmc.engine.outcome import Limits, SearchConfig
@@ -22,6 +23,7 @@ from dsmc.search.handles.oracle import Oracle
 from dsmc.search.handles.zones import read_zone, write_zone
 from dsmc.search.loop import explore
 from dsmc.search.symbolic import loops
+from dsmc.search.symbolic.audit import LookupBudget
 from dsmc.search.symbolic.regions import Regions
 from dsmc.search.symbolic.space import SymbolicSpace
 from dsmc.smt.linear.constraints import AT_LEAST, AT_MOST, DIFFERENT, Constraint, name_unknown
@@ -209,6 +211,18 @@ def test_the_audit_finds_a_lost_state():
     with plant([Skip("search.symbolic.regions", "_compare_intervals", "_Overlap.INSIDE")]):
         found = search(RISE + "invariant positive { x >= 0 }")
     assert "a state that the search has missed" in found.statistics.stopped
+
+
+@pytest.mark.parametrize(("searched", "lookups"), [(0, 2), (10, 8), (1000, 100)])
+def test_the_lookups_of_the_audit_follow_the_work_of_the_search(searched, lookups):
+    budget = LookupBudget(searched)
+    done = 0
+    for _ in budget.ration(range(100)):
+        add_work(0.1)
+        for _ in range(1000):
+            budget.count_comparison()
+        done += 1
+    assert done == lookups
 
 
 def test_the_audit_finds_a_lost_hit():

@@ -7,6 +7,7 @@ from typing import Any, TypeAlias
 
 from dsmc.backends.codec import Register, low, mask, width
 from dsmc.backends.python import runtime
+from dsmc.backends.python.iterations import IterationCounter, build_counting_runtime
 from dsmc.ir.types import Type
 from dsmc.ir.width import WideChoices
 
@@ -26,11 +27,15 @@ class Pool:
         self,
         observe: Callable[[str, int], Callable[..., int]] | None = None,
         sample: Sampler | None = None,
+        count: IterationCounter | None = None,
     ) -> None:
         self._observe, self.sample = observe, sample
         self.objects: dict[str, object] = {
             name: value for name, value in vars(runtime).items() if not name.startswith("_")
         }
+        self.counts_iterations = count is not None
+        if count is not None:
+            self.objects |= build_counting_runtime(count)
         self._names: dict[object, str] = {}
         #: Whether the step whose code is being generated enumerates a wide choice.
         self.is_step_wide = False

@@ -32,7 +32,12 @@ def items(emit: Expressions, domain: x.Expr, *, distinct: bool = False) -> str:
     """What a domain goes through, as a Python iterable of registers. Every loop starts with a poll."""
     with emit.unnamed():
         values = _items(emit, domain)
-    text = f"polled({values})" if _may_be_long(domain) else f"(due and poll() or {values})"
+    if _may_be_long(domain):
+        text = f"polled({values})"
+    elif emit.pool.counts_iterations:
+        text = f"counted({values})"
+    else:
+        text = f"(due and poll() or {values})"
     repeats = distinct and not isinstance(domain.type, t.Set)
     return f"dict.fromkeys({text})" if repeats else text
 
@@ -51,7 +56,8 @@ def choices(emit: Expressions, choice: Param | Pick) -> str:
     if emit.pool.sample and is_wide_domain(domain):
         named = emit.pool.name("choice", (choice.name, choice.type))
         with emit.unnamed():
-            return f"list_values(*{named}, {', '.join(map(emit.value, ends_of(domain) or ()))})"
+            values = f"list_values(*{named}, {', '.join(map(emit.value, ends_of(domain) or ()))})"
+        return f"counted({values})" if emit.pool.counts_iterations else values
     if not may_be_wide(domain):
         return _announced(emit, domain)
     check = emit.pool.name("check", partial(check_count, domain=domain), domain.span)

@@ -30,6 +30,7 @@ from dsmc.backends.python.generate import (
     generate_part,
     generate_traced,
 )
+from dsmc.backends.python.iterations import IterationCounter
 from dsmc.backends.python.layout import Layout
 from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.nesting import compile_source
@@ -121,10 +122,12 @@ class PythonMachine:
     stuck_deciders = _define("stuck_deciders", "deciders")
     is_within = _define("is_within", "deciders")
 
-    def __init__(self, system: System, sample: Sampler | None = None) -> None:
+    def __init__(
+        self, system: System, sample: Sampler | None = None, count: IterationCounter | None = None
+    ) -> None:
         self.system, self.sample = system, sample
         self.layout = Layout(system)
-        self._pool = Pool(functools.partial(_build_observation, system), sample)
+        self._pool = Pool(functools.partial(_build_observation, system), sample, count)
         self._parts: dict[Part, dict[str, Any]] = {}
         self._initialised: _Initialisation | None = None
         self.error = next(n for n, p in enumerate(system.properties) if isinstance(p, NoError))

@@ -24,6 +24,8 @@ from dsmc.ir.random_values import draw_value
 _MOST_ELEMENTS = 4
 #: The chance that a random set is complemented, so that nearly full sets occur too.
 _COMPLEMENT_CHANCE = 0.4
+#: The most possible elements of such a set. Loops over a larger one would use up the audit's effort.
+_MOST_COMPLEMENTED = 256
 
 
 class Cell(NamedTuple):
@@ -44,7 +46,8 @@ class Cell(NamedTuple):
     def draw(self, random: Random) -> Any:
         """Return the code of a random value."""
         code = self.encode(draw_value(self.type, random, _MOST_ELEMENTS))
-        if isinstance(self.type, t.Set) and random.random() < _COMPLEMENT_CHANCE:
+        is_small_set = isinstance(self.type, t.Set) and codec.width(self.type) <= _MOST_COMPLEMENTED
+        if is_small_set and random.random() < _COMPLEMENT_CHANCE:
             return code ^ codec.mask(self.type)
         return code
 

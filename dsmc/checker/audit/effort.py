@@ -23,6 +23,10 @@ _STEPS_AFTER_RESTART = 40_000
 _STEPS_AFTER_ROUNDS = 35_000
 #: The cost of compiling one action for the tests of reductions.
 _COMPILING_COST = 3_000
+#: This many iterations of loops and quantifiers within a step cost as much as another step.
+_ITERATIONS_PER_STEP = 50
+#: A test is abandoned after this many iterations.
+_MOST_ITERATIONS = 250_000
 
 
 def scale_effort(system: System, transitions: int = 0) -> int:
@@ -40,16 +44,44 @@ def scale_extra_effort(system: System, switches: Collection[str]) -> int:
     return steps
 
 
+class OverrunError(Exception):
+    """One test has done too much work, and is inconclusive.
+
+    Tests begin in invented states, where a step may take far longer than in any real run. For example, a
+    loop that delivers buffered messages in any order may find a hundred of them.
+    """
+
+
 class Effort:
     """Counts work against a limit."""
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
         self.spent = 0
+        self._test_iterations = 0
+        #: The iterations since the last call of `spend`.
+        self._unpaid_iterations = 0
+
+    def begin_test(self) -> None:
+        """Renew the limit on the iterations of one test."""
+        self._test_iterations = 0
+
+    def count_iterations(self, count: int) -> None:
+        """Account for iterations within a step, and poll. Raises `OverrunError` if a test has too many.
+
+        The next `spend` pays for them. An `EnoughError` from here could truncate the initial states.
+        """
+        poll()
+        self._unpaid_iterations += count
+        self._test_iterations += count
+        if self._test_iterations > _MOST_ITERATIONS:
+            raise OverrunError
 
     def spend(self, steps: int) -> None:
         """Account for work, and poll the limits of the check. Raises `EnoughError` if none was left."""
         poll()
+        self.spent += self._unpaid_iterations // _ITERATIONS_PER_STEP
+        self._unpaid_iterations = 0
         if self.spent >= self.limit:
             raise EnoughError
         self.spent += steps

@@ -20,13 +20,12 @@ from contextlib import suppress
 from random import Random
 
 from dsmc.base.frozen import Frozen
-from dsmc.checker.audit.effort import Effort
+from dsmc.checker.audit.effort import Effort, OverrunError
 from dsmc.checker.audit.endings import EndingFollower
 from dsmc.checker.audit.following import Follower
 from dsmc.checker.audit.permuting import Permuter
 from dsmc.checker.audit.stages import Stage, list_stages
 from dsmc.checker.audit.stepping import MismatchError, Stepper
-from dsmc.checker.audit.values import TooManyValuesError
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.growing import EnoughError
 from dsmc.ir.system import System
@@ -75,12 +74,16 @@ def audit_reductions(parts: Sequence[Reduced], steps: int, seed: int = 0) -> Tes
     for stage, hints in stages:
         # The steppers share one counter, so a stage gets its budget on top of what is already spent.
         effort.limit = effort.spent + steps * _count_shares(stage) // all_shares
-        with blame(*stage.switches), suppress(EnoughError, TooManyValuesError):
+        with blame(*stage.switches), suppress(EnoughError, OverrunError):
+            effort.begin_test()  # the preparation has the same limit
             test = _make_test(stage, hints, steppers, Random(seed))  # noqa: S311
             while True:  # until the effort raises `EnoughError`
                 effort.spend(_TEST_COST)
+                effort.begin_test()
                 try:
                     is_conclusive = test()
+                except OverrunError:
+                    is_conclusive = False
                 except MismatchError as error:
                     return Tested(
                         by_switch, passed, inconclusive, failure=str(error), suspects=stage.switches

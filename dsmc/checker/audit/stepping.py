@@ -1,7 +1,7 @@
 """Run a system in the reference engine, one action at a time and from arbitrary states.
 
 All tests of reductions are built on this. Every operation is charged to an `Effort`, and so may raise
-`EnoughError`, which ends the tests of a stage.
+`EnoughError`, which ends the tests of a stage, or `OverrunError`, which ends one test.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ class Stepper:
         # The first is the spec's `explore while`. The second excludes the states that reductions prune.
         within = conjunction([system.within, system.expanded])
         #: Evaluates the initial states and the properties. The actions are compiled apart from it.
-        self.machine = thin_out(replace(system, actions=(), within=within))
+        self.machine = thin_out(replace(system, actions=(), within=within), effort.count_iterations)
         #: The name of the property that a range error violates.
         self.error = self.property_names[self.machine.error]
 
@@ -114,7 +114,8 @@ class Stepper:
         """The compiled function of each action."""
         missing = tuple(action for action in self.system.actions if action not in self._compiled)
         if missing:
-            functions = thin_out(replace(self.system, actions=missing)).apart()
+            system = replace(self.system, actions=missing)
+            functions = thin_out(system, self.effort.count_iterations).apart()
             self._compiled.update(zip(missing, functions, strict=True))
         return [self._compiled[action] for action in self.system.actions]
 

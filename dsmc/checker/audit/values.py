@@ -7,19 +7,18 @@ systems must choose alike. Both only remove steps.
 from __future__ import annotations
 
 import functools
-import itertools
 from collections.abc import Iterable
 from random import Random
 
 from dsmc.backends.codec import Register, encode, members
-from dsmc.backends.python.access import ValueLister
+from dsmc.backends.python.iterations import IterationCounter
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import Param, System
-from dsmc.ir.width import WideChoices, count_elements, list_wide_choices, most_choices
+from dsmc.ir.width import count_elements, list_wide_choices, most_choices
 from dsmc.smt.following import following
 from dsmc.smt.runs import Taken
 
@@ -29,12 +28,6 @@ _MOST_CHOICES = 1_000
 _INITIALISATION = -1
 #: The number of random values that `thin_out` draws for a choice.
 _RANDOM_VALUES = 3
-#: How often one step of a thinned machine may begin a wide choice.
-_MOST_LISTS = 10_000
-
-
-class TooManyValuesError(Exception):
-    """The choices of a step have more combinations than an audit can try."""
 
 
 def narrow_choices(system: System) -> System:
@@ -77,30 +70,21 @@ def is_thinned(choices: Iterable[Param | s.Pick]) -> bool:
     return any(count_elements(choice.domain) > t.MAX_DENSE for choice in choices)
 
 
-def thin_out(system: System) -> PythonMachine:
+def thin_out(system: System, count: IterationCounter) -> PythonMachine:
     """Return a machine in which a very wide choice takes a few values that depend only on its range.
 
     So a reduced system and its source make the same choices, and one can follow the other.
+    The machine reports the iterations of its loops to `count`.
     """
     if not is_thinned(list_wide_choices(system)):
-        return PythonMachine(system)
+        return PythonMachine(system, count=count)
     # Without `tries_all`, the engine would tighten each range by the guard, which differs in the two systems.
-    return PythonMachine(replace(system, tries_all=True), _begin_step)
+    return PythonMachine(replace(system, tries_all=True), lambda _step, _state: _list_values, count)
 
 
-def _begin_step(_step: WideChoices, _state: object) -> ValueLister:
-    """Return the function that gives one step the values of its wide choices, a limited number of times.
-
-    The audit's effort counts only successors, so it would not end nested choices that reject all values.
-    """
-    calls = itertools.count()
-
-    def list_values(_name: str, type_: t.Type, *bounds: int) -> Iterable[Register]:
-        if next(calls) > _MOST_LISTS:
-            raise TooManyValuesError
-        return _sample_range(*bounds) if bounds else _sample_type(type_)
-
-    return list_values
+def _list_values(_name: str, type_: t.Type, *bounds: int) -> Iterable[Register]:
+    """Return the values that a thinned machine tries for a wide choice. This is a `ValueLister`."""
+    return _sample_range(*bounds) if bounds else _sample_type(type_)
 
 
 @functools.lru_cache(1024)

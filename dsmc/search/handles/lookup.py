@@ -13,7 +13,7 @@ from dsmc.backends.symbolic.machine import SymbolicMachine, Values, has_instance
 from dsmc.ir.types import Value
 from dsmc.reduce.symmetry.permute import Permutation, permuted
 from dsmc.search.handles.states import StoredStates
-from dsmc.search.symbolic.audit import is_in_region, list_visible
+from dsmc.search.symbolic.audit import LookupBudget, is_in_region, list_visible
 from dsmc.search.symbolic.shapes import Shapes
 
 
@@ -21,8 +21,14 @@ class Lookup:
     """Compares concrete states with those of a finished search, apart from the `hidden` variables."""
 
     def __init__(
-        self, stored: StoredStates, machine: SymbolicMachine, shapes: Shapes, hidden: frozenset[str]
+        self,
+        stored: StoredStates,
+        machine: SymbolicMachine,
+        shapes: Shapes,
+        hidden: frozenset[str],
+        budget: LookupBudget,
     ) -> None:
+        self._budget = budget
         self._stored = stored
         self._decode = cache(stored.decode)
         self._machine = machine
@@ -31,8 +37,9 @@ class Lookup:
         self._permuted: dict[tuple[int, str, Value], Value] = {}
 
     def contains_all(self, states: Sequence[dict[str, Value]]) -> bool:
-        """Return whether each concrete state, or one that is symmetric to it, lies in a stored one."""
-        for state, keys in zip(states, self._stored.find_same_shape(states), strict=True):
+        """Return whether each concrete state within the budget, or a symmetric one, lies in a stored one."""
+        lookups = zip(states, self._stored.find_same_shape(states), strict=True)
+        for state, keys in self._budget.ration(lookups):
             if self._is_among(state, keys):
                 continue
             # C may have sorted the symmetric names of the stored state differently, so try each order.
@@ -52,6 +59,7 @@ class Lookup:
         # First try all of them with a cheap test that can only confirm, and then with the solver.
         undecided = []
         for stored in map(self._decode, keys):
+            self._budget.count_comparison()
             for permutation in self._shapes.match(values, stored.values, self._visible):
                 concrete = tuple(self._permute(state, permutation).values())
                 pattern = self._select_visible(stored.values)

@@ -48,7 +48,7 @@ from dsmc.search.native.binding.library import MAX_WORD
 from dsmc.search.native.code import NativeCode
 from dsmc.search.native.observers import Query, make_resolver
 from dsmc.search.space import BatchControl, Counts, Event, LostTraceError, Recovered, StateSpace
-from dsmc.search.symbolic.audit import audit_by_runs
+from dsmc.search.symbolic.audit import LookupBudget, audit_by_runs
 from dsmc.search.symbolic.runs import excuse_lost_runs
 from dsmc.smt.linear.solver import OpenQueryError
 
@@ -219,7 +219,8 @@ class HandleSpace(StateSpace):
         claims = evaluated.difference(self.list_hits())
         more_steps = self.counts().states // _STATES_PER_STEP
         guide = self.guide
-        lookup = Lookup(self._stored, guide.machine, guide.states.shapes, guide.hidden)
+        budget = LookupBudget(searched=self.measure_effort().solving)
+        lookup = Lookup(self._stored, guide.machine, guide.states.shapes, guide.hidden, budget)
         if failure := audit_by_runs(guide.machine.system, claims, more_steps, lookup.contains_all):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
         return Event.EXHAUSTED

@@ -6,19 +6,22 @@ The runs choose boundary and random values. The audit passes if:
    no violation is near;
 2. none of them decides a *claim*: a property that the search is about to prove (`audit_by_runs`).
 
-A failure shows a bug in dsmc. The runs are seeded, and passing proves nothing.
+A failure shows a bug in dsmc. The runs are seeded, and passing proves nothing. Comparing a state with the
+regions may need the solver, so only as many states are looked up as a `LookupBudget` allows.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import nullcontext
 from itertools import islice
 from random import Random
+from typing import TypeVar
 
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.paths import Condition, UnsupportedError, list_terms
 from dsmc.backends.symbolic.sampled import SampledMachine
+from dsmc.base.work import measure_work
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
 from dsmc.ir.system import System
@@ -28,6 +31,8 @@ from dsmc.search.symbolic.shapes import Shape
 from dsmc.search.symbolic.store import Store
 from dsmc.smt.linear.constraints import has_product, is_nonlinear
 
+T = TypeVar("T")
+
 #: The steps of all runs together: this many, and one more for every `_STATES_PER_STEP` stored states.
 _LEAST_STEPS = 150
 _STATES_PER_STEP = 10
@@ -35,17 +40,50 @@ _STATES_PER_STEP = 10
 _RUN_LENGTH = 50
 #: The budget for a query about a region with products, which may have to factorise a value.
 _LOOKUP_WORK = 0.003
+#: All lookups together get this share of the search's work, or else the least work.
+_LOOKUP_SHARE = 0.15
+_LEAST_WORK = 0.3
+#: The work of loading a stored state and comparing it with a concrete one, apart from the solver.
+_COMPARISON_WORK = 1e-4
+
+
+class LookupBudget:
+    """Limits the work of looking up concrete states, after a search that has done some work."""
+
+    def __init__(self, searched: float) -> None:
+        self._limit = max(_LEAST_WORK, _LOOKUP_SHARE * searched)
+        self._comparisons = 0
+
+    def count_comparison(self) -> None:
+        """Charge for comparing a concrete state with a stored one."""
+        self._comparisons += 1
+
+    def ration(self, lookups: Iterable[T]) -> Iterator[T]:
+        """Yield lookups until the budget is spent.
+
+        None is cut short, because that of a lost state is the longest: it tries every region.
+        """
+        began = measure_work()
+        for lookup in lookups:
+            yield lookup
+            solving = measure_work() - began
+            if solving + _COMPARISON_WORK * self._comparisons > self._limit:
+                return
 
 
 def audit_search(
-    machine: SymbolicMachine, store: Store, hidden: frozenset[str], claims: frozenset[int]
+    machine: SymbolicMachine,
+    store: Store,
+    hidden: frozenset[str],
+    claims: frozenset[int],
+    budget: LookupBudget,
 ) -> str:
     """Audit the search in Python. Return why the audit has failed, or an empty string.
 
     The `hidden` variables are not compared, because the search stores other values for them than a
     concrete run has.
     """
-    lookup = _Lookup(machine, store, hidden)
+    lookup = _Lookup(machine, store, hidden, budget)
     more_steps = store.count // _STATES_PER_STEP
     return audit_by_runs(machine.system, claims, more_steps, lookup.contains_all)
 
@@ -118,7 +156,10 @@ class _RandomRuns:
 class _Lookup:
     """Finds concrete states among the stored ones. The `hidden` variables are not compared."""
 
-    def __init__(self, machine: SymbolicMachine, store: Store, hidden: frozenset[str]) -> None:
+    def __init__(
+        self, machine: SymbolicMachine, store: Store, hidden: frozenset[str], budget: LookupBudget
+    ) -> None:
+        self._budget = budget
         self._machine = machine
         self._store = store
         self._visible = list_visible(machine.system, hidden)
@@ -128,8 +169,8 @@ class _Lookup:
             self._shapes_by_visible_part.setdefault(visible_part, []).append(shape)
 
     def contains_all(self, states: Sequence[dict[str, Value]]) -> bool:
-        """Return whether each state, or one that is symmetric to it, lies in a stored region."""
-        return all(map(self._contains_symmetric, states))
+        """Return whether each state within the budget, or a symmetric one, lies in a stored region."""
+        return all(map(self._contains_symmetric, self._budget.ration(states)))
 
     def _contains_symmetric(self, values: dict[str, Value]) -> bool:
         """Return whether some permutation of a state lies in a stored region."""
@@ -148,6 +189,7 @@ class _Lookup:
 
         for shape in self._shapes_by_visible_part.get(visible_part, ()):
             for region in store.visited[shape]:
+                self._budget.count_comparison()
                 stored = store.load(shape, region)
                 if is_in_region(self._machine, state, stored, region.condition, self._visible):
                     return True

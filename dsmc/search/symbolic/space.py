@@ -33,7 +33,7 @@ from dsmc.backends.symbolic.paths import OPEN_QUERY, Explorer, Path, Pruner, Uns
 from dsmc.base.source import NOWHERE, Span
 from dsmc.base.work import measure_work
 from dsmc.engine.outcome import Engine, Pump, Run, Statistics
-from dsmc.engine.progress import Effort
+from dsmc.engine.progress import SYMBOLIC_TRANSITION, Effort
 from dsmc.engine.pumps import Pumps
 from dsmc.engine.stop import Cause, Stop, Stopped
 from dsmc.ir import expr as x
@@ -44,7 +44,7 @@ from dsmc.ir.width import NARROW
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.space import BatchControl, Counts, Event, LostTraceError, Recovered, StateSpace
-from dsmc.search.symbolic.audit import audit_search
+from dsmc.search.symbolic.audit import LookupBudget, audit_search
 from dsmc.search.symbolic.loops import Loops
 from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.runs import Hit, RunBuilder, excuse_lost_runs
@@ -246,7 +246,9 @@ class SymbolicSpace(StateSpace):
         claims = self._judge.list_open()
         if self.error not in self._judge.hits:
             claims |= {self.error}
-        if failure := audit_search(self.machine, self.states, self.hidden, claims):
+        effort = self._sum_effort()
+        budget = LookupBudget(searched=effort.solving + SYMBOLIC_TRANSITION * effort.transitions)
+        if failure := audit_search(self.machine, self.states, self.hidden, claims, budget):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
         return Event.EXHAUSTED
 
