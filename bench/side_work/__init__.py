@@ -112,6 +112,17 @@ MECHANISMS = (
         {"dsmc.checker.plan.race._DELAY_FACTOR": 1},
         Case("quorum_lock", _BENCH / "field/quorum_lock_fixed.dsm", body="expect all hold"),
     ),
+    Mechanism(
+        "observers paid in advance",
+        {"dsmc.checker.run.engines.estimate_observing": lambda _: 0},
+        Case("wide_transfer", _BENCH / "side_work/wide_transfer.dsm", body="expect all hold"),
+    ),
+    Mechanism(
+        "a limit on unreduced work",
+        {"dsmc.checker.plan.unreduced._has_work_limit": lambda _: False},
+        Case("hold_back", _BENCH / "side_work/hold_back.dsm", body="const N = 4; expect all hold"),
+        states=1_000_000,
+    ),
     Mechanism("three nodes", _unschedule(Kind.THREE_NODES), _RAFT, states=3_000_000),
     Mechanism(
         "scaling a run up",

@@ -2,16 +2,18 @@
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, Verdict, check, load
+from dsmc import Limits, Options, Overrides, Reductions, Verdict, check, load
+from dsmc.backends.python.observed_values import estimate_observer_calls
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.explaining import ExplanationBudget
 from dsmc.checker.plan.requests import Auditing, Snapshot, follow
-from dsmc.checker.plan.unreduced import BreakEven
+from dsmc.checker.plan.unreduced import BreakEven, WorkLimit
 from dsmc.checker.run import runner
 from dsmc.checker.run.context import RunState
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.reduce.plan import at_once
+from tests.support.common import ROOT, system_of
 
 #: 4 ** 8 states, or 4 with reductions.
 COUNTERS = """role Worker[8] {
@@ -143,3 +145,48 @@ def test_python_does_not_pass_an_hour_in_milliseconds(spec):
     assert report.result("first_term").verdict is Verdict.VIOLATED
     engines = {entry.statistics.engine.name for entry in report.attempts if entry.statistics}
     assert engines == {"symbolic"}
+
+
+def test_a_costly_first_search_goes_on_only_if_its_levels_shrink():
+    limit = WorkLimit(2)
+    assert not abandons(limit, work=1, growth=3)
+    assert not abandons(limit, work=5, growth=0.9)
+    assert abandons(limit, work=2, growth=1.1)
+
+
+@pytest.mark.slow
+def test_observers_end_the_first_search_at_the_same_point_in_each_check(monkeypatch):
+    monkeypatch.setattr(schedule, "MOST_UNREDUCED_WORK", 0.2)
+    (job,) = load(ROOT / "bench/side_work/hold_back.dsm", Overrides(("N=4",)))
+    # The second check finds the observers' answers in their memo tables.
+    first, second = (check(job, Options(("causal_order",), threads=n)) for n in (1, 2))
+    assert first.result("causal_order").verdict is Verdict.HOLDS
+    assert first.attempts[1].statistics.states < 20_000
+    assert first.attempts[1].work == pytest.approx(second.attempts[1].work)
+
+
+WRITER = """history h: register<0..1_000_000> = 0
+role Writer {{
+  var most: 0..1_000_000 = 5_000
+  on start {{ pick n in 1..{top}; most := n; begin h.write({value}); end h.write }}
+}}
+guarantee linearizable(h)
+"""
+
+
+@pytest.mark.parametrize(
+    ("top", "value", "calls"),
+    [(1_000_000, "n", 1_000_000), ("most", "n", 5_000), (1_000_000, 7, 0), (3, "n", 0)],
+)
+def test_only_wide_values_that_reach_a_history_are_charged(top, value, calls):
+    system = system_of(WRITER.format(top=top, value=value))
+    assert estimate_observer_calls(system) == calls
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("digits", range(1, 10))
+def test_amounts_of_any_size_in_a_history_need_few_states(digits):
+    (job,) = load(ROOT / "bench/side_work/wide_transfer.dsm", Overrides((f"TOP={10**digits}",)))
+    report = check(job, Options(threads=1))
+    assert {result.verdict for result in report.results} == {Verdict.HOLDS}
+    assert report.most_states < 20_000

@@ -123,11 +123,16 @@ class PythonMachine:
     is_within = _define("is_within", "deciders")
 
     def __init__(
-        self, system: System, sample: Sampler | None = None, count: IterationCounter | None = None
+        self,
+        system: System,
+        sample: Sampler | None = None,
+        count: IterationCounter | None = None,
+        observe: Callable[[str, int], Callable[..., int]] | None = None,
     ) -> None:
         self.system, self.sample = system, sample
         self.layout = Layout(system)
-        self._pool = Pool(functools.partial(_build_observation, system), sample, count)
+        observe = observe or functools.partial(_build_observation, system)
+        self._pool = Pool(observe, sample, count)
         self._parts: dict[Part, dict[str, Any]] = {}
         self._initialised: _Initialisation | None = None
         self.error = next(n for n, p in enumerate(system.properties) if isinstance(p, NoError))

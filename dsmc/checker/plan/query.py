@@ -77,6 +77,8 @@ class Facts(Frozen):
     most_faults: int = 0
     #: The price of reducing the system (see `unreduced`), or 0 if the user has said when to begin.
     reducing_work: float = 0.0
+    #: Whether histories are checked by observers, which run in Python.
+    has_observers: bool = False
     #: Whether the system is an abstraction or refinement of the model.
     is_variant: bool = False
     #: Whether the symbolic engine takes many ticks in one step.
@@ -89,6 +91,8 @@ class Facts(Frozen):
     fixed_width: int = 0
     #: With a `width`, about how many steps an initial state has in ranges that conditions narrow.
     first_steps: int = 0
+    #: With a `width`, the work that history observers would do for all the values.
+    observing_work: float = 0.0
     #: With a `width`, whether only durations are wide, and so short that single ticks may be enough.
     may_tick: bool = False
     #: With a `width`, the ticks of the longest wait.

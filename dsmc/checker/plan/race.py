@@ -3,6 +3,9 @@
 The explicit engines begin, so a system that they decide at once keeps its counts. Then they take turns with
 the symbolic engine, which continues where it has paused. Unless durations are long, both get the same work,
 so the check takes about twice as long as the better one alone.
+
+Work during which a search cannot pause is charged in advance. If that exceeds the head start, as when many
+values reach a history, the symbolic engine has the first turn.
 """
 
 from __future__ import annotations
@@ -41,6 +44,8 @@ _COMPILING = 0.15
 _ANALYSING = 0.3
 _STATE = 5e-7  # to store one
 _COMBINATION = 1e-8  # for C to try one combination of choices
+#: The most work of observers that one attempt pays in advance, since it may find a bug with few values.
+_MOST_OBSERVING = 20.0
 #: C does not pause within a step. If one may give more new states than this, its search is stopped at
 #: that number, and starts again with a multiple.
 _MANY_STATES = 3_000_000
@@ -76,6 +81,7 @@ class _Rival:
         self._query = query
         #: The work of the explicit engines: of their transitions, and all other.
         self._searched = self._charged = 0.0
+        self._unpaid_observing = query.facts.observing_work
         self._due = TICKS_HEAD_START if query.facts.may_tick else HEAD_START
         self._has_begun = self._has_ended = False
         #: What the symbolic engine has found so far.
@@ -100,6 +106,9 @@ class _Rival:
         """Make an explicit attempt, with symbolic turns in its pauses."""
         attempt = replace(attempt, supervisors=(self, *attempt.supervisors))
         most_states = attempt.budget.states or math.inf
+        yield from self._charge_observers()
+        if self.has_won:
+            return self.found
         if attempt.config.engine != "python":
             # C cannot pause within a step, so it pays for one in advance.
             yield from self.charge(_COMPILING + self._estimate_step(most_states))
@@ -120,6 +129,13 @@ class _Rival:
         if not self._has_begun and self._is_far_from_deadline(whole):
             yield from self.charge(self._due)  # this ends the head start
         return whole
+
+    def _charge_observers(self) -> Steps[None]:
+        """Pay in advance for the wide values in histories. A search counts those calls only after a level."""
+        work = min(self._unpaid_observing, _MOST_OBSERVING)
+        if work:
+            self._unpaid_observing -= work
+            yield from self.charge(work)
 
     def _is_far_from_deadline(self, found: Outcome) -> bool:
         """Return whether C has used up its budget of states early in the longest wait."""

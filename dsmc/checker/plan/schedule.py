@@ -64,6 +64,8 @@ SHORTENING_SHARE = 0.5
 LEAST_READINGS_WORK = 3.0
 #: However much the reductions cost, they begin after this many states. That bounds the wasted memory.
 MOST_UNREDUCED_STATES = 500_000
+#: However few its states, a growing unreduced search ends after this work plus the price of reductions.
+MOST_UNREDUCED_WORK = 2.0
 #: A reduced search repeats the start of the unreduced one. Up to this much of that adds to its price.
 RESTART_WORK = 0.5
 #: If one violation would end the check, the hunts after a search that an unbounded channel has ended.

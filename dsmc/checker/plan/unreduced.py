@@ -2,8 +2,10 @@
 
 Reductions have a price that grows with the code: an analysis, another compilation and an audit. A service
 with a database may have 700 statements but only 80,000 states, and C visits those in less time than the
-analysis takes. So the search always gets `Reductions.after` states, and then goes on for as long as the
+analysis takes. So the search gets `Reductions.after` states, and then goes on for as long as the
 rest is expected to cost less than that price. If it does not finish, it has wasted about the price.
+
+History observers can make a state a hundred times as costly. A search with them also has a limit on its work.
 """
 
 from __future__ import annotations
@@ -15,6 +17,7 @@ from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Advice, Attempt, Plan, Snapshot
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.stop import Cause, Stop
+from dsmc.reduce.plan import AFTER
 
 #: A reduced search may avoid these stops.
 _AVOIDABLE = (Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL)
@@ -22,6 +25,28 @@ _AVOIDABLE = (Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL)
 
 def search_unreduced(query: Query, scheduler: Scheduler) -> Plan:
     """Search the system itself. The outcome `is_over_budget` if reductions should take over."""
+    if not _has_work_limit(query):
+        return (yield from _search_until_break_even(query, scheduler))
+
+    limit = WorkLimit(schedule.MOST_UNREDUCED_WORK + query.facts.reducing_work)
+    limited = replace(query, supervisors=(*query.supervisors, limit))
+    found = yield from _search_until_break_even(limited, scheduler)
+    if limit.is_reached and found.statistics.cause is Cause.ABANDONED:
+        return found.with_stop(Stop(Cause.STATE_BUDGET, found.statistics.states))
+    return found
+
+
+def _has_work_limit(query: Query) -> bool:
+    if query.reductions.after != AFTER:
+        return False  # the user or the symbolic plan has said when to begin
+    if query.config.checkpoint or query.config.cluster:
+        return False  # the calls of observers are not counted
+    if query.facts.width:
+        return False  # reductions do not make the values fewer
+    return query.facts.has_observers
+
+
+def _search_until_break_even(query: Query, scheduler: Scheduler) -> Plan:
     least_states = query.reductions.after
     most_states = schedule.MOST_UNREDUCED_STATES
     if query.limits.states:
@@ -49,6 +74,20 @@ def _may_go_on(query: Query) -> bool:
     if query.facts.width:
         return False  # one wide step can give millions of states
     return query.facts.reducing_work > 0
+
+
+class WorkLimit:
+    """Abandons a search that has done some `work`, unless its levels have stopped growing."""
+
+    def __init__(self, work: float) -> None:
+        self._work = work
+        self.is_reached = False
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """Return whether reductions should take over."""
+        yield from ()  # a generator that makes no request
+        self.is_reached = now.own_work >= self._work and now.growth > 1
+        return self.is_reached
 
 
 class BreakEven:

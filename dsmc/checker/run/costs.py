@@ -113,6 +113,13 @@ def estimate_reducing(system: System) -> float:
     return (_ANALYSIS + 1 + _ANALYSIS) * _STATEMENT * further_statements
 
 
+def estimate_observing(system: System) -> float:
+    """Return the work that history observers do for the values of wide choices, if those are enumerated."""
+    from dsmc.backends.python.observed_values import estimate_observer_calls
+
+    return _CALL * estimate_observer_calls(system)
+
+
 def _count_collections(of: t.Type) -> int:
     if isinstance(of, t.Map):
         return (t.size(of.key) or 1) * _count_collections(of.value)

@@ -15,6 +15,7 @@ from dsmc.backends.python.enumeration import estimate_first_steps, may_enumerate
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan.query import Query
+from dsmc.checker.run.costs import estimate_observing
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir.system import System
@@ -92,6 +93,7 @@ def list_engines(system: System, query: Query) -> Iterator[Choice]:
             width=most_choices(system),
             fixed_width=count_fixed_choices(system),
             first_steps=0 if query.stays_explicit else estimate_first_steps(system),
+            observing_work=0 if query.stays_explicit else estimate_observing(system),
             may_tick=not has_choices and longest_wait <= TICKS_IN_REACH,
             longest_wait=longest_wait,
         )
