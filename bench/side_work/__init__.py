@@ -166,6 +166,12 @@ MECHANISMS = (
         states=10_000,
     ),
     Mechanism(
+        "omitted variables",
+        {"dsmc.backends.c.codegen.unused.select_unused": lambda *_: frozenset()},
+        Case("group_commit", _BENCH / "field/group_commit_fixed.dsm", body="expect all hold"),
+        states=3_000_000,
+    ),
+    Mechanism(
         "shared lowering",
         {
             "dsmc.frontend.lower.sharing._is_same": lambda *_: False,

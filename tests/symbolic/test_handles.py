@@ -32,6 +32,15 @@ from tests.symbolic.test_against_reference import CASES, HEAD, assert_no_differe
 
 #: Each needs one part of the search in C to be exact.
 OWN_CASES = {
+    "an omitted variable": """
+        component Store {
+          shared var spare: map<bool, -3..4>
+          shared var last: Amount
+          hide spare, last
+          atomic proc put(v: Amount) { last := v }
+        }
+        use store: Store
+        role A { action put(v in Amount) when n < 2 { n += 1; x := store.last; store.put(v) } }""",
     "swapped terms": """
         action put(v in -4..0, w in 1..4) when n == 0 { n := 1; x := v; y := w }
         action swap when n == 1 { n := 2; let z = x; x := y; y := z }""",

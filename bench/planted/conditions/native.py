@@ -7,7 +7,9 @@ _LOOP = "search/test_loop.py::test_"
 _PAUSES = "search/test_lookahead.py::test_"
 _PARTITIONS = "search/test_partitions.py::test_"
 _RESUMED = "backends/test_checkpoint.py::test_"
+_OMITTED = "backends/test_unused_variables.py::test_"
 
+_UNUSED = "backends.c.codegen.unused"
 _SPACE = "search.native.space"
 _COMPILED = "search.native.compiled"
 _LOOKAHEAD = "search.native.lookahead"
@@ -31,6 +33,16 @@ def _ignore_identity_field(field: str) -> Fault:
 
 
 FAULTS = {
+    "omitted variables: nothing reads them": Fault(
+        f"{_OMITTED}a_used_variable_is_stored[property]", Skip(_UNUSED, "_list_expressions", "()")
+    ),
+    "omitted variables: no action writes them": Fault(
+        f"{_OMITTED}a_used_variable_is_stored[write]",
+        Edit(_UNUSED, "unused -= s.assigned(action.body)", "pass"),
+    ),
+    "omitted variables: they start with the default": Fault(
+        f"{_OMITTED}a_used_variable_is_stored[initial-value]", Skip(_UNUSED, "_assigns_default")
+    ),
     "C search: nothing is left to expand after a hit": Fault(
         f"{_NATIVE}a_search_goes_on_after_a_hit",
         Edit(_SPACE, "self.counts().frontier == 0", "True"),

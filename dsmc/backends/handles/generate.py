@@ -16,6 +16,7 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.statements import Statements
 from dsmc.backends.c.codegen.steps import list_default_words
+from dsmc.backends.c.codegen.unused import drop_variables
 from dsmc.backends.handles import interface
 from dsmc.backends.handles.interface import COMMON_OPERATIONS, STORE, Primitive, Question
 from dsmc.backends.handles.rewrite import Rewritten
@@ -61,7 +62,7 @@ def generate(
 class _Writer:
     def __init__(self, rewritten: Rewritten, layout: Layout) -> None:
         self._rewritten, self._layout = rewritten, layout
-        self._system = system = rewritten.system
+        self._system = system = drop_variables(rewritten.system, layout.omitted)
         self._pool = Pool([observer.variable for observer in system.observers])
         self._deciders = Deciders(system, layout, self._pool)
         self._assertions = list_assertions(system)

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from dsmc.backends.assertions import instrument_init
 from dsmc.backends.c.codegen.support import find_obstacle
+from dsmc.backends.c.codegen.unused import choose_omitted, drop_variables
 from dsmc.backends.handles.expressions import Expressions
 from dsmc.backends.handles.integers import ZERO, Integers, is_too_large
 from dsmc.backends.handles.interface import STORE, Operation, Primitive
@@ -54,6 +55,8 @@ class Rewritten(NamedTuple):
     #: Whether a step leaves the shape as it was, and if so, whether it leaves all values.
     has_same_shape: x.Expr
     has_same_values: x.Expr
+    #: The variables that none of this code mentions, so that C need not store them.
+    omitted: frozenset[str]
 
 
 def rewrite_system(machine: SymbolicMachine) -> Rewritten:
@@ -79,7 +82,9 @@ class _Rewriter:
         self._e = Expressions(self._source, ints, self._types)
 
     def rewrite(self) -> Rewritten:
-        source, ints, comparer = self._source, self._ints, self._e.comparer
+        ints, comparer = self._ints, self._e.comparer
+        omitted = choose_omitted(self._source).difference(self._held)
+        source = drop_variables(self._source, omitted)
         unused = find_unused_after_init(source)
         # Generated code starts with the default of each rewritten type, and a handle's is 0.
         init = (
@@ -99,9 +104,8 @@ class _Rewriter:
             within=self._e.rewrite(source.within),
             expanded=x.TRUE,
         )
-        pairs = [
-            (x.Global(v.name, v.type, old=True), x.Global(v.name, v.type)) for v in variables[:-1]
-        ]
+        compared = [v for v in variables[:-1] if v.name not in omitted]
+        pairs = [(x.Global(v.name, v.type, old=True), x.Global(v.name, v.type)) for v in compared]
         pairs.sort(key=lambda pair: (not t.fixed(pair[0].type), is_held(pair[0].type)))
         shapes = x.conjunction([comparer.compare_shapes(*pair) for pair in pairs])
         values = x.conjunction([comparer.compare_values(*p) for p in pairs if is_held(p[0].type)])
@@ -126,6 +130,7 @@ class _Rewriter:
             _assign_defaults(v for v in variables if v.name in hidden),
             shapes,
             values,
+            omitted,
         )
 
     def _reset(self, names: Iterable[str]) -> s.Block:

@@ -103,7 +103,7 @@ class HandleSpace(StateSpace):
 
         # Generate C for a version of the system that has handles in place of wide integers.
         rewritten = rewrite_system(self.guide.machine)
-        layout = Layout(rewritten.system)
+        layout = Layout(rewritten.system, omitted=rewritten.omitted)
         used_symmetry = self.guide.states.shapes.symmetric
         source = generate(rewritten, layout, used_symmetry, uses_zones=uses_zones)
         self._oracle = Oracle(rewritten.operations, uses_zones=uses_zones)

@@ -108,7 +108,9 @@ class NativeSpace(CompiledSpace):
         if config.checkpoint:
             system_hash = hash_searched(machine, symmetric)
             saved_layout = find_layout(checkpoint, system_hash)
-        layout = Layout(system, saved_layout)
+        # The earlier formats record no layout, and their states have every variable.
+        has_earlier_format = config.provenance.recognise is not None
+        layout = Layout(system, saved_layout, omitted=frozenset() if has_earlier_format else None)
         source = generate(system, layout, symmetric, stubborn=machine.stubborn)
 
         with ExitStack() as resources:

@@ -1,10 +1,14 @@
-"""The law that specialising the code of components changes no step of a reachable state."""
+"""The law that specialising the code of components changes no step of a reachable state.
+
+The variables that C then omits must have their defaults in each such state.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 from itertools import islice
 
+from dsmc.backends.c.codegen.unused import choose_omitted
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import program_of
@@ -12,6 +16,7 @@ from dsmc.engine.judge import expand
 from dsmc.engine.sampling import list_nearest, repeat_walks, sample_successors
 from dsmc.engine.splitmix import SplitMix
 from dsmc.frontend.lower import lower
+from dsmc.ir import types as t
 from dsmc.ir.system import Purpose
 from tests.support.laws.law import AGREES, Law, differ
 
@@ -36,6 +41,10 @@ def compare_lowerings(program):
     expected, found = PythonMachine(general), PythonMachine(special)
     for state in _sample_states(expected):
         values = expected.decode(state)
+        for name in choose_omitted(special):
+            if values[name] != t.default(special.variable(name).type):
+                yield differ("an omitted variable changes", f"{name} in {values}")
+                return
         shared = {variable.name: values[variable.name] for variable in _list_stored(special)}
         same_state = found.encode(found.decode(found.initial()[0][0]) | shared)
         if _describe_steps(expected, state) != _describe_steps(found, same_state):

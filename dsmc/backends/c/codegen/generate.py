@@ -14,6 +14,7 @@ from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.steps import Steps
 from dsmc.backends.c.codegen.stubborn import generate_selection
 from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
+from dsmc.backends.c.codegen.unused import drop_variables
 from dsmc.backends.fairness import list_groups
 from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.properties import list_predicates
@@ -47,7 +48,8 @@ def generate(
     if obstacle := find_obstacle(system):
         raise UnrepresentableError(obstacle)
     pool = Pool([one.variable for one in system.observers])
-    return _Module(system, layout, symmetric, tags, pool, stubborn).text()
+    stored = drop_variables(system, layout.omitted)
+    return _Module(stored, layout, symmetric, tags, pool, stubborn).text()
 
 
 def supports_liveness(system: System) -> bool:

@@ -2,16 +2,17 @@
 
 A state is an array of 64-bit words: the variables of fixed width side by side in the first ones, then
 a pointer to a box for each other variable. A value's bits are those of `backends/codec.py`, so that
-both back ends read each other's states.
+both back ends read each other's states. The `unused` variables of components have no place.
 """
 
 from __future__ import annotations
 
 import enum
 from collections.abc import Callable
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
-from dsmc.backends.codec import Register, low, mask, width
+from dsmc.backends.c.codegen.unused import choose_omitted, select_unused
+from dsmc.backends.codec import Register, code, low, mask, width
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.engine.machine import State
@@ -57,42 +58,98 @@ class Placed(Frozen):
     type: Type
 
 
-class Layout:
-    """The places of the variables of a system: new ones, or the `saved` ones if their widths fit."""
+class _Places(NamedTuple):
+    """The width of the packed part of a state, and where each of its variables begins."""
 
-    def __init__(self, system: System, saved: str = "") -> None:
-        fixed = {v.name: v.type for v in system.variables if t.fixed(v.type)}
-        widths = {name: width(of) for name, of in fixed.items()}
-        places, end = _dense(widths) if sum(widths.values()) <= ONE_WORD else _in_words(widths)
+    bits: int
+    offsets: dict[str, int]
+
+
+class Layout:
+    """The places of the variables of a system: new ones, or the `saved` ones if their widths fit.
+
+    A new layout leaves out the unused variables in `omitted`, by default those of `choose_omitted`.
+    """
+
+    def __init__(
+        self, system: System, saved: str = "", omitted: frozenset[str] | None = None
+    ) -> None:
+        self._fixed = {v.name: v.type for v in system.variables if t.fixed(v.type)}
         boxed = [(v.name, v.type) for v in system.variables if not t.fixed(v.type)]
         self.boxed: dict[str, Type] = dict(boxed)
-        self.bits = end if boxed else _of_its_own(end)
-        numbers = [int(number) for number in saved.split()]
-        if numbers and numbers[2::2] == list(widths.values()):
-            self.bits, places = numbers[0], dict(zip(widths, numbers[1::2], strict=True))
-        self.packed = {name: Placed(places[name], of) for name, of in fixed.items()}
+
+        if omitted is None:
+            omitted = choose_omitted(system)
+        self.bits, places = self._restore_places(system, saved) or self._choose_places(omitted)
+        self.packed = {
+            name: Placed(places[name], of) for name, of in self._fixed.items() if name in places
+        }
+        #: The variables without a place. They always have the default of their type.
+        self.omitted = frozenset(self._fixed.keys() - places.keys())
         self.packed_words = -(-self.bits // WORD)
         self.box_at = {name: self.packed_words + i for i, (name, _) in enumerate(boxed)}
         self.words = self.packed_words + len(boxed)
 
+    def _choose_places(self, omitted: frozenset[str]) -> _Places:
+        widths = {name: width(of) for name, of in self._fixed.items() if name not in omitted}
+        offsets, end = _dense(widths) if sum(widths.values()) <= ONE_WORD else _in_words(widths)
+        return _Places(end if self.boxed else _of_its_own(end), offsets)
+
+    def _restore_places(self, system: System, saved: str) -> _Places | None:
+        """Return the places that `describe` has written, unless they do not fit the system."""
+        numbers = [int(number) for number in saved.split()]
+        if len(numbers) != 1 + 2 * len(self._fixed):
+            return None
+
+        offsets = {}
+        for name, offset, size in zip(self._fixed, numbers[1::2], numbers[2::2], strict=True):
+            if size == width(self._fixed[name]):
+                offsets[name] = offset
+            elif size:
+                return None
+
+        omitted = frozenset(self._fixed.keys() - offsets.keys())
+        if select_unused(system, omitted) != omitted:
+            return None
+        return _Places(numbers[0], offsets)
+
     def describe(self) -> str:
-        """Return the number of bits, and then the offset and width of each variable of fixed width."""
-        places = (f"{placed.offset} {width(placed.type)}" for placed in self.packed.values())
-        return " ".join((str(self.bits), *places))
+        """Return the number of bits, and then the offset and width of each variable of fixed width.
+
+        Both are 0 for an omitted variable.
+        """
+        numbers = [self.bits]
+        for name, of in self._fixed.items():
+            numbers += (0, 0) if name in self.omitted else (self.packed[name].offset, width(of))
+        return " ".join(map(str, numbers))
 
     # ------------------------------------------------------------ between the back ends
 
     def to_reference(self, packed: int, boxes: tuple[Register, ...]) -> State:
         """The reference's state: its variables of fixed width lie side by side, without gaps."""
-        word = shift = 0
-        for offset, bits, size in self._fields:
+        word = self._omitted_bits
+        for offset, bits, shift in self._fields:
             word |= (packed >> offset & bits) << shift
-            shift += size
         return (word, *boxes) if self.boxed else word
 
     @cached_property
     def _fields(self) -> list[tuple[int, int, int]]:
-        return [(one.offset, mask(one.type), width(one.type)) for one in self.packed.values()]
+        shifts = self._reference_offsets
+        return [(one.offset, mask(one.type), shifts[name]) for name, one in self.packed.items()]
+
+    @cached_property
+    def _omitted_bits(self) -> int:
+        """The values of the omitted variables, at their places in the reference's state."""
+        word = 0
+        for name in self.omitted:
+            of = self._fixed[name]
+            word |= code(of, t.default(of)) << self._reference_offsets[name]
+        return word
+
+    @cached_property
+    def _reference_offsets(self) -> dict[str, int]:
+        offsets, _ = _dense({name: width(of) for name, of in self._fixed.items()})
+        return offsets
 
 
 def _of_its_own(bits: int) -> int:
