@@ -300,8 +300,15 @@ def report_read_errors(path: Path, asked_at: Span, problems: Problems) -> Iterat
             "D701", asked_at, f"there is no file `{path}`", help=suggest_example(path) or near
         )
     except UnicodeDecodeError as error:
-        message = f"`{path}` is not UTF-8 text: {error.reason}"
-        problems.add("D702", asked_at, message, help="save it as UTF-8")
+        from dsmc.base.binary import describe_binary
+
+        if kind := describe_binary(error.object):
+            message = f"`{path}` is not text: it seems to be {kind}"
+            help = "a spec is a text file, and `dsmc new NAME` writes one"
+        else:
+            message = f"`{path}` is not UTF-8 text: {error.reason}"
+            help = "save it as UTF-8"
+        problems.add("D702", asked_at, message, help=help)
     except ValueError as error:
         problems.add("D701", asked_at, f"`{path}` is not a valid file name: {error}")
     except OSError as error:

@@ -67,3 +67,20 @@ def test_errors_beyond_the_limit_are_counted(command):
     assert result.stderr.count("error[") == 20
     assert "not shown: 3 more errors in `a.dsm`\n\n23 errors." in result.stderr
     assert len(json.loads(result.stdout)[0]["mistakes"]) == 23
+
+
+@pytest.mark.parametrize(
+    ("data", "words"),
+    [
+        (b"\x89PNG\r\n\x1a\n\0\0", "a picture"),
+        (b"%PDF-1.7\n%\xb5\xed", "a PDF document"),
+        (b"ab\x02\x03\xff", "binary data"),
+        ("# \N{EM DASH}".encode("utf-16"), "save it as UTF-8"),
+        (b"# caf\xe9", "save it as UTF-8"),
+    ],
+)
+def test_only_a_text_is_told_to_change_its_encoding(data, words):
+    Path("a").write_bytes(data)
+    for command in ("check", "test", "fmt"):
+        result = CliRunner().invoke(main, [command, "a"])
+        assert (result.exit_code, result.stderr.count(words)) == (2, 1)

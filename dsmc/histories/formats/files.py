@@ -14,6 +14,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import BinaryIO
 
+from dsmc.base.binary import describe_binary
 from dsmc.base.limits import poll, waiting_for_input
 from dsmc.base.source import Source
 from dsmc.histories.formats.mistakes import UNREADABLE, refuse_all
@@ -80,6 +81,9 @@ def decode(path: Path, content: bytes) -> Source:
     try:
         text = content.decode("utf-8-sig")
     except UnicodeDecodeError:
+        if kind := describe_binary(content):
+            help = "if it is a history in a binary format, specify that with --format"
+            refuse_all(f"`{path}` is not text: it seems to be {kind}", help, "D702")
         help = "save it as UTF-8, or specify its format with --format"
         refuse_all(f"`{path}` is not valid UTF-8", help, "D702")
     text = text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
