@@ -17,6 +17,7 @@ from dsmc.histories import check
 from dsmc.histories.budget import LIMITS, Budget, run_limited
 from dsmc.histories.findings import Finding, Weaker
 from dsmc.histories.fitting import normalise, parse_initial, specification
+from dsmc.histories.formats.log_clocks import LinesDecide
 from dsmc.histories.formats.mistakes import refuse, refuse_all
 from dsmc.histories.formats.numbers import number
 from dsmc.histories.formats.reading import (
@@ -65,6 +66,9 @@ def decide(history: Transactions, level: str, budget: float | None = 60.0) -> Ve
     path, record = (
         (origin.path, origin.calls) if isinstance(origin, Origin) else (Path("history"), history)
     )
+    if isinstance(record, Calls) and record.lines_decide is LinesDecide.EVERYTHING:
+        # A bare verdict has no note that could say that the timestamps show a violation.
+        record = replace(record, lines_decide=LinesDecide.VIOLATIONS)
     # The workload's name makes `causal` mean the isolation level.
     (finding,) = Recorded(path, object="rw_register", record=record).judged(level, budget)
     return finding.verdict
@@ -90,7 +94,7 @@ class Recorded:
         self._object = None if self._is_transactional else object
         self._initial = initial
         self._keyed = keyed or model == "lin_kv"
-        self.notes = self._record.notes if isinstance(self._record, Calls) else ()
+        self.notes: tuple[str, ...] = self._record.notes if isinstance(self._record, Calls) else ()
         others = self._record.alternatives if isinstance(self._record, Calls) else ()
         self._alternatives = {
             other.order: Recorded(path, form, object, initial, keyed=keyed, record=other)
@@ -229,12 +233,23 @@ class Recorded:
         )
 
     def _reconcile(self, finding: Finding, other: Finding, order: str) -> Finding:
-        """A verdict stands only if a conflicting order of the events gives the same one."""
+        """A verdict stands if a conflicting order of the events gives the same one, or is overruled."""
         if isinstance(finding.verdict, (Undecided, type(other.verdict))):
             return finding
-        if not isinstance(other.verdict, Undecided):
+        is_violated = isinstance(finding.verdict, Violated)
+        assert isinstance(self._record, Calls)
+        lines_decide = self._record.lines_decide
+        stands = lines_decide is LinesDecide.EVERYTHING or (
+            is_violated and lines_decide is LinesDecide.VIOLATIONS
+        )
+
+        if isinstance(other.verdict, Undecided):
+            return finding if stands else other
+        if not stands:
             self._reject_order(finding, order)
-        return other
+        outcome = "hold" if is_violated else "be violated"
+        self.notes += (f"in the order of the timestamps, {finding.guarantee} would {outcome}",)
+        return finding
 
     def _reject_order(self, finding: Finding, order: str) -> NoReturn:
         record = self._record
@@ -249,7 +264,7 @@ class Recorded:
             moved.event.at,
             f"the event order is ambiguous: {finding.guarantee} is violated in {bad} order"
             f" but not in {good} order",
-            "sort the lines by time, or remove the field that is unreliable",
+            record.order_advice,
         )
 
     def _check(self, word: str, seconds: float | None) -> Iterator[Finding]:

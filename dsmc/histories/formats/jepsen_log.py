@@ -7,14 +7,13 @@ may follow the value.
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Sequence
 from typing import Any, NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.base.limits import polled
 from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
 from dsmc.histories.formats.files import split_lines
+from dsmc.histories.formats.log_clocks import LinesDecide, find_clock_step
 from dsmc.histories.formats.mistakes import refuse
 from dsmc.histories.formats.numbers import number, parse_name
 from dsmc.histories.formats.skipped import Skip, discard
@@ -46,10 +45,11 @@ _SHAPE = "an event line ends in `PROCESS :TYPE :F VALUE`, separated by tabs or s
 
 
 class Log(NamedTuple):
-    """The events of clients, and what a report should say about their order."""
+    """The events of clients, and what is known about their order."""
 
     events: tuple[jepsen.Event, ...]
-    notes: tuple[str, ...]
+    notes: tuple[str, ...] = ()
+    lines_decide: LinesDecide = LinesDecide.NOTHING
 
 
 def has_event(text: str) -> bool:
@@ -65,34 +65,16 @@ def events(source: Source, skip: Skip = discard) -> tuple[jepsen.Event, ...]:
 def read(source: Source, skip: Skip = discard) -> Log:
     """Read a log, and drop its timestamps if the logger's clock was set back. Raises `Mistakes`."""
     rows = _read_rows(source, skip)
-    notes = []
-    if step := _find_clock_step(rows):
-        line, _ = source.position(step.at)
-        notes.append(
-            f"the log's clock steps back by line {line}, so the order of the lines is used"
-        )
+    step = find_clock_step(rows)
+    if step is None:
+        return Log(jepsen.events(source, rows, skip))
+
+    if step.is_certain:
         for row in rows:
             row.pop("time", None)
-    return Log(jepsen.events(source, rows, skip), tuple(notes))
-
-
-def _find_clock_step(rows: Sequence[edn.Map]) -> edn.Map | None:
-    """Return the first event that is stamped earlier than the previous one of its process or thread.
-
-    The stamps of different threads prove nothing, since their lines may be written out of order.
-    """
-    latest: dict[tuple[str, Hashable], float] = {}
-    for row in polled(rows):
-        time = jepsen.parse_stamp(row.get("time"))
-        if time is None:
-            continue
-        # A worker thread gets a new process number after each :info.
-        writers = [(field, row[field]) for field in ("process", "thread") if field in row]
-        for writer in writers:
-            if time < latest.get(writer, time):
-                return row
-            latest[writer] = time
-    return None
+    line, _ = source.position(step.offset)
+    note = f"the log's clock steps back by line {line}, so the order of the lines is used"
+    return Log(jepsen.events(source, rows, skip), (note,), step.lines_decide)
 
 
 def _read_rows(source: Source, skip: Skip) -> list[edn.Map]:

@@ -25,6 +25,7 @@ from dsmc.histories.formats import (
 )
 from dsmc.histories.formats.files import STDIN, decode, list_lines, load, locate
 from dsmc.histories.formats.jepsen import Call, Event
+from dsmc.histories.formats.log_clocks import LinesDecide
 from dsmc.histories.formats.mistakes import (
     UNFIT,
     UNKNOWN,
@@ -48,6 +49,9 @@ class Calls(Frozen):
     alternatives: tuple[Calls, ...] = ()
     #: What a report should say about the choice of the order.
     notes: tuple[str, ...] = ()
+    lines_decide: LinesDecide = LinesDecide.NOTHING
+    #: What to do if the orders give different verdicts.
+    order_advice: str = "sort the lines by time, or remove the field that is unreliable"
 
 
 class Origin(Frozen):
@@ -127,7 +131,7 @@ def _text(read: Callable[[Source], Record]) -> Reader:
 def _calls(events: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
     def read(path: Path, content: bytes, skip: Skip) -> Calls:
         source = decode(path, content)
-        return _pair_events(source, events(source, skip), skip)
+        return _pair_events(source, jepsen.find_orders(source, events(source, skip)), skip)
 
     return read
 
@@ -135,11 +139,20 @@ def _calls(events: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
 def _read_log(path: Path, content: bytes, skip: Skip) -> Calls:
     source = decode(path, content)
     log = jepsen_log.read(source, skip)
-    return replace(_pair_events(source, log.events, skip), notes=log.notes)
+    orders = jepsen.find_orders(source, log.events)
+    if log.lines_decide is not LinesDecide.NOTHING and "line" in orders:
+        orders = {"line": orders.pop("line"), **orders}
+    advice = (
+        "if this file joins the logs of several clients, sort its lines by time; if it is one log"
+        " whose clock was set back, remove the timestamps, or check the run's `history.edn`"
+    )
+    calls = _pair_events(source, orders, skip)
+    return replace(calls, notes=log.notes, lines_decide=log.lines_decide, order_advice=advice)
 
 
-def _pair_events(source: Source, events: Sequence[Event], skip: Skip) -> Calls:
-    (order, first), *others = jepsen.find_orders(source, events).items()
+def _pair_events(source: Source, orders: dict[str, Sequence[Event]], skip: Skip) -> Calls:
+    """Return the calls in the first order, with those in the others as alternatives."""
+    (order, first), *others = orders.items()
     alternatives = tuple(Calls(source, jepsen.calls(source, one), name) for name, one in others)
     return Calls(source, jepsen.calls(source, first, skip), order, alternatives)
 
