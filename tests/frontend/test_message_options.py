@@ -51,3 +51,27 @@ def test_a_resent_message_that_starves_is_told_to_be_fair(spec):
     edited = RETRY.replace(f"message {name}", f"message {name} fair")
     report = check(*load(spec(edited)), Options(threads=1))
     assert (report.result("answered").word, report.warnings) == ("holds", ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("option", "faults"), [("", "faults { lose }"), ("lossy", "")])
+def test_a_retry_that_is_always_lost_is_told_to_be_fair(spec, option, faults):
+    text = f"""message Ask {option}; message Answer {option};
+    role Client {{
+      var done: bool = false
+      timeout ask when not done {{ send Ask to Server }}
+      on Answer {{ done := true }}
+    }}
+    role Server {{ on Ask {{ reply Answer }} }}
+    eventually answered {{ Client.done }}
+    {faults}
+    """
+
+    def run(text):
+        return check(*load(spec(text)), Options(threads=1))
+
+    (warning,) = run(text).warnings
+    assert "add `fair`" in warning.help
+    assert run(text.replace(";", " fair;")).result("answered").word == "holds"
+    assert not run(text + "model m { expect answered violated }").warnings
+    assert not run(text.replace("done := true", "skip")).warnings

@@ -444,3 +444,9 @@ def test_ctrl_c_while_the_graph_is_built(turning: Path, monkeypatch: pytest.Monk
 
     monkeypatch.setattr("dsmc.search.temporal.python_graph._GraphSpace.advance", pressed)
     assert report_of(turning).result("finished").note == "interrupted"
+
+
+@pytest.mark.slow
+def test_identical_messages_share_their_sentence(spec: Write) -> None:
+    twice = DOWN_AGAIN.replace("broadcast Hi to T", "broadcast Hi to T; broadcast Hi to T")
+    assert told(spec(twice), "up").count("Hi from U to T.1 is never delivered") == 1

@@ -1129,7 +1129,8 @@ CODES: dict[str, Page] = {
         "a message can be starved",
         "Fairness requires a handler to receive some message from each sender, and a process to"
         " take some step. An endless stream can therefore delay one message forever, and "
-        "violate a liveness property. A `fair` message has a fairness constraint of its own.",
+        "violate a liveness property. Unlimited losses can likewise strike every retry."
+        " A `fair` message has a fairness constraint of its own.",
         "message M(v: bool)\nrole A { start { send M(true) to B.1 }\n  timeout beat { send "
         "M(false) to B.1 } }\nrole B { var got: bool\n  on M(v) { got := got or v } }\neventually "
         "arrives { B.1.got }",

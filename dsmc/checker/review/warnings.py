@@ -77,7 +77,8 @@ def _generate(
         yield from _advise(job, program, results, is_own_program=check is not None)
         if check:
             yield from warn_of_availability(check, program, results)
-        yield from examine_lassos(program, results, searches if check else None)
+        expected = _list_expected_violations(job)
+        yield from examine_lassos(program, results, searches if check else None, expected)
         yield from examine_program(
             program, results if check else (), searches, check.cache if check else None, lowered
         )
@@ -87,15 +88,19 @@ def _generate(
         on_undecided(note)
 
 
-def _advise(
-    job: Job, program: Program, results: Iterable[Result], *, is_own_program: bool
-) -> Iterator[Diagnostic]:
-    """Yield advice on deadlocks and range errors, except those that the model expects."""
-    expected = {
+def _list_expected_violations(job: Job) -> set[str]:
+    return {
         e.name
         for e in job.expectations
         if isinstance(e, ExpectProperty) and e.outcome == "violated"
     }
+
+
+def _advise(
+    job: Job, program: Program, results: Iterable[Result], *, is_own_program: bool
+) -> Iterator[Diagnostic]:
+    """Yield advice on deadlocks and range errors, except those that the model expects."""
+    expected = _list_expected_violations(job)
     for result in results:
         trace = result.trace
         if trace is None or trace.execution is None or result.name in expected:

@@ -77,10 +77,11 @@ def sentences(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None = N
     missed = _missed(machine, told, cone)
     said = [one.sentence for one in missed[:_MOST]]
     said += [f"enabled but never taken: {len(missed) - _MOST} more"] if len(missed) > _MOST else []
+    undelivered = _undelivered(machine, told, [states[place] for place in _places(run)])
     return [
         *said,
         *_stuck(machine, run, states[-1]),
-        *_undelivered(machine, told, [states[place] for place in _places(run)]),
+        *dict.fromkeys(undelivered),  # identical messages have the same sentence
     ]
 
 

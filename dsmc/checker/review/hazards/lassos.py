@@ -97,16 +97,36 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
             )
 
 
+def find_endless_loss(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
+    """Warn of a message that is resent forever, and lost every time."""
+    events = [event for step in cycle.steps for event in MessageEvent.among(step.events)]
+    received = {event.envelope for event in events if event.kind == "receive"}
+    editable = {m.kind.name: m for m in program.messages if not (m.fair or m.instance)}
+    for event in events:
+        if event.kind != "lose" or event.envelope in received:
+            continue
+        kind = event.name
+        if kind in editable:
+            yield Diagnostic(
+                "D808",
+                f"`{kind}` can be lost every time that it is resent",
+                editable[kind].span,
+                "fairness does not limit losses",
+                f"if a retry must get through in the end, add `fair` to the declaration of `{kind}`,"
+                " and to those of the other messages of the exchange",
+            )
+            return
+
+
 def _is_removed(message: Envelope, cycle: Cycle) -> bool:
     """Return whether the cycle takes a message out of its channel. Sending it again does not."""
     for step in cycle.steps:
         for event in MessageEvent.among(step.events):
             if event.kind in ("receive", "lose", "drop") and event.envelope == message:
                 return True
-        if any(
-            purge.covers(message.sender, message.receiver) for purge in Purged.among(step.events)
-        ):
-            return True
+        for purge in Purged.among(step.events):
+            if purge.covers(message.sender, message.receiver):
+                return True
     return False
 
 
