@@ -71,3 +71,17 @@ def test_a_wrong_type_is_one_error(errors, component, right, wrong, place):
 )
 def test_each_mistake_is_reported_where_it_was_made(errors, text, places):
     assert [error.span.text for error in errors(text)] == places
+
+
+@pytest.mark.parametrize(
+    ("component", "constant", "value", "needed"),
+    [
+        ("Queue", "CAPACITY", "true", "an integer"),
+        ("Queue", "MAX_VISIBILITY", "true", "an integer"),
+        ("Queue", "TIMEOUTS", "{1}", "an integer"),
+        ("Topic", "BACKGROUND", "1", "`true` or `false`"),
+    ],
+)
+def test_the_needed_type_is_named(errors, component, constant, value, needed):
+    (error,) = errors(write_use(component, f"const {constant} = {value}"))
+    assert error.message == f"`{constant}` must be {needed}"

@@ -89,7 +89,7 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
         where = items[0][0].span if items else NOWHERE
         problems.add("D104", where, "this spec is nested too deeply to type-check")
         return Checked(None, problems.sorted())
-    found = annotate(move_to_uses(problems, list_uses(files)), files)
+    found = annotate(move_to_uses(problems, list_uses(files), scope.constants), files)
     values = tuple(scope.constants.items())
     compares = tuple(scope.compares.items())
     if found:

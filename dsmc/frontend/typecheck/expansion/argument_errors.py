@@ -7,7 +7,7 @@ every map over `Key` in the library. The user has made one mistake, and can corr
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Note, Problems
@@ -16,6 +16,8 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir import types as t
+from dsmc.ir.expr import Lit
 
 #: The members whose meaning follows from the arguments alone.
 _DEFINITIONS = ast.Const | ast.TypeAlias_ | ast.Enum | ast.Record
@@ -66,7 +68,9 @@ class _Blame(NamedTuple):
         return not other.arguments or not self.arguments.isdisjoint(other.arguments)
 
 
-def move_to_uses(problems: AttributedProblems, uses: Sequence[ComponentUse]) -> list[Diagnostic]:
+def move_to_uses(
+    problems: AttributedProblems, uses: Sequence[ComponentUse], constants: Mapping[str, Lit]
+) -> list[Diagnostic]:
     """Return the errors, with one at the `use` in place of all that an argument causes."""
     errors = []
     blames: list[_Blame] = []
@@ -85,7 +89,7 @@ def move_to_uses(problems: AttributedProblems, uses: Sequence[ComponentUse]) -> 
     misused += [used.use for used in uses if _has_invalid_type(used.use, errors)]
     for use in misused:
         errors = [error for error in errors if not _follows_from(error, use)]
-    errors += map(_report, reported)
+    errors += [_report(_explain_wrong_type(blame, constants)) for blame in reported]
     # Two instances may blame each other, and a spec without errors would be accepted.
     return sorted(errors or problems.sorted(), key=lambda error: error.order)
 
@@ -155,6 +159,43 @@ def _list_arguments(instance: ComponentUse, place: Span) -> frozenset[str]:
         found |= mentioned & given
         places += [unvisited.pop(name) for name in mentioned - given if name in unvisited]
     return frozenset(found)
+
+
+def _explain_wrong_type(blame: _Blame, constants: Mapping[str, Lit]) -> _Blame:
+    """Reword the error of a constant whose value is of another type than its default."""
+    instance = blame.suspects[0]
+    declared = [member for member in instance.component.members if isinstance(member, ast.Const)]
+    defaults = {constant.name.text: constant.value for constant in declared}
+
+    # A constant that is set by a model or by `-D` is not among the arguments.
+    for name in sorted(blame.arguments or defaults):
+        given = constants.get(instance.prefix + name)
+        if given is None or isinstance(given.type, t.Unknown):
+            continue
+        example = _find_literal(name, defaults)
+        if isinstance(example, ast.Number) and not isinstance(given.type, t.Int):
+            needed = "an integer"
+        elif isinstance(example, ast.Truth) and given.type != t.BOOL:
+            needed = "`true` or `false`"
+        else:
+            continue
+        error = replace(blame.error, message=f"`{name}` must be {needed}", label="")
+        return _Blame(error, [instance], frozenset({name}))
+    return blame
+
+
+def _find_literal(name: str, defaults: Mapping[str, ast.Expr | None]) -> ast.Expr | None:
+    """Follow a constant's default through names and `if`, to a value that shows its type."""
+    unvisited = dict(defaults)
+    value = unvisited.pop(name, None)
+    while True:
+        match value:
+            case ast.Name(ident):
+                value = unvisited.pop(ident.text, None)
+            case ast.Conditional(_, then, _):
+                value = then
+            case _:
+                return value
 
 
 def _report(blame: _Blame) -> Diagnostic:
