@@ -30,7 +30,7 @@ EXTREMES = {
     ("RemoteCall", "DELAY"): (0, LARGEST),
     ("RemoteCall", "RETRIES"): (-1, LARGEST),
     ("RemoteCall", "TIMEOUT"): (0, LARGEST),
-    ("RemoteCall", "WORKERS"): (1, MOST_THREADS),
+    ("RemoteCall", "WORKERS"): (0, MOST_THREADS),
     ("Retry", "REQUESTS"): (1, LARGEST),
     ("Retry", "RETRIES"): (0, LARGEST),
     ("Store", "COMPACTIONS"): (0, 1000),
@@ -70,3 +70,10 @@ def test_every_number_has_its_extremes_and_every_switch_compiles(spec, lowered, 
 def test_a_queue_with_more_places_than_a_map_has_keys_is_decided(checked):
     text = write_use("Queue", "const CAPACITY = 4100") + "invariant one { part.items().len <= 1 }"
     assert words(checked(text))["one"] == "holds"
+
+
+@pytest.mark.verdicts
+def test_a_server_that_does_not_wait_needs_no_workers(checked):
+    text = write_use("RemoteCall", "const WORKERS = 0").replace("return", "served := true; return")
+    report = checked(text + "var served: bool = false\nreachable runs { served }")
+    assert words(report)["runs"] == "reachable"

@@ -81,14 +81,14 @@ def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
     A default thread count that takes no effect is marked as ignored, and adds an assumption.
     """
     outer = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
-    given = {name.text for name, _ in instance.constants}
-    defaults = {
-        item.name.text: item
-        for item in items
-        if isinstance(item, ThreadCount)
-        and item.value is item.default
-        and item.name.text not in given
-    }
+    given = {name.text: value for name, value in instance.constants}
+    counts = [item for item in items if isinstance(item, ThreadCount)]
+    defaults = {}
+    for count in counts:
+        value = given.get(count.name.text, count.value)
+        # Zero asks for no threads, which suits code that does not wait.
+        if value is count.default or value == ast.Number(0):
+            defaults[count.name.text] = count
     owners = {item.name.text: item.instance for item in items if isinstance(item, ast.Message)}
     unused: list[str] = []
     converted = [
