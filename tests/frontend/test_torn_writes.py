@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from dsmc import CodeMismatch, Mistakes, check_code
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reports.basis import get_basis
 from dsmc.traces.render.text import render
@@ -146,3 +147,34 @@ reachable kept { not writes.up and writes.x[0] }
     assert format_source("store.dsm", text) == text
     (tmp_path / "store.dsm").write_text(text)
     assert words(checked('import "store.dsm" as store')) == {"store.kept": "reachable"}
+
+
+@pytest.mark.parametrize("modifier", ["with torn writes", "between steps", "at most 1"])
+@pytest.mark.parametrize("condition", ["done", "x in {true}"])
+def test_a_modifier_after_the_condition_is_told_to_move(lowered, modifier, condition):
+    text = write_store("bool", "x := true")
+    with pytest.raises(Mistakes) as caught:
+        lowered(text + f"faults {{ restart P when {condition} {modifier} }}")
+    (error,) = caught.value.diagnostics
+    assert error.help.startswith(f"move `{modifier.removesuffix(' 1')}` before `when`")
+    assert lowered(text + f"faults {{ restart P {modifier} when {condition} }}").actions
+
+
+def test_driven_code_is_told_what_survived(spec, tmp_path):
+    path = spec(f"""role P {{ buffered x: {ROWS}; action write {{ x := [0: 1, 1: 2] }} }}
+        faults {{ {TORN} }}""")
+    disks = set()
+
+    class Store:
+        def __init__(self, rows):
+            self.rows = dict(rows)
+            disks.add((rows[0], rows[1]))
+
+        def write(self):
+            self.rows = {0: 1, 1: 2}
+
+    options = {"state": {"P.x": "rows"}, "faults": ["restart"], "out": tmp_path}
+    check_code(path, roles={"P": lambda node: Store(node.variables["x"])}, **options)
+    assert disks == {(0, 0), (1, 0), (0, 2), (1, 2)}
+    with pytest.raises(CodeMismatch):
+        check_code(path, roles={"P": lambda _: Store({0: 0, 1: 0})}, **options)

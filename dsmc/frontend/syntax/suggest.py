@@ -14,6 +14,7 @@ from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.context import explain_misplaced, find_start
 from dsmc.frontend.syntax.elsewhere import SYNONYMS, advice, suggest_form
+from dsmc.frontend.syntax.fault_lines import advise_on_late_modifier
 from dsmc.frontend.syntax.recognize import END, Recognizer
 
 _OPENING = {"LPAR": "RPAR", "LSQB": "RSQB", "_LSET": "_RSET", "_LBRACE": "_RBRACE"}
@@ -115,7 +116,7 @@ def _terminal(lark: Lark, name: str) -> str:
 
 def _suggestion(lark: Lark, tokens: list[Token], at: int) -> tuple[str, int]:
     """The change of one token that lets the parser go furthest, in words; and which token."""
-    if known := advice(tokens, at):
+    if known := advise_on_late_modifier(tokens, at) or advice(tokens, at):
         return known, at
     start = max(0, at - 1)
     before = Recognizer(lark)
