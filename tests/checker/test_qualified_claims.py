@@ -66,3 +66,13 @@ def test_all_hold_ignores_only_a_derived_violation(
     result = CliRunner().invoke(main, [command, str(path)])
     assert result.exit_code == exit_code, result.output
     assert ("expected: exactly_once_at_rest holds" in result.output) == bool(exit_code)
+
+
+def test_a_repeated_premise_keeps_the_probe_names_of_released_checkpoints(lowered):
+    system = lowered("""var x: 0..9 = 0
+    action grow when x < 9 { x += 1 }
+    ltl p { ((eventually x == 3) implies eventually x == 5) and
+      ((eventually x == 3) implies eventually x == 6) }
+    invariant i { x > 7 implies x != 2 }""")
+    probes = probed(system).system.properties[len(system.properties) :]
+    assert [probe.name for probe in probes] == ["p 0?", "p 1?", "i 2?"]

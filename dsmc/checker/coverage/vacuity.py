@@ -110,6 +110,8 @@ class _Prober:
         self._probes: list[y.Property] = []
         self._numbers: dict[tuple[type, x.Expr], int] = {}
         self._run_probes: dict[tuple[str, Trigger], int] = {}
+        #: At first a repeated trigger gets a second probe, as it has in released checkpoints.
+        self._reuses_run_probes = False
 
     def probed(self) -> Probed:
         asked: dict[int, tuple[tuple[Asked, ...], ...]] = {}
@@ -131,6 +133,7 @@ class _Prober:
             if observer.promise.guarantee != "linearizable"
             and isinstance(self._system.properties[number], y.Invariant)
         }  # fmt: skip
+        self._reuses_run_probes = True
         # Checkpoints name probes by position, so those inside `ltl` formulas must follow all others.
         for number, prop in enumerate(self._system.properties):
             if isinstance(prop, y.Temporal) and prop.form == "ltl":
@@ -168,7 +171,7 @@ class _Prober:
     def _of_runs(self, prop: _Asking, trigger: Trigger) -> Asked:
         """It holds if no fair run does that."""
         key = (prop.name, trigger)
-        if key not in self._run_probes:
+        if not (self._reuses_run_probes and key in self._run_probes):
             self._run_probes[key] = self._first + len(self._probes)
             name = f"{prop.name} {len(self._probes)}?"
             self._probes.append(y.Temporal(name, PROBE, Not(trigger.formula)))
