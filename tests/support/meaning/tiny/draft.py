@@ -88,6 +88,7 @@ class Draft:
         """Declare the identifiers that the spec mentions, and those that their declarations do."""
         while True:
             text = " ".join(line for part in PARTS[:-1] for line in self.parts[part])
+            text = text.replace("..", " ")  # the bound of a range is no field
             missing = NAMES.keys() & set(re.findall(r"(?<![.\w])\w+", text)) - self._declared
             if not missing:
                 return
