@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Container
-from typing import Any
+from typing import Any, cast
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
@@ -86,4 +86,7 @@ def _map_expressions(part: Any, change: Callable[[x.Expr], x.Expr]) -> Any:
 
     old = tuple(getattr(part, name) for name in part._fields)
     new = _map_expressions(old, change)
-    return part if new is old else replace(part, **dict(zip(part._fields, new, strict=True)))
+    if new is old:
+        return part
+    fields = dict(zip(part._fields, new, strict=True))
+    return replace(cast("Any", part), **fields)
