@@ -186,9 +186,12 @@ def save_drawing(
     try:
         if path.suffix != ".dot":
             picture = graphviz.draw_picture(drawing.dot, path.suffix[1:], seconds, memory)
+    except graphviz.DrawingLimitError as error:
+        source = _write_source(drawing, path)
+        advice = graphviz.advise_on_limit(source, path)
+        return Written(f"{error}: wrote {source} instead. {advice}.", is_stopped=True)
     except graphviz.DrawingError as error:
-        message = f"{error}: wrote {_write_source(drawing, path)} instead."
-        return Written(message, is_stopped=isinstance(error, graphviz.DrawingLimitError))
+        return Written(f"{error}: wrote {_write_source(drawing, path)} instead.")
     except KeyboardInterrupt:
         message = f"`dot` was interrupted: wrote {_write_source(drawing, path)} instead."
         return Written(message, is_stopped=True)

@@ -57,6 +57,18 @@ def name_failures(path: Path) -> Iterator[None]:
         raise OSError(error.errno, error.strerror, str(path)) from error
 
 
+def make_folder(folder: Path, *, for_file: Path | None = None) -> None:
+    """Create a folder and its parents. Raises `OSError`, which names the obstacle and the output."""
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        reason = error.strerror
+        if isinstance(error, FileExistsError | NotADirectoryError):
+            obstacle = next(filter(os.path.lexists, (folder, *folder.parents)), folder)
+            reason = f"`{obstacle}` is not a folder, so this cannot be written"
+        raise OSError(error.errno, reason, str(for_file or folder)) from error
+
+
 def write_file(path: Path, text: str | bytes) -> None:
     """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it."""
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"

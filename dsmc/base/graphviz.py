@@ -6,12 +6,14 @@ The time of a layout is hard to foresee, so callers keep the DOT text of a pictu
 from __future__ import annotations
 
 import os
+import shlex
 import shutil
 import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import IO
 
 from dsmc.base.lifeline import kill_on_close
@@ -37,6 +39,12 @@ class DrawingLimitError(DrawingError):
 def is_installed() -> bool:
     """Return whether the program `dot` is on the PATH."""
     return shutil.which("dot") is not None
+
+
+def advise_on_limit(source: Path, picture: Path) -> str:
+    """Say how to draw the kept DOT text of a picture at which Graphviz was stopped."""
+    command = ["dot", f"-T{picture.suffix[1:]}", str(source), "-o", str(picture)]
+    return f"`{shlex.join(command)}` draws it without a limit"
 
 
 def choose_layout(boxes: int, arrows: int) -> list[str]:

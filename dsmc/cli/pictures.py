@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 import click
 
 from dsmc.base.aliases import forward
-from dsmc.base.files import number_names, write_file
+from dsmc.base.files import make_folder, number_names, write_file
 from dsmc.base.frozen import replace
 from dsmc.cli.writing import within_memory
 from dsmc.traces.formats import FORMATS
@@ -315,7 +315,7 @@ def write_traces(
     base = next(
         one for one in folders if all(is_free(one, trace.property_name) for trace in traces)
     )
-    base.mkdir(parents=True, exist_ok=True)
+    make_folder(base)
     names, cycles, made = [], [], set()
     for trace in traces:  # `safe` and `Safe` collide on a case-insensitive file system
         name = next(one for one in number_names(trace.property_name) if is_free(base, one))
@@ -395,7 +395,7 @@ def write_cycle(
 
 def _write_graph(stem: Path, source: str, extensions: Sequence[str]) -> str:
     """Write `stem.extension` in the graphical formats, or as DOT if Graphviz is missing."""
-    stem.parent.mkdir(parents=True, exist_ok=True)
+    make_folder(stem.parent)
     wanted = [extension for extension in extensions if extension in ("dot", "svg", *_IMAGES)]
     if wanted and not _has_graphviz():
         wanted = ["dot"]
@@ -434,7 +434,7 @@ def _write_image(path: Path, source: str, owner: Path | None = None) -> bool:
 
     If Graphviz fails, write the source instead, leave the error to `Pictures.end`, and return False.
     """
-    from dsmc.base.graphviz import DrawingError, draw_picture
+    from dsmc.base.graphviz import DrawingError, DrawingLimitError, advise_on_limit, draw_picture
     from dsmc.reports.stale_traces import mark_image
     from dsmc.reports.trace_owners import add_image_owner
 
@@ -448,7 +448,10 @@ def _write_image(path: Path, source: str, owner: Path | None = None) -> bool:
         raise
     except DrawingError as error:
         kept = _replace_by_source(path, source, owner)
-        failure = OSError(errno.EIO, f"{error}, so {kept.name} replaces this file", str(path))
+        reason = f"{error}, so {kept.name} replaces this file"
+        if isinstance(error, DrawingLimitError):
+            reason += f" ({advise_on_limit(kept, path)})"
+        failure = OSError(errno.EIO, reason, str(path))
         if context is None:
             raise failure from error
         context.meta.setdefault(_UNDRAWN, failure)

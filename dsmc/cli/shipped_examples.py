@@ -12,7 +12,7 @@ from itertools import takewhile
 from pathlib import Path
 
 from dsmc.base.diagnostics import Mistakes, Problems, did_you_mean
-from dsmc.base.files import write_file
+from dsmc.base.files import make_folder, write_file
 from dsmc.base.source import NOWHERE
 from dsmc.cli.topics import find_topic
 from dsmc.frontend.prelude.library import SHIPPED
@@ -79,7 +79,7 @@ def copy_examples(names: Iterable[str], folder: Path) -> dict[Path, bool]:
     if problems:
         raise Mistakes(problems.sorted())
     for path in new:
-        path.parent.mkdir(parents=True, exist_ok=True)
+        make_folder(path.parent, for_file=path)
         write_file(path, copies[path])
     return {path: path in new for path in copies}
 

@@ -114,11 +114,11 @@ class Page:
             return
         import tempfile
 
-        from dsmc.base.files import write_named_file
+        from dsmc.base.files import make_folder, write_named_file
         from dsmc.traces.page.document import render_page
 
         path = self._path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
-        path.parent.mkdir(parents=True, exist_ok=True)
+        make_folder(path.parent, for_file=path)
         title = self.sections[0].title if len(self.sections) == 1 else "Results"
         if (text := within_memory(path, partial(render_page, title, self.sections))) is None:
             return
@@ -145,7 +145,7 @@ def get_scenario_folder() -> Path | None:
 def save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
     from dsmc.base.escaping import can_import
-    from dsmc.base.files import relate_path, write_new_file
+    from dsmc.base.files import make_folder, relate_path, write_new_file
     from dsmc.traces.scenarios.export import UNIMPORTABLE, export_scenario, reproduces
 
     spec = relate_path(Path(report.system.file), folder).as_posix()
@@ -166,7 +166,7 @@ def save_scenarios(report: Report, folder: Path) -> None:
             click.echo(f"warning: {trace.name} was not saved: no scenario reproduces it", err=True)
             continue
         stem = "_".join(filter(None, (trace.spec, trace.model, trace.property_name)))
-        folder.mkdir(parents=True, exist_ok=True)
+        make_folder(folder)
         path = write_new_file(folder / f"{stem}.dsm", text, "_")
         click.echo(f"scenario: {path}", err=True)
     for result, instance in report.list_smaller_violations():

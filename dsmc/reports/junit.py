@@ -8,7 +8,7 @@ from pathlib import Path
 from xml.etree import ElementTree as ET
 
 from dsmc.base.escaping import show_controls
-from dsmc.base.files import write_named_file
+from dsmc.base.files import make_folder, write_named_file
 from dsmc.reports.cases import Case, Skipped, Status
 
 
@@ -29,7 +29,7 @@ def render_junit(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
 
 def write_junit_file(path: Path, cases: Sequence[Case]) -> None:
     """Write the XML document, and create its folder. Raises `OSError`."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_folder(path.parent, for_file=path)
     write_named_file(path, render_junit(cases))
 
 

@@ -52,6 +52,7 @@ def test_the_deadline_ends_a_layout(run, monkeypatch):
     result = run(HANGS, "graph s.dsm --roles --out g.svg")
     assert_stopped_with_source(result)
     assert "did not finish in 2 seconds: wrote g.dot instead" in result.stderr
+    assert "`dot -Tsvg g.dot -o g.svg` draws it without a limit" in result.stderr
 
 
 def test_the_memory_limit_ends_a_layout(run, monkeypatch):

@@ -11,7 +11,7 @@ from pathlib import Path
 from dsmc.analyses.testgen.choose import PassingRun, Suite
 from dsmc.analyses.testgen.steps import describe_events, list_arguments, list_choices
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.files import may_replace, write_file
+from dsmc.base.files import make_folder, may_replace, write_file
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Scenario
 from dsmc.traces.render import itf
@@ -25,7 +25,7 @@ def write_suite(suite: Suite, folder: Path, extensions: Sequence[str] = ()) -> t
 
     Those of the `extensions` that belong to ITF select its dialects.
     """
-    folder.mkdir(parents=True, exist_ok=True)
+    make_folder(folder)
     paths: list[Path] = []
     for extension in [one for one in extensions if one in itf.DIALECTS] or ["itf.json"]:
         numbered = (folder / f"run_{n:03}.{extension}" for n in count(1))

@@ -19,7 +19,7 @@ from dsmc.analyses.testgen.steps import describe_events, list_acting, list_argum
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
-from dsmc.base.files import format_json, write_named_file
+from dsmc.base.files import format_json, make_folder, write_named_file
 from dsmc.base.limits import poll
 from dsmc.base.source import NOWHERE
 from dsmc.engine.machine import State
@@ -42,7 +42,7 @@ class SavedRun(NamedTuple):
 
 def write_runs(path: Path, runs: Sequence[SavedRun]) -> None:
     """Write the runs, and create the file's folder. Raises `OSError`."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_folder(path.parent, for_file=path)
     write_named_file(path, format_json({"format": FORMAT, "runs": [one._asdict() for one in runs]}))
 
 

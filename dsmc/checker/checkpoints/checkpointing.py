@@ -25,7 +25,7 @@ import filelock
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
-from dsmc.base.files import may_replace, number_names, relate_path, write_file
+from dsmc.base.files import make_folder, may_replace, number_names, relate_path, write_file
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.checkpoints import inherited
@@ -130,7 +130,7 @@ def open_folder(
     A system that `is_derived` need not follow from the job, so it counts among the inputs.
     """
     root = Path(options.checkpoint)
-    root.mkdir(parents=True, exist_ok=True)
+    make_folder(root)
     path, inputs = _choose_folder(root, job), identify_inputs(job, options)
     inputs = hash_text(inputs + hash_system(system)) if is_derived else inputs
     try:

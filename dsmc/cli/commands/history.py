@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.base.files import make_folder
 from dsmc.cli.options import (
     FILES,
     JSON,
@@ -280,7 +281,7 @@ class _Report:
 
         if one.by or not isinstance(one.verdict, Violated):
             return ""
-        folder.mkdir(parents=True, exist_ok=True)
+        make_folder(folder)
         name = "stdin" if str(self._file) == "-" else self._file.name or "history"
         to = find_free_stem(folder / f"{name}.{one.guarantee}", self.pictures.extensions)
         told = name, one.guarantee, _happened(recorded, asked), one.verdict

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from dsmc.base.executor import WorkerLost, open_executor
-from dsmc.base.files import describe_os_error, write_named_file
+from dsmc.base.files import describe_os_error, make_folder, write_named_file
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, worst
@@ -68,7 +68,7 @@ def run_suite(
     ):
         if path is not None:
             with _report_os_error(codes):
-                path.parent.mkdir(parents=True, exist_ok=True)
+                make_folder(path.parent, for_file=path)
                 write_named_file(path, render(cases, skipped))
     if outputs.github:
         with print_verbatim():
