@@ -100,6 +100,19 @@ EDITS = [
         "S { won",
         "S when not won { won",
     ),
+    Edit(
+        Remedy.PLAIN_TALLY,
+        VOTERS
+        + """component Box { var votes: set<S> = {}; hide votes
+          fun is_full(): bool = votes.len >= 2
+          on Vote(false) from s { votes += s }
+          proc take() { receive { Vote(true) from s { atomic { votes += s } } } } }
+        role C { var won: bool = false; use box: Box
+          process { box.take() }
+          action decide when box.is_full() { won := true } }""",
+        "receive { Vote(true) from s { atomic { votes += s } } } }",
+        "skip }; on Vote(true) from s { votes += s }",
+    ),
 ]
 #: These ask for another check instead of an edit.
 NO_EDITS = {

@@ -73,10 +73,10 @@ class _NoTallyError(Exception):
     """The receipts that write the variables cannot be postponed."""
 
 
-def _require(condition: object, step: Step, reason: str) -> None:
+def _require(condition: object, step: Step, reason: str, remedy: Remedy = Remedy.NONE) -> None:
     """Give up on the tally unless the condition holds, and tell the user which step prevents it."""
     if not condition:
-        decline("tallies", reason, step.action.origin.span, Remedy.NONE)
+        decline("tallies", reason, step.action.origin.span, remedy)
         raise _NoTallyError
 
 
@@ -262,7 +262,7 @@ class Tally:
 
         program_counters = set(y.Purpose.COUNTER.select(network.system.variables))
         is_handler = program_counters.isdisjoint(network.reads(step.guard) | step.writes)
-        _require(is_handler, step, "the message is received by a process")
+        _require(is_handler, step, "the message is received by a process", Remedy.PLAIN_TALLY)
 
     def _check_channel(self, recorder: Step) -> None:
         """Give up if a message that waits in flight could affect another step, or absorb an equal one."""
