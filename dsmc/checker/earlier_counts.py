@@ -23,10 +23,9 @@ from dsmc.checker.results import Surprise
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.stop import catch_stop
-from dsmc.frontend.guarantees import compares_recoveries, find_history
+from dsmc.frontend.earlier_release import revert_to_0_8
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import Rewrite, derive
-from dsmc.ir.history import ALONE
 from dsmc.ir.protocol import Program
 
 
@@ -48,21 +47,16 @@ class _Release(NamedTuple):
 
 def _omit_later_checks(program: Program) -> Program:
     """Leave out the checks whose state no release up to 0.7.0 had."""
-    return replace(program, watches_deadlines=False, matches_responses=False)
-
-
-def _judge_recoveries_alone(program: Program) -> Program:
-    """Use the observers of atomicity and durability that release 0.8.0 had."""
-    promises = []
-    for promise in program.promises:
-        has_changed = compares_recoveries(find_history(program, promise), promise)
-        promises.append(replace(promise, words=(ALONE,)) if has_changed else promise)
-    return replace(program, promises=tuple(promises))
+    return replace(revert_to_0_8(program), watches_deadlines=False, matches_responses=False)
 
 
 #: The newest first.
 _RELEASES = (
-    _Release("0.8.0", "judged each recovery alone", _judge_recoveries_alone),
+    _Release(
+        "0.8.0",
+        "judged each recovery alone, and let more clients reach both sides of a partition",
+        revert_to_0_8,
+    ),
     _Release(
         "0.7.0",
         "missed some `shared` steps, cycles of deadlines and unanswered requests",

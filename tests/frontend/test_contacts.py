@@ -36,6 +36,7 @@ def write_process(operation):
 SEVERAL = {
     "a name": write_process(f"let every = Replica; broadcast Put to every; {WAIT}; {WAIT}"),
     "a variable": write_process(f"broadcast Put to members; {WAIT}; {WAIT}"),
+    "no answer": write_process("broadcast Hint to Replica; ask(home)"),
     "an index": write_process("for i in 0..1 { ask(Replica[i]) }"),
     "in turn": write_process("ask(Replica.1); ask(Replica.2)"),
     "a new home": write_process("ask(home); home := Replica.2; ask(home)"),
@@ -51,7 +52,7 @@ ONE = {
     "a choice": write_process("pick r in Replica; ask(r); ask(r)"),
     "branches": write_process("either { ask(Replica.1) } or { ask(Replica.2) }"),
     "a set of one": write_process(f"broadcast Put to {{home}}; {WAIT}"),
-    "no answer": write_process("broadcast Hint to members; ask(home)"),
+    "no answer": write_process("send Hint to Replica.2; ask(home)"),
     "a reply": write_process(f"send Put to home; receive {{ Stored {{ reply Put }} }}; {WAIT}"),
     "two operations": "process { for r in Replica { begin h.write(1); ask(r); end h.write } }",
     "handlers": f"{BEGIN}\n{END}",

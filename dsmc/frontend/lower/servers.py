@@ -27,17 +27,20 @@ def locate_servers(program: Program) -> Program:
     """Record the servers if a fault separates them, unless the program has them already."""
     if program.server_split or not any(SERVERS in fault.flags for fault in program.faults):
         return program
+    return replace(program, server_split=choose_split(program, find_cap_topology(program)))
 
-    topology = find_cap_topology(program)
+
+def choose_split(program: Program, topology: Topology) -> ServerSplit:
+    """Return the roles that a partition of the servers divides."""
     if len(list_nodes(topology.servers)) >= 2:
-        split = ServerSplit(topology.servers, topology.quorum_clients)
-    else:
-        # A lone server can only be cut off from its clients. Without that, it would seem to defy CAP.
-        split = ServerSplit(program.roles)
-    return replace(program, server_split=split)
+        return ServerSplit(topology.servers, topology.quorum_clients)
+    # A lone server can only be cut off from its clients. Without that, it would seem to defy CAP.
+    return ServerSplit(program.roles)
 
 
-def find_cap_topology(program: Program, one_way: Container[str] | None = None) -> Topology:
+def find_cap_topology(
+    program: Program, one_way: Container[str] | None = None, *, as_in_0_8: bool = False
+) -> Topology:
     """Return the servers, clients and bystanders of a program that still has all its properties.
 
     Only the properties that decide the class count, so that one about a bystander does not make it a server.
@@ -55,7 +58,7 @@ def find_cap_topology(program: Program, one_way: Container[str] | None = None) -
 
     histories = {required.promise.history for required in decisive if required.promise}
     conditions = [condition for prop in properties for condition in of_property(prop)]
-    return find_topology(program, histories, conditions)
+    return find_topology(program, histories, conditions, as_in_0_8=as_in_0_8)
 
 
 def _list_evidently_one_way(program: Program) -> list[str]:

@@ -63,9 +63,16 @@ def list_nodes(roles: Iterable[t.Role]) -> list[str]:
 
 
 def find_topology(
-    program: Program, histories: Collection[str], conditions: Iterable[x.Expr] = ()
+    program: Program,
+    histories: Collection[str],
+    conditions: Iterable[x.Expr] = (),
+    *,
+    as_in_0_8: bool = False,
 ) -> Topology:
-    """Return the topology with respect to the events of some histories and to some state predicates."""
+    """Return the topology with respect to the events of some histories and to some state predicates.
+
+    `as_in_0_8` selects the rule of that release, which placed a client only if it named a whole role.
+    """
     routines = Routines(program)
     observed = set(routines.list_reads(conditions))
     seeds = []
@@ -73,19 +80,19 @@ def find_topology(
         records = any(event.history in histories for event in routine.events)
         if records or observed & s.assigned(routine.body):
             seeds.append(routine)
-    roles = _Roles(routines, routines.find_influences(seeds), histories)
+    roles = _Roles(routines, routines.find_influences(seeds), histories, only_whole_roles=as_in_0_8)
     involved = [role for role in program.roles if roles.list_routines(role)]
     clients = roles.find_clients(involved)
     servers = tuple(role for role in involved if role not in clients)
 
     quorum_clients = []
     for client in clients:
-        if roles.may_wait(client) and _needs_answers(program, client, histories, observed):
-            used = roles.list_jointly_needed(client, servers)
-        else:
-            used = [role for role in servers if roles.addresses_all(client, role)]
+        used = {role for role in servers if roles.addresses_all(client, role)}
+        waits = roles.may_wait(client) and _needs_answers(program, client, histories, observed)
+        if waits and not as_in_0_8:
+            used.update(roles.list_jointly_needed(client, servers))
         if used:
-            quorum_clients.append(QuorumClient(client, tuple(used)))
+            quorum_clients.append(QuorumClient(client, tuple(sorted(used, key=servers.index))))
     bystanders = tuple(role for role in program.roles if role not in involved)
     return Topology(servers, tuple(clients), bystanders, tuple(quorum_clients))
 
@@ -107,8 +114,14 @@ class _Roles:
     """Classifies roles by the `relevant` routines, which are those in the cone of influence."""
 
     def __init__(
-        self, routines: Routines, relevant: list[Routine], histories: Collection[str]
+        self,
+        routines: Routines,
+        relevant: list[Routine],
+        histories: Collection[str],
+        *,
+        only_whole_roles: bool,
     ) -> None:
+        self._only_whole_roles = only_whole_roles
         self._routines, self._relevant, self._histories = routines, relevant, histories
 
     def list_routines(self, role: t.Role) -> list[Routine]:
@@ -134,7 +147,7 @@ class _Roles:
         """Return whether a client may send a message to every node of a role without waiting in between."""
         blocks = [routine.body for routine in self.list_routines(client)]
         for block in blocks:
-            if role.size > 1 and _sends_to_all(block, role):
+            if role.size > 1 and _sends_to_all(block, role, only_whole=self._only_whole_roles):
                 return True
             for statement in block:
                 blocks += s.blocks_of(statement)
@@ -238,14 +251,18 @@ def _list_initiatives(routine: Routine) -> Iterator[Sending]:
             yield statement
 
 
-def _sends_to_all(block: s.Block, role: t.Role) -> bool:
+def _sends_to_all(block: s.Block, role: t.Role, *, only_whole: bool) -> bool:
     """Do the statements of a block broadcast to nodes of a role, loop over them, or name each?"""
     receivers: dict[tuple[str, ...], set[x.Expr]] = {}
     for statement in block:
         match statement:
+            case s.Broadcast(_, _, to) if only_whole and not _is_whole(to, role):
+                pass
             case s.Broadcast(_, _, to) if to.type == t.Set(role) and not find_receiver(statement):
                 return True
-            case s.For(name, nodes, _, body) if nodes == role:
+            case s.For(name, nodes, domain, body) if nodes == role:
+                if only_whole and not _is_whole(domain, role):
+                    continue
                 inner = list(s.walk(body))
                 sends = any(isinstance(st, s.Send) and st.to == x.Local(name, role) for st in inner)
                 if sends and not any(map(is_wait, inner)):
@@ -258,3 +275,9 @@ def _sends_to_all(block: s.Block, role: t.Role) -> bool:
             case _ if any(map(is_wait, s.walk((statement,)))):
                 receivers.clear()
     return False
+
+
+def _is_whole(nodes: x.Expr, role: t.Role) -> bool:
+    if isinstance(nodes, x.Lit) and nodes.type == t.Set(role):
+        return isinstance(nodes.value, frozenset) and len(nodes.value) == role.size
+    return nodes == x.whole(role)

@@ -1,0 +1,25 @@
+"""Gives a program the states that it had in release 0.8.0, to compare the counts in `expect` lines."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.guarantees import compares_recoveries, find_history
+from dsmc.frontend.lower.servers import choose_split, find_cap_topology
+from dsmc.ir.history import ALONE
+from dsmc.ir.protocol import Program
+
+
+def revert_to_0_8(program: Program) -> Program:
+    """A `Rewrite` that undoes the later corrections. No verdict may come from its result."""
+    if program.server_split:
+        topology = find_cap_topology(program, as_in_0_8=True)
+        program = replace(program, server_split=choose_split(program, topology))
+    return _judge_recoveries_alone(program)
+
+
+def _judge_recoveries_alone(program: Program) -> Program:
+    promises = []
+    for promise in program.promises:
+        has_changed = compares_recoveries(find_history(program, promise), promise)
+        promises.append(replace(promise, words=(ALONE,)) if has_changed else promise)
+    return replace(program, promises=tuple(promises))
