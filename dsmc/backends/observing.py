@@ -53,6 +53,7 @@ from dsmc.ir.history import (
     INITIAL,
     MOST,
     PER_KEY,
+    REAL_TIME,
     RECOVER,
     RECOVERED,
     UNDECIDED,
@@ -328,6 +329,7 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
                 lambda history: decide(asked, history, spec, Budget()),
                 trims=is_register,
                 survives_crashes=RECOVERED in observer.promise.words,
+                is_timed=REAL_TIME in observer.promise.words,
             )
 
 

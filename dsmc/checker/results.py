@@ -37,7 +37,7 @@ class Excuse(Frozen):
 
     #: Such as "a run in which Shard.1 never decides".
     run: str
-    #: The `guarantee` or `faults` line that gives a counterexample. Empty if only a warning knows the run.
+    #: The line that gives a counterexample. Empty if the user would have to write a property for that.
     statement: str = ""
     #: The code of the warning that reports it, if one does.
     warning: str = ""

@@ -10,6 +10,7 @@ from dsmc.histories.declarations import (
     Subject,
     expand_guarantee,
     judges_recoveries,
+    list_declarations,
     list_parts,
 )
 from dsmc.histories.declarations.events import GLOBAL_ORDER_NEEDS
@@ -164,7 +165,9 @@ def state_guarantee(program: Program, history: History, title: str) -> Promise:
 
 def write_guarantee(promise: Promise) -> str:
     """Return the line with which a spec states a guarantee."""
-    return f"guarantee {promise.guarantee}({', '.join((promise.history, *promise.words))})"
+    anomalies = {known.name for known in list_declarations(Subject.TRANSACTIONS, Family.ANOMALY)}
+    keyword = "no" if promise.guarantee in anomalies else "guarantee"
+    return f"{keyword} {promise.guarantee}({', '.join((promise.history, *promise.words))})"
 
 
 def list_properties(program: Program, promise: Promise) -> list[str]:

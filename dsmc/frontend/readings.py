@@ -17,10 +17,10 @@ from dsmc.frontend.guarantees import (
 from dsmc.frontend.lower.faults.partition import must_heal
 from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.pitfalls.faults import list_restarting
-from dsmc.frontend.typecheck.objects import guarantees
+from dsmc.frontend.typecheck.objects import anomalies, guarantees
 from dsmc.histories.declarations import list_implied, list_parts, list_readings
 from dsmc.histories.declarations.model import Premise, Reading, Subject
-from dsmc.ir.history import ANY_ORDER, PER_KEY, Promise
+from dsmc.ir.history import ANY_ORDER, PER_KEY, RECOVER, History, Promise, RowsPromise
 from dsmc.ir.protocol import Program
 
 #: The name of a reading's property. No spec can declare it.
@@ -41,9 +41,9 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
     history = find_history(program, promise)
     for reading in list_readings(find_subject(history), promise.guarantee, promise.words):
         stricter = _state_reading(program, promise, reading)
-        if stricter.guarantee not in guarantees(history):
+        if stricter.guarantee not in (*guarantees(history), *anomalies(history)):
             continue
-        if not _is_met(reading.premise, program, history.name):
+        if not _is_met(reading.premise, program, history):
             continue
         if reading.premise in (Premise.HEALING, Premise.UNDECLARED_STEPS):
             yield StatedReading(reading, stricter)
@@ -52,46 +52,52 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
             yield from find_readings(program, stricter)
 
 
-def _is_met(premise: Premise, program: Program, history: str) -> bool:
+def _is_met(premise: Premise, program: Program, history: History) -> bool:
+    promises = [promise for promise in program.promises if promise.history == history.name]
+    stated = {promise.guarantee for promise in promises}
     match premise:
         case Premise.NONE:
             return True
         case Premise.REQUESTS:
-            return has_requests(program, history)
+            return has_requests(program, history.name)
         case Premise.UNDECLARED_STEPS:
-            return any(
-                found.name == history and not found.list_steps() for found in program.histories
-            )
+            return "all_or_compensated" in stated and not history.list_steps()
+        case Premise.NO_SAGA_OUTCOME:
+            return "all_or_compensated" not in stated
         case Premise.RESTART:
             return _may_notice_restart(program, history)
         case Premise.DESTINATIONS:
-            return any(map(has_destinations, list_events(program, history)))
+            return any(map(has_destinations, list_events(program, history.name)))
+        case Premise.PREDICATE_READS:
+            return any(event.method == "read_where" for event in list_events(program, history.name))
         case Premise.NO_ATOMICITY:
-            stated = [known.guarantee for known in program.promises if known.history == history]
-            return "atomicity" not in stated
+            has_rows = any(isinstance(promise, RowsPromise) for promise in promises)
+            sees_store = has_rows or history.method(RECOVER) is not None
+            return not ("atomicity" in stated and sees_store)
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
 
 
-def _may_notice_restart(program: Program, name: str) -> bool:
+def _may_notice_restart(program: Program, history: History) -> bool:
     """In a history of operations, only the restart of a client makes a difference."""
     restarting = set(list_restarting(program))
-    history = next(found for found in program.histories if found.name == name)
     if find_subject(history) is Subject.OPERATIONS:
-        restarting &= {recorder.nodes for recorder in list_recorders(program, name)}
+        restarting &= {recorder.nodes for recorder in list_recorders(program, history.name)}
     return bool(restarting)
 
 
 def _state_reading(program: Program, promise: Promise, reading: Reading) -> Promise:
     """Return the guarantee that a reading names, with those words of the original that it accepts."""
+    history = find_history(program, promise)
     kept = promise.words
     if reading.guarantee:
-        subject = find_subject(find_history(program, promise))
-        parts = list_parts(subject, reading.guarantee, reading.words)
+        parts = list_parts(find_subject(history), reading.guarantee, reading.words)
         kept = tuple(word for word in kept if word in parts[0].modifiers)
     name = reading.guarantee or promise.guarantee
-    words = tuple(sorted({*kept, *reading.words}))
-    return Promise(_NAME, name, promise.history, words).at(promise.span)
+    words = {*kept, *reading.words}
+    if not history.delegated:
+        words.discard(ANY_ORDER)  # only a saga whose events name the orchestrator accepts it
+    return Promise(_NAME, name, promise.history, tuple(sorted(words))).at(promise.span)
 
 
 def _implies(program: Program, known: Promise, wanted: Promise) -> bool:

@@ -71,8 +71,8 @@ def named(name: str) -> Guarantee | Workload:
 
 def guarantee(name: str, words: Collection[str] = ()) -> Guarantee:
     """The guarantee on objects of a name, with the words that a spec adds to it."""
-    if "causal" in words:
-        return Guarantee(name, session_guarantees.WITH_CAUSAL_WRITES[name])
+    if "real_time" in words:
+        return Guarantee(name, session_guarantees.IN_REAL_TIME[name])
     return next(one for one in GUARANTEES if one.name == name)
 
 

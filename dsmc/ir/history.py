@@ -25,8 +25,8 @@ FAULT = "fault"
 ANY_ORDER = "any_order"
 #: The words that restrict an order to the messages of each key, and extend a total order to all nodes.
 PER_KEY, GLOBAL = "per_key", "global"
-#: The word of a session guarantee by which a write is newer than those that its session had read.
-CAUSAL = "causal"
+#: The word of a session guarantee by which a write is newer than those that had ended or been read.
+REAL_TIME = "real_time"
 #: The word of `available` by which each request needs an update of its own.
 EACH = "each"
 #: Integers of any size that can be computed with. They are the steps of a saga that declares none.

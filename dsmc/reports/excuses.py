@@ -17,7 +17,10 @@ def list_excuse_lines(result: Result) -> list[str]:
 
 def describe_excuse(excuse: Excuse) -> str:
     """Return a line such as "excuses a run in which …; `guarantee …` forbids that"."""
-    effect = "forbids that" if excuse.statement.startswith("guarantee") else "exposes that"
+    if not excuse.statement:
+        return f"excuses {excuse.run}; state the requirement with `eventually always`"
+    is_guarantee = excuse.statement.startswith(("guarantee ", "no "))
+    effect = "forbids that" if is_guarantee else "exposes that"
     return f"excuses {excuse.run}; `{excuse.statement}` {effect}"
 
 

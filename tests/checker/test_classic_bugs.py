@@ -30,6 +30,7 @@ REMARKS = {
     "avail_other_update": "guarantee available(c, each)",
     "causal_side_channel": "D884",
     "commit_blocking_polls": "D830",
+    "commit_endless_polling": "a run that never comes to rest, in which a voter never decides",
     "commit_in_doubt": "D807",
     "commit_lost_decision": "guarantee atomic_commit(k, ac5)",
     "commit_silent_abort": "guarantee atomic_commit(k, ac5)",
@@ -37,22 +38,29 @@ REMARKS = {
     "conv_endless_repair": "D830",
     "conv_no_catch_up": "D807",
     "fifo_stale_copy": "guarantee no_duplication(b)",
+    "mr_time_travel": "guarantee monotonic_reads(h, real_time)",
+    "mw_single_read": "vacuous",
     "once_dual_write": "guarantee exactly_once(b, recovered)",
     "once_early_ack": "D807",
     "reliable_deaf_role": "D883",
     "reliable_heartbeat": "vacuous",
     "reliable_stuck_retry": "D830",
     "ryw_client_restart": "guarantee read_your_writes(h, recovered)",
-    "ryw_read_then_write": "guarantee read_your_writes(h, causal)",
+    "ryw_read_then_write": "guarantee read_your_writes(h, real_time)",
+    "ryw_skewed_clock": "guarantee read_your_writes(h, real_time)",
     "saga_double_refund": "guarantee exactly_once(s)",
     "saga_empty_refund": "guarantee exactly_once(s)",
     "saga_integer_steps": "history s: saga<1..2>",
     "saga_local_repeat": "guarantee exactly_once(s)",
+    "saga_lost_step": "guarantee all_or_compensated(s, any_order)",
     "saga_retry_forever": "D830",
     "total_gap": "guarantee uniform_total_order(b)",
     "total_multicast_cycle": "guarantee uniform_total_order(b, global)",
     "total_slot_reused": "guarantee uniform_total_order(b)",
+    "tx_acid_crashed_writer": "guarantee no_uncommitted_read(tx)",
     "tx_crashed_writer": "guarantee no_uncommitted_read(tx)",
+    "tx_double_insert": "no phantom(tx)",
+    "tx_fractured_query": "no phantom(tx)",
     "tx_half_installed": "guarantee no_uncommitted_read(tx)",
 }
 #: The corrected designs that still get a remark.
@@ -146,7 +154,7 @@ def list_remarks(report):
         if result is real:
             continue
         remarks |= {result.word, result.excuse_doubt}
-        remarks |= {excuse.warning or excuse.statement for excuse in result.excuses}
+        remarks |= {excuse.warning or excuse.statement or excuse.run for excuse in result.excuses}
         if result.vacuity:
             remarks.add("vacuous")
     return remarks - {"holds", ""}
@@ -169,7 +177,7 @@ def test_a_fix_passes_without_a_remark(name):
 
 @pytest.mark.parametrize(
     "name",
-    [name for name, remark in REMARKS.items() if re.match("guarantee|faults|history", remark)],
+    [name for name, remark in REMARKS.items() if re.match("guarantee|no |faults|history", remark)],
 )
 def test_writing_the_named_line_gives_a_violation(name):
     trial = run_trial(Spec(name, DESIGNS[name].read_text()), [LAWS["excuses"]], 0)

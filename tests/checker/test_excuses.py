@@ -127,3 +127,15 @@ def test_the_readings_leave_out_what_the_spec_states(spec, stated, expected):
     program = unchosen(*load(spec(text + "".join(f"guarantee {line}\n" for line in stated))))
     found = [write_guarantee(promise) for _, promise in find_readings(program, program.promises[0])]
     assert found == [f"guarantee {line}" for line in expected]
+
+
+@pytest.mark.slow
+def test_github_gets_an_annotation_and_a_summary(spec, tmp_path):
+    summary = tmp_path / "summary.md"
+    arguments = ["test", str(spec(UNDECIDED_VOTER)), "--github"]
+    done = CliRunner().invoke(main, arguments, env={"GITHUB_STEP_SUMMARY": str(summary)})
+    assert done.exit_code == 0
+    (annotation,) = (line for line in done.output.splitlines() if line.startswith("::warning"))
+    assert ",line=7," in annotation
+    assert annotation.endswith(LINE)
+    assert "Shard never decides" in summary.read_text()

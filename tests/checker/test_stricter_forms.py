@@ -67,7 +67,21 @@ DESIGNS = {
     ),
     "own write": Design(
         SESSIONS + OVERWRITES + "get(if FIXED then 2 else 1) } } }\nguarantee read_your_writes(h)",
-        "guarantee read_your_writes(h, causal)",
+        "guarantee read_your_writes(h, real_time)",
+    ),
+    "skewed clock": Design(
+        SESSIONS
+        + """process {
+          if self == Client.1 { put(1) } else { await last == 1; put(2); get(if FIXED then 2 else 1) }
+        } }
+        guarantee read_your_writes(h)""",
+        "guarantee read_your_writes(h, real_time)",
+    ),
+    "half a saga": Design(
+        """history s: saga<1..2>
+        role Shop { process { s.step(1); if FIXED { s.step(2); s.end } } }
+        guarantee exactly_once(s)""",
+        "guarantee all_or_compensated(s)",
     ),
     "earlier read": Design(
         SESSIONS
@@ -79,7 +93,7 @@ DESIGNS = {
           begin h.read; end h.read -> if FIXED then 2 else 1
         } }
         guarantee monotonic_reads(h)""",
-        "guarantee monotonic_reads(h, causal)",
+        "guarantee monotonic_reads(h, real_time)",
     ),
     "lost session": Design(
         RESTARTS + "guarantee read_your_writes(h)", "guarantee read_your_writes(h, recovered)"
@@ -142,7 +156,7 @@ def test_endless_requests(spec, code, name, expected):
         ("history c: replicas<bool, bool>\nguarantee available(c, each)", "requests are recorded"),
         ("history s: saga<0..1000000000>", "step type of a saga"),
         ("history s: saga\nguarantee exactly_once(s, recovered)", "recovered"),
-        ("history h: register<bool>\nguarantee pram(h, causal)", "causal"),
+        ("history h: register<bool>\nguarantee pram(h, real_time)", "real_time"),
     ],
 )
 def test_a_form_without_a_meaning_is_rejected(spec, text, message):

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from dsmc.histories.budget import Budget
-from dsmc.histories.check import check, guarantee
+from dsmc.histories.check import check
 from dsmc.histories.model import PENDING, Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS
 from tests.support.common import is_evening
@@ -248,20 +248,19 @@ def test_observers_and_monitors(name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["register", "kv"])
-def test_session_guarantees_with_causal_writes(name):
+def test_session_guarantees_in_real_time(name):
     of, names = OBJECTS[name], ("read_your_writes", "monotonic_reads")
-    spec = SPECIFICATIONS[of.kind](of.initial)
+    statements = dict(list_statements(of))
+    lines = [f"guarantee {word}(h, real_time)" for word in names]
+    driver = Driver(of.declaration, statements.values(), lines)
     tally = Tally(names)
-    for calls in map(list_calls, list_runs(name)):
-        executions = list_executions(calls, of.initial)
-        verdicts, violated = {}, set()
-        for word in names:
-            verdict = guarantee(word, ["causal"]).decide(record(calls), spec, Budget())
-            verdicts[word] = read_verdict(verdict)
-            if not any(OF_REGISTERS[word](execution, is_causal=True) for execution in executions):
-                violated.add(word)
-        tally.compare(verdicts, violated, calls)
-        # The monitors rely on this.
-        stronger = {"causal_memory", "causal_convergent"}
-        assert not violated or find_violated(calls, of.kind, of.initial, stronger) == stronger
+    for events in list_runs(name):
+        violated = set()
+        for length in range(1, len(events) + 1):
+            executions = list_executions(list_calls(events[:length]), of.initial)
+            for word in names:
+                if not any(OF_REGISTERS[word](found, is_timed=True) for found in executions):
+                    violated.add(word)
+        script = [translate(event, statements) for event in events]
+        tally.compare(driver.observe(script), violated, events)
     tally.require_both_verdicts()

@@ -16,6 +16,7 @@ from tests.reference.expressions import Context, evaluate
 from tests.reference.liveness import always, eventually, make_test
 from tests.reference.values import Some, export
 from tests.support.definitions import outcomes, recovery
+from tests.support.definitions.operations import OF_REGISTERS, Call, list_executions
 
 #: For each kind of history and guarantee: a function from the recorder, a record and the variants
 #: to True, False or None (unknown). Those of `AT_REST` also get the correct nodes.
@@ -205,6 +206,8 @@ def check_operations(recorder, record, word, variants):
     is_register = recorder.kind in ("register", "cas_register", "kv")
     if not is_register and recorder.kind != "counter":
         raise Unsupported(f"{word} of a {recorder.kind}")
+    if "real_time" in variants:
+        return check_in_real_time(recorder, record, word, variants)
     operations = []
     for session, entries in enumerate(list_sessions(record, variants)):
         for position, (call, how, result) in enumerate(entries):
@@ -225,11 +228,28 @@ def check_operations(recorder, record, word, variants):
         specification = make(export(recorder.find_initial(recorder.has_options)))
     else:
         specification = objects.counter(recorder.make_object(False))
-    if "causal" in variants:
-        return read_verdict(
-            check.guarantee(word, variants).decide(history, specification, Budget())
-        )
     return read_verdict(check.alone(history, word, specification, Budget()).verdict)
+
+
+def check_in_real_time(recorder, record, word, variants):
+    """Decide a session guarantee with `real_time` by its definition."""
+    calls, pending = [], {}
+    for time, (client, life, call, how, result) in enumerate(record.timeline):
+        if how == "begin":
+            arguments = [export(argument) for argument in call.arguments]
+            key = arguments.pop(0) if recorder.kind == "kv" else None
+            method = {"put": "write", "get": "read"}.get(call.name, call.name)
+            if method not in ("read", "write"):
+                return None
+            session = client if "recovered" in variants else (client, life)
+            pending[client] = len(calls)
+            calls.append(Call(session, key, method, next(iter(arguments), None), time))
+        elif how != "unknown":
+            number, status = pending[client], "ok" if how == "end" else "fail"
+            calls[number] = calls[number]._replace(status=status, result=export(result), end=time)
+
+    executions = list_executions(calls, export(recorder.find_initial(recorder.has_options)))
+    return any(OF_REGISTERS[word](execution, is_timed=True) for execution in executions)
 
 
 def is_entitled(recorder, state, node, variants, clients):

@@ -131,6 +131,8 @@ class OperationRecord(NamedTuple):
     reads: Map = Map()
     updates: bool = False
     changes: bool = False
+    #: For `real_time`: (client, its crashes, call, `begin` or how it ended, result), in order.
+    timeline: tuple = ()
 
 
 #: The built-in objects: from a value and arguments to the possible (value, result) pairs.
@@ -240,6 +242,12 @@ class Operations(Recorder):
             seen.update(after)
         return found
 
+    def extend_timeline(self, record, client, call, how, result=None):
+        if "real_time" not in self.asked:
+            return record
+        event = (client, record.crashes.count(client[0]), call, how, result)
+        return record._replace(timeline=(*record.timeline, event))
+
     def close(self, record, client, how, result=None):
         """End the pending operation of a client with `end`, `refused` or `unknown`."""
         call, attempts = dict(record.pending)[client], set()
@@ -256,6 +264,7 @@ class Operations(Recorder):
         record = record._replace(
             attempts=frozenset(attempts), pending=record.pending - {(client, call)}
         )
+        record = self.extend_timeline(record, client, call, how, result)
         if self.keeps_log:
             record = record._replace(log=extend_log(record, client, (call, how, result)))
         if "available" in self.asked and how != "end":
@@ -316,6 +325,7 @@ def record_operation(run, node, context):
         guarantees.report_overlap(recorder, record)
     elif node.kind == "begin":
         call = recorder.make_call(name, node.arguments, context)
+        record = recorder.extend_timeline(record, client, call, "begin")
         recorder.update(run, record._replace(pending=record.pending | {(client, call)}))
     elif node.kind in ("end", "refused", "unknown") and pending and pending.name == name:
         result = node.result and recorder.make_result(name, evaluate(node.result, context))

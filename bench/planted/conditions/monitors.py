@@ -139,9 +139,9 @@ FAULTS = {
         f"{_STRICTER}[lost session-False]",
         Edit(_SESSIONS, "RECOVERED in observer.promise.words", "False"),
     ),
-    "monitors: no write follows what was read": Fault(
-        f"{_STRICTER}[own write-False]",
-        Edit(_SESSIONS, "CAUSAL in observer.promise.words", "False"),
+    "monitors: real time orders no writes": Fault(
+        f"{_STRICTER}[skewed clock-False]",
+        Edit(_SESSIONS, "REAL_TIME in observer.promise.words", "False"),
     ),
     "monitors: replicas show the same value": Fault(
         f"{_NOTICED}[divergence]", Edit(_REPLICAS, "differs(other_value, shown)", "x.FALSE")

@@ -20,9 +20,10 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.guarantees import list_properties, write_guarantee
+from dsmc.frontend.guarantees import find_parts, list_properties, write_guarantee
 from dsmc.frontend.lower.topology import find_topology
 from dsmc.frontend.readings import StatedReading, find_readings
+from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import JobVariant, derive
 from dsmc.histories.declarations.model import Premise, Reading
 from dsmc.ir.history import Promise
@@ -119,11 +120,19 @@ class _Review:
                 self._excuses[name].append(Excuse(run, statement, warning.code if warning else ""))
                 self._doubts.pop(name, None)
                 return
+            if answer.is_endless and not self._has_progress_part(promise):
+                run = f"a run that never comes to rest, in which {stated.reading.excused}"
+                self._excuses[name].append(Excuse(run))
+                return
             if answer.doubt:
                 doubt = f"the stricter check with `{statement}` was cut short: {answer.doubt}"
                 self._doubts.setdefault(name, doubt)
             elif warning:
                 self.warnings.remove(warning)  # the search has refuted it
+
+    def _has_progress_part(self, promise: Promise) -> bool:
+        """If so, D830 or a note of vacuity already reports its runs that never come to rest."""
+        return any(part.progress for part in find_parts(self._program, promise))
 
     def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
         """Return the variant that checks a reading, and the line with which a spec does the same."""
@@ -142,7 +151,7 @@ class _Review:
         # As in `dsmc cap`, each client keeps a server. Otherwise no design would be available.
         topology = find_topology(self._program, [promise.history])
         faults = find_partitions(self._job, self._program, topology).build_faults(heals=False)
-        lines = (*faults.others, *faults.partitions)
+        lines: tuple[ast.FaultClause | str, ...] = (*faults.others, *faults.partitions)
         variant = derive(self._job, faults=lines, properties=names, guarantees=[promise])
         return variant, f"faults {{ {faults.text} }}"
 

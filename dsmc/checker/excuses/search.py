@@ -8,6 +8,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.review.hazards.endless import fails_forever
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Verdict
@@ -18,13 +19,15 @@ _NO_BUDGET = "it needs a longer search"
 
 
 class Answer(NamedTuple):
-    """The result for a stricter reading. It holds if it is neither violated nor in doubt."""
+    """The result for a stricter reading. With all defaults, it holds without reservation."""
 
     is_violated: bool = False
     #: What happens in the counterexample, if its diagnosis says that in one clause.
     clause: str = ""
     #: Why the reading is undecided.
     doubt: str = ""
+    #: Whether it holds only because a fair run that never meets it also never comes to rest.
+    is_endless: bool = False
 
 
 class ReadingSearch:
@@ -50,8 +53,8 @@ class ReadingSearch:
         options = self._check.options
         key = key_of("reading", variant.program, options.fair, options.engine, options.reductions)
         match cache.answers.get(key):
-            case [bool(is_violated), str(clause), str(doubt)]:
-                return Answer(is_violated, clause, doubt)
+            case [bool(is_violated), str(clause), str(doubt), bool(is_endless)]:
+                return Answer(is_violated, clause, doubt, is_endless)
         answer = self._search(variant)
         # The budget is counted, so it would run out again. The user's limits may be raised.
         if answer.doubt in ("", _NO_BUDGET):
@@ -74,4 +77,6 @@ class ReadingSearch:
             if result.verdict is Verdict.UNKNOWN:
                 is_abandoned = cause_of(result.note) is Cause.ABANDONED
                 doubt = result.note if result.note and not is_abandoned else _NO_BUDGET
-        return Answer(doubt=doubt)
+        if doubt:
+            return Answer(doubt=doubt)
+        return Answer(is_endless=fails_forever(variant, fair=self._check.options.fair))

@@ -189,9 +189,8 @@ class Availability:
             exact = apply(op, count, x.number(1), type=t.Int(-1, _MOST_REQUESTS + 1))
             changed = x.Convert(exact, _COUNT)
             is_waiting = apply(Op.NE, count, default(_COUNT))
-            return assign(unanswered, changed, client), assign(
-                self._open, is_waiting, client, thread
-            )
+            keep_open = assign(self._open, is_waiting, client, thread)
+            return assign(unanswered, changed, client), keep_open
 
         if is_update_request(event):
             is_full = x.equal(read(unanswered, node), lit(_MOST_REQUESTS, _COUNT))

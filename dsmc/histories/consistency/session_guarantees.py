@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from itertools import pairwise
+from itertools import pairwise, permutations
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
@@ -19,7 +19,7 @@ from dsmc.histories.consistency.causal import check_views
 from dsmc.histories.consistency.reads_from import Seen
 from dsmc.histories.consistency.relation import Relation
 from dsmc.histories.consistency.sources import for_some_source
-from dsmc.histories.model import Operations, Value
+from dsmc.histories.model import Operations, Status, Value
 from dsmc.histories.objects import Specification
 from dsmc.histories.verdict import Holds, Reason, Verdict, Violated
 
@@ -40,21 +40,21 @@ class _Edge(NamedTuple):
 
 
 def read_your_writes(
-    history: Operations, spec: Specification, budget: Budget, *, is_causal: bool = False
+    history: Operations, spec: Specification, budget: Budget, *, is_timed: bool = False
 ) -> Verdict:
     """Check that each read returns its session's last write of the key, or a newer one."""
     check = partial(
-        _check_sessions, _list_own_writes, "stale read of own writes", budget, is_causal=is_causal
+        _check_sessions, _list_own_writes, "stale read of own writes", budget, is_timed=is_timed
     )
     return for_some_source(history, spec, budget, check)
 
 
 def monotonic_reads(
-    history: Operations, spec: Specification, budget: Budget, *, is_causal: bool = False
+    history: Operations, spec: Specification, budget: Budget, *, is_timed: bool = False
 ) -> Verdict:
     """Check that each read returns the write that its session last read of the key, or a newer one."""
     check = partial(
-        _check_sessions, _list_earlier_reads, "non-monotonic reads", budget, is_causal=is_causal
+        _check_sessions, _list_earlier_reads, "non-monotonic reads", budget, is_timed=is_timed
     )
     return for_some_source(history, spec, budget, check)
 
@@ -73,10 +73,10 @@ def writes_follow_reads(history: Operations, spec: Specification, budget: Budget
     return for_some_source(history, spec, budget, check)
 
 
-#: The checkers of the guarantees to which a spec can add the word `causal`.
-WITH_CAUSAL_WRITES = {
-    "read_your_writes": partial(read_your_writes, is_causal=True),
-    "monotonic_reads": partial(monotonic_reads, is_causal=True),
+#: The checkers of the guarantees to which a spec can add the word `real_time`.
+IN_REAL_TIME = {
+    "read_your_writes": partial(read_your_writes, is_timed=True),
+    "monotonic_reads": partial(monotonic_reads, is_timed=True),
 }
 
 
@@ -89,15 +89,15 @@ def _check_sessions(
     budget: Budget,
     seen: Seen,
     *,
-    is_causal: bool,
+    is_timed: bool,
 ) -> Verdict:
     """Check each session's edges. Of two writes of a key by one session, the later one is newer.
 
-    If `is_causal`, a write is also newer than those of its key that its session had read.
+    If `is_timed`, a write is also newer than those of its key that had ended or been read when it began.
     """
     write_order = Relation(len(seen.operations))
     _add_edges(seen, write_order, _list_overwrites(seen))
-    if is_causal and (cycle := _add_edges(seen, write_order, _list_replaced_reads(seen))):
+    if is_timed and (cycle := _add_edges(seen, write_order, _list_real_time_order(seen))):
         return _report(seen, anomaly, "No order of the writes explains the reads.", cycle)
 
     for lane in seen.lanes:
@@ -120,10 +120,19 @@ def _list_overwrites(seen: Seen) -> Iterator[_Edge]:
             written[key] = write
 
 
-def _list_replaced_reads(seen: Seen) -> Iterator[_Edge]:
-    for edge in _list_read_dependencies(seen):
-        if seen.operations[edge.before].object == seen.operations[edge.after].object:
-            yield edge
+def _list_real_time_order(seen: Seen) -> Iterator[_Edge]:
+    for (first, earlier), (second, later) in permutations(enumerate(seen.operations), 2):
+        if not seen.is_write(second) or earlier.object != later.object:
+            continue
+        has_ended = earlier.returned is not None and earlier.returned < later.invoked
+        if earlier.status is not Status.OK or not has_ended:
+            continue
+
+        if seen.is_write(first):
+            yield _Edge(first, second, "real time", "it ended before the other began")
+        elif (source := seen.source.get(first)) is not None:
+            because = f"{_name(seen, first)} saw it before the other began"
+            yield _Edge(source, second, "real time", because)
 
 
 def _list_own_writes(seen: Seen, lane: _Lane) -> Iterator[_Edge]:

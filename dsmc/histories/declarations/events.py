@@ -60,6 +60,9 @@ _EACH_REQUEST = Reading(
 )
 _ONE_EFFECT = Reading("a step or a compensation takes effect once too often", "exactly_once")
 _ALL_STEPS = Reading("a saga ends with only some of its steps", premise=Premise.UNDECLARED_STEPS)
+_SETTLED = Reading(
+    "a saga is left half done", "all_or_compensated", ("any_order",), Premise.NO_SAGA_OUTCOME
+)
 
 _broadcast = partial(Declaration, Subject.BROADCAST, needs=(_DELIVERY,))
 _commit = partial(
@@ -233,5 +236,6 @@ DECLARATIONS = (
         "Each step and compensation takes effect at most once, and a compensation needs its step",
         "Garcia-Molina and Salem 1987",
         needs=(_STEP,),
+        stricter=(_SETTLED,),
     ),
 )

@@ -83,7 +83,9 @@ class Premise(Enum):
     UNDECLARED_STEPS = "a saga that does not declare its steps"
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
-    NO_ATOMICITY = "no `atomicity`, which would let the store decide an unfinished transaction"
+    NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"
+    NO_SAGA_OUTCOME = "no form of `all_or_compensated`"
+    PREDICATE_READS = "a `read_where`"
     #: Such a reading is checked under a partition that may last forever.
     HEALING = "a partition that must heal"
 

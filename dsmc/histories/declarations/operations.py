@@ -35,8 +35,8 @@ _RECURRING_READS = Need("no fair run keeps reading after its last update", "end"
 _SAME_SESSION = Reading(
     "a client's session loses its guarantee", words=("recovered",), premise=Premise.RESTART
 )
-_CAUSAL_WRITES = Reading(
-    "a read returns a value that was read and then overwritten", words=("causal",)
+_REAL_TIME = Reading(
+    "a read returns the earlier of two writes, as if it were the newer", words=("real_time",)
 )
 
 _consistency = partial(Declaration, Subject.OPERATIONS, Family.CONSISTENCY, needs=(_RESULT,))
@@ -50,7 +50,7 @@ _session_order = partial(
 _register = partial(_session_order, is_for_registers=True)
 _session_guarantee = partial(_register, partly_needs=())
 _fresh_reads = partial(
-    _session_guarantee, modifiers=("causal", "recovered"), stricter=(_SAME_SESSION, _CAUSAL_WRITES)
+    _session_guarantee, modifiers=("real_time", "recovered"), stricter=(_SAME_SESSION, _REAL_TIME)
 )
 _availability = partial(
     Declaration,
@@ -121,13 +121,13 @@ DECLARATIONS = (
         "monotonic_writes",
         "The writes of a session are observed in the order in which it issued them",
         _TERRY,
-        needs=(_RESULT, _WRITE, _SECOND_WRITE),
+        needs=(_RESULT, _WRITE, _SECOND_WRITE, _SECOND_READ),
     ),
     _session_guarantee(
         "writes_follow_reads",
         "A write is observed only after the writes that its session had read",
         _TERRY,
-        needs=(_RESULT, _WRITE, _WRITE_AFTER_READ),
+        needs=(_RESULT, _WRITE, _WRITE_AFTER_READ, _SECOND_READ),
     ),
     _availability(
         "available",

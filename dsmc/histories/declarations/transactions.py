@@ -34,6 +34,12 @@ _COMMITTED_WRITERS = Reading(
     NO_UNCOMMITTED_READ,
     premise=Premise.NO_ATOMICITY,
 )
+#: Some guarantees count a `read_where` as a read only if its key matches.
+_NO_PHANTOM = Reading(
+    "a query misses a row that another transaction writes",
+    "phantom",
+    premise=Premise.PREDICATE_READS,
+)
 
 _recovery = partial(
     Declaration, Subject.TRANSACTIONS, Family.RECOVERY, source="Härder and Reuter 1983"
@@ -51,6 +57,7 @@ _further_level = partial(_level, is_for_recordings=True)
 _anomaly = partial(
     Declaration, Subject.TRANSACTIONS, Family.ANOMALY, needs=(_COMMIT, _READ, _WRITE)
 )
+_item_anomaly = partial(_anomaly, stricter=(_NO_PHANTOM,))
 
 _availability = partial(
     Declaration,
@@ -140,6 +147,7 @@ DECLARATIONS = (
         _BISWAS,
         ("read_atomic",),
         synonyms=("causal_consistency", "tcc", "cc", "causal_cerone"),
+        stricter=(_COMMITTED_WRITERS, _NO_PHANTOM),
     ),
     _session_level(
         "read_atomic",
@@ -147,6 +155,7 @@ DECLARATIONS = (
         _BISWAS,
         ("read_committed_monotonic",),
         synonyms=("ra",),
+        stricter=(_COMMITTED_WRITERS, _NO_PHANTOM),
     ),
     _session_level(
         "read_committed_monotonic",
@@ -295,25 +304,25 @@ DECLARATIONS = (
         _ADYA,
         synonyms=("g1c",),
     ),
-    _anomaly("non_repeatable_read", "A transaction read two versions of a key", _ADYA),
-    _anomaly(
+    _item_anomaly("non_repeatable_read", "A transaction read two versions of a key", _ADYA),
+    _item_anomaly(
         "lost_update",
         "P4: two transactions read the same version of a key, and both wrote the key",
         _ADYA,
         synonyms=("p4",),
     ),
-    _anomaly(
+    _item_anomaly(
         "read_skew",
         "G-single: a cycle with exactly one anti-dependency",
         _ADYA,
         synonyms=("g_single",),
     ),
-    _anomaly(
+    _item_anomaly(
         "write_skew",
         "Each of two transactions overwrote a different key that the other read",
         _ADYA,
     ),
-    _anomaly(
+    _item_anomaly(
         "long_fork", "Two readers observed writes to different keys in opposite orders", _SOVRAN
     ),
     _anomaly("g2_item", "A cycle with an item anti-dependency", _ADYA),

@@ -1,4 +1,4 @@
-"""The observer of consistency models that ignore real time.
+"""The observer of consistency models that are defined on sessions.
 
 Its state is the sequence of operations of each session, so interleavings of the same operations lead to
 the same state. After each response it runs the checker of recorded histories.
@@ -34,6 +34,9 @@ class Call(Frozen):
     arg: Value
     result: Value = PENDING
     status: Status | None = None
+    #: The periods in which it began and ended (see `_find_period`). Without real time, there is only one.
+    began: int = 0
+    ended: int = 0
 
 
 class Session(Frozen):
@@ -61,6 +64,7 @@ class SessionObserver:
     With `trims`, the objects are registers. The verdict then does not depend on the unanswered reads and
     unread writes at the end of a session, so histories that differ only in those are checked once.
     With `survives_crashes`, a restarted client continues its session.
+    With `is_timed`, the history also shows which operations had ended when each write began.
     """
 
     def __init__(
@@ -69,7 +73,9 @@ class SessionObserver:
         *,
         trims: bool = False,
         survives_crashes: bool = False,
+        is_timed: bool = False,
     ) -> None:
+        self._is_timed = is_timed
         self.initial: ObserverState = frozenset[Session]()
         self.undecided_reason = ""
         self._crash = _abandon_call if survives_crashes else _crash
@@ -92,7 +98,8 @@ class SessionObserver:
                 latest is None or session.incarnation > latest.incarnation
             ):
                 latest = session
-        state ^= self._extend(latest, event)
+        period = _find_period(state, event) if self._is_timed else 0
+        state ^= self._extend(latest, event, period)
         return state if event.kind in ("begin", "unknown") else self._judge(state)
 
     def _judge(self, state: frozenset[Session]) -> ObserverState:
@@ -111,6 +118,14 @@ class SessionObserver:
                 return state
 
 
+def _find_period(sessions: Iterable[Session], event: HistoryEvent) -> int:
+    """Return a coarse time for an event: odd for the start of a write, and even between two starts."""
+    writes = sum(call.method == "write" for session in sessions for call in session.calls)
+    if event.kind == "begin" and event.method == "write":
+        return 2 * writes + 1
+    return 2 * writes
+
+
 def _trim(session: Session, read: _Values) -> Session:
     def is_relevant(call: Call) -> bool:
         if call.method == "read":
@@ -123,19 +138,19 @@ def _trim(session: Session, read: _Values) -> Session:
     return replace(session, calls=calls)
 
 
-def _extend(latest: Session | None, event: HistoryEvent) -> frozenset[Session]:
+def _extend(latest: Session | None, event: HistoryEvent, period: int) -> frozenset[Session]:
     """Return the client's session after an event, and the one that it replaces. Raises `MisuseError`."""
     if event.kind == "begin":
-        extended = _invoke(latest or Session(event.client, 0), event)
+        extended = _invoke(latest or Session(event.client, 0), event, period)
     elif latest is None or not latest.is_waiting or latest.calls[-1].method != event.method:
         raise MisuseError(f"a client ends a `{event.method}` that it has not begun")
     else:
         result = event.value if event.kind == "end" else PENDING
-        extended = _complete(latest, _OUTCOMES[event.kind], result)
+        extended = _complete(latest, _OUTCOMES[event.kind], result, period)
     return frozenset({latest, extended} if latest and not latest.has_crashed else {extended})
 
 
-def _invoke(session: Session, event: HistoryEvent) -> Session:
+def _invoke(session: Session, event: HistoryEvent, period: int) -> Session:
     if session.is_waiting:
         raise MisuseError(
             f"a client begins `{event.method}` before its `{session.calls[-1].method}` has ended,"
@@ -143,12 +158,18 @@ def _invoke(session: Session, event: HistoryEvent) -> Session:
         )
     if session.has_crashed:
         session = Session(session.client, session.incarnation + 1)
-    return replace(session, calls=(*session.calls, Call(event.object, event.method, event.value)))
+    call = Call(event.object, event.method, event.value, began=period)
+    return replace(session, calls=(*session.calls, call))
 
 
-def _complete(session: Session, status: Status, result: Value = PENDING) -> Session:
+def _complete(
+    session: Session, status: Status, result: Value = PENDING, period: int = 0
+) -> Session:
     *earlier, pending = session.calls
-    return replace(session, calls=(*earlier, replace(pending, result=result, status=status)))
+    call = replace(pending, result=result, status=status, ended=period)
+    if call.method == "read" and status is Status.OK:
+        call = replace(call, began=period)  # its start orders nothing, and would only add states
+    return replace(session, calls=(*earlier, call))
 
 
 def _crash(session: Session) -> Session:
@@ -161,11 +182,15 @@ def _abandon_call(session: Session) -> Session:
 
 
 def _build_history(sessions: Iterable[Session]) -> Operations:
-    """Convert sessions to a recorded history, whose times only give the order within each session."""
+    """Convert sessions to a recorded history, whose times only order the periods and each session."""
+    ordered = sorted(sessions, key=lambda one: (repr(one.client), one.incarnation))
+    period_length = 2 * sum(len(session.calls) for session in ordered)
+
     operations: list[Operation] = []
-    for session in sorted(sessions, key=lambda one: (repr(one.client), one.incarnation)):
+    for session in ordered:
         for index, call in enumerate(session.calls):
             status = call.status or Status.INFO
+            returned = call.ended * period_length + 2 * index + 1
             operation = Operation(
                 id=len(operations),
                 session=f"{session.client}.{session.incarnation}",
@@ -174,8 +199,8 @@ def _build_history(sessions: Iterable[Session]) -> Operations:
                 arg=call.arg,
                 result=call.result,
                 status=status,
-                invoked=2 * index,
-                returned=None if status is Status.INFO else 2 * index + 1,
+                invoked=call.began * period_length + 2 * index,
+                returned=None if status is Status.INFO else returned,
             )
             operations.append(operation)
     return Operations(tuple(sorted(operations, key=lambda one: one.invoked)))

@@ -55,10 +55,8 @@ class SagaOnce:
         elif event.method == "compensate" and is_compensated:
             name, fate = "duplicate compensation", "was compensated twice"
         elif event.method == "compensate" and not is_performed:
-            name, fate = (
-                "compensation without its step",
-                "was compensated without having taken effect",
-            )
+            name = "compensation without its step"
+            fate = "was compensated without having taken effect"
         else:
             return None
         clause = f"step {words.value(event.value)} of {saga.name} {fate}"

@@ -164,11 +164,9 @@ class AllOrCompensated:
         step = _name_steps(event.value)
         culprit = saga.cite(event.method, event.value)
         active = saga.cite("step", *saga.active)
-        is_cancelled = event.method == "cancel" and bool(saga.active)
+        is_undone = bool(saga.active) if event.method == "cancel" else event.value in saga.active
         match event.method:
-            case "compensate" | "cancel" if saga.has_ended and (
-                event.value in saga.active or is_cancelled
-            ):
+            case "compensate" | "cancel" if saga.has_ended and is_undone:
                 clause = f"{node} compensated {step} after its saga had ended in success"
                 return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *culprit))
             case "end" if saga.active and saga.has_failed:

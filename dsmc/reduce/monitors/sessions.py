@@ -27,7 +27,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, disj, read
-from dsmc.ir.history import CAUSAL, RECOVERED, History
+from dsmc.ir.history import REAL_TIME, RECOVERED, History
 from dsmc.ir.system import Observer
 from dsmc.reduce.monitors.monitor import (
     Checks,
@@ -70,6 +70,8 @@ class SessionMonitor(Monitor):
         """Accept a register or a store with few pairs of a key and a value."""
         if RECOVERED in observer.promise.words:
             return False  # here a crash ends a session
+        if REAL_TIME in observer.promise.words:
+            return False  # here only sessions order the writes
         history = observer.history
         return history.object in ("register", "kv") and is_small(_get_write_type(history))
 
@@ -368,10 +370,6 @@ def _get_write_type(history: History) -> t.Tuple:
 def _choose_checks(observer: Observer) -> Checks:
     """Return the checks that imply the observer's guarantee, or none if no combination does."""
     guarantee = observer.promise.guarantee
-    if CAUSAL in observer.promise.words:  # each of these implies such a guarantee
-        guarantee = (
-            "causal_memory" if observer.history.object == "register" else "causal_convergent"
-        )
     if observer.history.object == "register":
         if guarantee in ("sequential", "causal_convergent"):
             return _SEQUENTIAL

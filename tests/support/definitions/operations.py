@@ -133,10 +133,11 @@ def _is_causal(e):
     return acyclic(e.co) and all(e.has_view(e.past(read), [read], e.co) for read in e.source)
 
 
-def _sees(e, visible, is_causal):
+def _sees(e, visible, is_timed):
     order = set(e.so)
-    if is_causal:
-        order |= {(a, b) for a, read in e.rf for b in e.writes if (read, b) in e.so}
+    if is_timed:
+        order = real_time_order(e.calls)
+        order |= {(a, b) for a, read in e.rf for b in e.writes if (read, b) in order}
     overwrites = {(a, b) for a, b in order if a.key == b.key}
     if not acyclic({(a, b) for a, b in overwrites if a in e.writes and b in e.writes}):
         return False
@@ -162,11 +163,11 @@ OF_REGISTERS = {
     ),
     "causal_convergent": lambda e: acyclic(e.co) and e.has_write_order(e.source, e.past, e.co),
     "pram": lambda e: all(e.has_view(e.writes, reads, e.so) for reads in e.sessions),
-    "read_your_writes": lambda e, is_causal=False: _sees(
-        e, lambda r: {w for w in e.writes if (w, r) in e.so}, is_causal
+    "read_your_writes": lambda e, is_timed=False: _sees(
+        e, lambda r: {w for w in e.writes if (w, r) in e.so}, is_timed
     ),
-    "monotonic_reads": lambda e, is_causal=False: _sees(
-        e, lambda r: {w for w, by in e.rf if (by, r) in e.so}, is_causal
+    "monotonic_reads": lambda e, is_timed=False: _sees(
+        e, lambda r: {w for w, by in e.rf if (by, r) in e.so}, is_timed
     ),
     "monotonic_writes": lambda e: _propagates_in_order(
         e, {(a, b) for a, b in e.so if a in e.writes and b in e.writes}

@@ -44,11 +44,11 @@ def _find_promise(job, history, title):
     return None
 
 
-def _judge_guarantee(subject, history, title, faults=None):
+def _judge_guarantee(subject, history, title, faults=None, keyword="guarantee"):
     """Return the plain verdict on a guarantee such as `available majority`, declared if need be."""
     text, (name, *words) = subject.text, title.split()
     if not _find_promise(subject.job, history, title):
-        text += f"\nguarantee {name}({', '.join((history, *words))})\n"
+        text += f"\n{keyword} {name}({', '.join((history, *words))})\n"
     verdicts = list_verdicts(subject.check(text, faults=faults))
     names = _find_promise(subject.load(text), history, title).list_names()
     parts = [verdicts[part] for part in names if part in verdicts]
@@ -167,9 +167,10 @@ def _judge_row(subject, row, faults):
 
 
 def _judge_declaration(subject, line, faults=None):
-    name, _, arguments = line.removeprefix("guarantee ").partition("(")
+    keyword, _, call = line.partition(" ")
+    name, _, arguments = call.partition("(")
     history, *words = arguments.removesuffix(")").split(", ")
-    return _judge_guarantee(subject, history, " ".join((name, *words)), faults)
+    return _judge_guarantee(subject, history, " ".join((name, *words)), faults, keyword)
 
 
 LAWS = (

@@ -6,17 +6,18 @@ merely never takes an enabled top-level action is judged by the continuations th
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from functools import partial
 from itertools import pairwise
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.frozen import replace
 from dsmc.base.scc import find_components
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.results import Result
-from dsmc.checker.review.hazards.sample import Sample
+from dsmc.checker.review.hazards.sample import Sample, is_true
 from dsmc.engine.liveness.fairness import Fairness, find_fair_components
 from dsmc.engine.liveness.lasso import close_cycle
 from dsmc.engine.liveness.paths import Path
@@ -25,9 +26,10 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
-from dsmc.frontend.variants import add_liveness_probe, derive
+from dsmc.frontend.variants import JobVariant, add_liveness_probe, derive
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir.build import conj
 from dsmc.ir.names import own
 from dsmc.ir.temporal import Eventually, Now
 
@@ -103,20 +105,46 @@ def _recall_or_search(job: Job, system: y.System, fair: bool, cache: Cache | Non
 def _search(job: Job, system: y.System, fair: bool) -> _Finding:
     """Look for a fair cycle. Most systems have no cycle at all, and need not be lowered again."""
     sample = Sample(system)
-    if not _has_busy_cycle(sample):
+    if not _has_cycle(sample, _list_busy(sample)):
         return _Finding([], sample.complete)
     try:
         variant = derive(job, properties=[_PROBE.name], rewrite=partial(add_liveness_probe, _PROBE))
         sample = Sample(variant.system)
     except Mistakes:  # the fairness constraints make the spec too large
         return _Finding([], is_complete=False)
-    cycle = _find_fair_cycle(sample, fair)
+    cycle = _find_fair_cycle(sample, set(_list_busy(sample)), fair)
     return _Finding(_list_titles(sample.machine, cycle), sample.complete)
 
 
-def _has_busy_cycle(sample: Sample) -> bool:
-    """Is there a cycle of states that are not quiescent? A self-loop may be a throw, so it counts."""
-    states = [state for state in sample if state in sample.busy]
+def fails_forever(variant: JobVariant, *, fair: bool) -> bool:
+    """Return whether a sample has a fair cycle on which a selected `quiescent` property is never true."""
+    if not any(isinstance(prop, y.Quiescent) for prop in variant.system.properties):
+        return False
+    sample = Sample(variant.system)
+    if not _has_cycle(sample, _list_failing(sample, variant.system)):
+        return False
+
+    assert variant.properties is not None
+    assert variant.rewrite is None
+    selected = (*variant.properties, _PROBE.name)
+    probed = replace(variant, properties=selected, rewrite=partial(add_liveness_probe, _PROBE))
+    sample = Sample(probed.system)
+    return bool(_find_fair_cycle(sample, set(_list_failing(sample, probed.system)), fair))
+
+
+def _list_busy(sample: Sample) -> list[State]:
+    return [state for state in sample if state in sample.busy]
+
+
+def _list_failing(sample: Sample, system: y.System) -> list[State]:
+    """Return the busy states that would violate a `quiescent` property if the system rested there."""
+    conditions = [prop.expr for prop in system.properties if isinstance(prop, y.Quiescent)]
+    evaluate = sample.machine.facts([conj(*conditions)])
+    return [state for state in _list_busy(sample) if not is_true(evaluate(state), 0)]
+
+
+def _has_cycle(sample: Sample, states: list[State]) -> bool:
+    """Is there a cycle among some states? A self-loop may be a throw, so it counts."""
     nodes = {state: node for node, state in enumerate(states)}
 
     edges: list[list[Edge]] = []
@@ -130,15 +158,15 @@ def _has_busy_cycle(sample: Sample) -> bool:
     )
 
 
-def _find_fair_cycle(sample: Sample, fair: bool) -> list[State]:
-    """Return the states of a fair cycle on which none is quiescent, or nothing."""
+def _find_fair_cycle(sample: Sample, allowed: Container[State], fair: bool) -> list[State]:
+    """Return the states of a fair cycle that has only `allowed` ones, or nothing."""
     from dsmc.search.temporal.python_graph import explore_graph
 
     graph, _ = explore_graph(sample.machine, Limits(), fair=fair, only=frozenset(sample))
     expanded = (node for node in range(graph.size) if node not in graph.unexpanded)
-    busy = [node for node in expanded if graph.get_state(node) in sample.busy]
+    nodes = [node for node in expanded if graph.get_state(node) in allowed]
     fairness = Fairness.from_graph(graph)
-    components = find_fair_components(busy, graph.list_edges, fairness)
+    components = find_fair_components(nodes, graph.list_edges, fairness)
     nearest = min(components, key=lambda component: min(component.nodes), default=None)
     if nearest is None:
         return []

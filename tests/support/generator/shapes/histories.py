@@ -5,8 +5,8 @@ from tests.support.guarantees import GUARANTEES, OF_REGISTERS
 
 _OF_SAGAS = ["all_or_compensated", "exactly_once"]
 _STRICTER_SESSIONS = (
-    "read_your_writes(h, causal)",
-    "monotonic_reads(h, causal)",
+    "read_your_writes(h, real_time)",
+    "monotonic_reads(h, real_time)",
     "read_your_writes(h, recovered)",
     "sequential(h, recovered)",
 )
