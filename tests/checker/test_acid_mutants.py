@@ -25,7 +25,14 @@ from tests.support.store_mutants import make_mutants
 from tests.support.verdicts import find_verdicts
 
 STORES = ROOT / "tests" / "data" / "stores"
-DESIGNS = ("redo_log", "undo_log", "shadow_paging", "remote_clients", "two_phase_commit")
+DESIGNS = (
+    "redo_log",
+    "undo_log",
+    "shadow_paging",
+    "remote_clients",
+    "request_log",
+    "two_phase_commit",
+)
 ACID = ("atomicity", "serializable", "durability")
 
 
