@@ -25,6 +25,7 @@ from dsmc.histories.objects import SPECIFICATIONS, Specification
 from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.database.observer import Connection, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.delivery import Broadcast, PerKey
+from dsmc.histories.observing.effects import SerializableEffects
 from dsmc.histories.observing.linearizability import Linearizable
 from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
 from dsmc.histories.observing.observers import (
@@ -313,6 +314,9 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return _observe_recoveries(observer, Atomicity)
         case "transactions", "durability":
             return _observe_recoveries(observer, Durability)
+        case "transactions", "serializable_effects":
+            history = observer.history
+            return SerializableEffects(find_initial_value(history), is_delegated=history.delegated)
         case "transactions", "no_uncommitted_read":
             return UncommittedReads(find_initial_value(observer.history))
         case "transactions", other:

@@ -167,7 +167,10 @@ def write_guarantee(promise: Promise) -> str:
     """Return the line with which a spec states a guarantee."""
     anomalies = {known.name for known in list_declarations(Subject.TRANSACTIONS, Family.ANOMALY)}
     keyword = "no" if promise.guarantee in anomalies else "guarantee"
-    return f"{keyword} {promise.guarantee}({', '.join((promise.history, *promise.words))})"
+    arguments = [promise.history, *promise.words]
+    if isinstance(promise, RowsPromise):
+        arguments.append(" ".join(promise.rows.span.text.split()))
+    return f"{keyword} {promise.guarantee}({', '.join(arguments)})"
 
 
 def list_properties(program: Program, promise: Promise) -> list[str]:

@@ -71,11 +71,22 @@ def _is_met(premise: Premise, program: Program, history: History) -> bool:
         case Premise.PREDICATE_READS:
             return any(event.method == "read_where" for event in list_events(program, history.name))
         case Premise.NO_ATOMICITY:
-            has_rows = any(isinstance(promise, RowsPromise) for promise in promises)
-            sees_store = has_rows or history.method(RECOVER) is not None
-            return not ("atomicity" in stated and sees_store)
+            return _find_judged_store(program, history) is None
+        case Premise.UNANSWERED_READS:
+            methods = {event.method for event in list_events(program, history.name)}
+            has_reads = not methods.isdisjoint(("read", "read_where"))
+            return has_reads and bool(program.faults and _find_judged_store(program, history))
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
+
+
+def _find_judged_store(program: Program, history: History) -> Promise | None:
+    """Return the `atomicity` of a history, if it has rows or recoveries to judge."""
+    for promise in program.promises:
+        sees_store = isinstance(promise, RowsPromise) or history.method(RECOVER) is not None
+        if sees_store and (promise.history, promise.guarantee) == (history.name, "atomicity"):
+            return promise
+    return None
 
 
 def _may_notice_restart(program: Program, history: History) -> bool:
@@ -89,6 +100,10 @@ def _may_notice_restart(program: Program, history: History) -> bool:
 def _state_reading(program: Program, promise: Promise, reading: Reading) -> Promise:
     """Return the guarantee that a reading names, with those words of the original that it accepts."""
     history = find_history(program, promise)
+    store = _find_judged_store(program, history)
+    if reading.premise is Premise.UNANSWERED_READS and isinstance(store, RowsPromise):
+        return RowsPromise(_NAME, reading.guarantee, history.name, rows=store.rows).at(promise.span)
+
     kept = promise.words
     if reading.guarantee:
         parts = list_parts(find_subject(history), reading.guarantee, reading.words)

@@ -148,7 +148,7 @@ class Promise(Node):
 class RowsPromise(Promise):
     """`atomicity(tx, rows)` or `durability(tx, rows)`, which also judges the `rows` of quiescent states.
 
-    That part has the guarantee's own name. A violation by a `recover` event lasts, so it violates both.
+    That part has the guarantee's own name. It also fails if the run has had a wrong `recover` event.
     """
 
     rows: Expr = TRUE

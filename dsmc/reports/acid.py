@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import WORST_FIRST
+from dsmc.frontend.pitfalls.rows import lists_all_keys
 from dsmc.ir.access import looked_at
 from dsmc.ir.history import RECOVER, RowsPromise
 from dsmc.ir.stmt import assigned
@@ -53,23 +54,29 @@ def _describe_consistency(system: System, results: Sequence[Result]) -> str:
     return f"{brief(worst)} ({', '.join(names)})"
 
 
-def describe_unrecorded_recoveries(system: System) -> Iterator[str]:
-    """Yield a line for each history whose store may roll its own transactions back unobserved."""
-    names = [
-        observer.history.name for observer in system.observers if _needs_recover(system, observer)
-    ]
-    for name in dict.fromkeys(names):
-        yield (
-            "assumes that no later transaction revives one that a restart rolled back;"
-            f" to check that, end `on restart` with `{name}.recover(rows)`"
-        )
+def describe_unseen_rows(system: System) -> list[str]:
+    """Return a line for each thing that a guarantee cannot see in the rows that it was given."""
+    lines = []
+    for observer in system.observers:
+        promise, history = observer.promise, observer.history
+        if not isinstance(promise, RowsPromise):
+            continue
+        key_type, _ = history.get_row_types()
+        if not lists_all_keys(promise.rows, key_type):
+            lines.append(
+                f"does not judge a key of `{history.name}` that the rows leave out,"
+                " even if a commit never reaches it"
+            )
+        if not history.method(RECOVER) and _restarts_own_store(system, observer, promise):
+            lines.append(
+                "assumes that no later transaction revives one that a restart rolled back;"
+                f" to check that, end `on restart` with `{history.name}.recover(rows)`"
+            )
+    return list(dict.fromkeys(lines))
 
 
-def _needs_recover(system: System, observer: Observer) -> bool:
-    """Return whether a role begins transactions, stores their rows and restarts, all without `recover`."""
-    promise = observer.promise
-    if not isinstance(promise, RowsPromise) or observer.history.method(RECOVER):
-        return False
+def _restarts_own_store(system: System, observer: Observer, promise: RowsPromise) -> bool:
+    """Return whether one role begins transactions, stores their rows, and restarts."""
     stored = looked_at([promise.rows], system.functions_by_name)
     clients, stores, restarting = set(), set(), set()
     for action in system.actions:

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from dsmc import Options, Verdict, load
+from dsmc import Options, Verdict, check, load
 from dsmc.base.frozen import replace
 from tests import reference
 from tests.support.common import ROOT, words
@@ -111,6 +111,12 @@ def check_acid(design: str, folder: Path) -> Verdict:
     return Verdict.HOLDS
 
 
+def has_excuse(folder: Path) -> bool:
+    """Return whether a full check of the last design names a stricter guarantee that it violates."""
+    (job,) = load(folder / "design.dsm")
+    return bool(check(job, Options(threads=1)).result("serializable").excuses)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", DESIGNS)
 def test_both_accept_a_correct_design(name: str, tmp_path: Path) -> None:
@@ -119,11 +125,12 @@ def test_both_accept_a_correct_design(name: str, tmp_path: Path) -> None:
     assert any(ending.committed for ending in endings)
     assert all(map(is_explicable, endings))
     assert check_acid(design, tmp_path) is Verdict.HOLDS
+    assert not has_excuse(tmp_path)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", DESIGNS)
-def test_acid_never_holds_of_an_inexplicable_run(name: str, tmp_path: Path) -> None:
+def test_acid_is_never_silent_on_an_inexplicable_run(name: str, tmp_path: Path) -> None:
     mutants = make_mutants((STORES / f"{name}.dsm").read_text())
     verdicts: Counter[Verdict] = Counter()
     misses = []
@@ -134,12 +141,13 @@ def test_acid_never_holds_of_an_inexplicable_run(name: str, tmp_path: Path) -> N
             continue
         verdict = check_acid(mutant, tmp_path)
         verdicts[verdict] += 1
-        if verdict is Verdict.HOLDS:
+        if verdict is Verdict.HOLDS and not has_excuse(tmp_path):
             misses.append(f"{mutant}\n# acid holds despite {inexplicable[0]}")
 
     print(  # noqa: T201 - the figures for `pytest -s`
         f"\n{name}: {len(mutants)} mutants, {verdicts.total()} rejected by the oracle,"
-        f" {verdicts[Verdict.VIOLATED]} of those by acid, {verdicts[Verdict.UNKNOWN]} unknown"
+        f" {verdicts[Verdict.VIOLATED]} of those by acid, {verdicts[Verdict.UNKNOWN]} unknown,"
+        f" {verdicts[Verdict.HOLDS] - len(misses)} excused"
     )
     assert not misses, "\n\n".join(misses)
     assert verdicts[Verdict.VIOLATED] > 0

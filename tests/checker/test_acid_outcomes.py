@@ -251,10 +251,12 @@ def test_shards_that_record_a_write_as_they_store_it_get_a_warning(spec, effect,
 @pytest.mark.slow
 def test_the_report_has_quiescent_properties_as_its_c_and_asks_for_recoveries(spec):
     text = (
-        write_in_place(faults="restart Store at most 1") + "quiescent empty { Store.rows[1] == 0 }"
+        write_in_place("if Store.up then Store.rows else {}", "restart Store at most 1")
+        + "quiescent empty { Store.rows[1] == 0 }"
     )
     output = CliRunner().invoke(main, ["check", str(spec(text))]).output
     assert "C  consistency  violated" in output
+    assert "that the rows leave out" in output
     assert "end `on restart` with `tx.recover(rows)`" in output
 
 

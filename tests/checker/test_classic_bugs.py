@@ -62,6 +62,7 @@ REMARKS = {
     "tx_double_insert": "no phantom(tx)",
     "tx_fractured_query": "no phantom(tx)",
     "tx_half_installed": "guarantee no_uncommitted_read(tx)",
+    "tx_unvalidated_replay": "guarantee serializable_effects(tx)",
 }
 #: The corrected designs that still get a remark.
 REMARKS_ON_FIXES = {
@@ -126,6 +127,7 @@ SEPARATED = {
     "tx_phantom": ["phantom", "g2"],
     "tx_rolled_back": ["aborted_read", "dirty_read", "read_committed"],
     "tx_unlogged": ["atomicity", "durability"],
+    "tx_unvalidated_replay": ["serializable_effects"],
     "tx_write_skew": [
         "write_skew",
         "g2_item",

@@ -4,7 +4,12 @@ import re
 
 from dsmc.histories.declarations import DECLARATIONS, Subject
 from tests.frontend import test_availability, test_promises
-from tests.histories import test_definitions_of_workloads, test_saga_repeats, test_uncommitted_reads
+from tests.histories import (
+    test_definitions_of_outcomes,
+    test_definitions_of_workloads,
+    test_saga_repeats,
+    test_uncommitted_reads,
+)
 from tests.histories.test_definitions_of_events import SETTINGS
 from tests.support.definitions import operations, recovery, transactions
 
@@ -16,6 +21,9 @@ SINGLE = {
     (Subject.BROADCAST, "available"): test_availability.test_a_sender_delivers_its_own_messages,
     (Subject.TRANSACTIONS, "no_uncommitted_read"): (
         test_uncommitted_reads.test_the_observer_agrees_with_the_definition
+    ),
+    (Subject.TRANSACTIONS, "serializable_effects"): (
+        test_definitions_of_outcomes.test_serializable_effects_follows_its_definition
     ),
     (Subject.OPERATIONS, "convergent"): (
         test_definitions_of_workloads.test_a_recording_has_converged_if_the_final_reads_agree

@@ -6,9 +6,11 @@ from random import Random
 import pytest
 
 from dsmc.histories.naming.outcomes import RecordedEvent, name_breach
+from dsmc.histories.observing.effects import SerializableEffects
 from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent
 from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability
+from tests.reference.guarantees import has_serializable_effects
 from tests.support.definitions import outcomes, recovery
 
 CLIENTS = (("a", 0), ("b", 0))
@@ -90,6 +92,20 @@ def test_one_guarantee_fails_exactly_when_no_outcomes_explain_the_run(crash):
 
     assert names.keys() >= {"split outcome", "revived transaction", "vanished transaction"}
     assert names["conflicting outcomes"] < names.total() / 10, names
+
+
+@pytest.mark.slow
+def test_serializable_effects_follows_its_definition():
+    observer = SerializableEffects(0, is_delegated=False)
+    rng, verdicts = Random(2), Counter()
+    for _ in range(300):
+        events = ()
+        while len(events) < 12:
+            events += (draw_event(rng, events, "crash"),)
+        holds = follow(observer, events) is not VIOLATED
+        assert holds == has_serializable_effects(events, 0), events
+        verdicts[holds] += 1
+    assert min(verdicts[True], verdicts[False]) > 10
 
 
 def interrupt(value):

@@ -23,6 +23,7 @@ from tests.support.definitions.operations import OF_REGISTERS, Call, list_execut
 ALWAYS, AT_REST = Table(), Table()
 
 
+OF_RECOVERIES = (*recovery.DEFINITIONS, "serializable_effects")
 _GUARANTEE = ast.Guarantee | ast.NoAnomaly
 
 
@@ -34,7 +35,7 @@ def list_words(node):
 
 def find_rows(code):
     """Return the second argument of `acid`, `atomicity` or `durability` of transactions, if there is one."""
-    takes_rows = code.node.name in ("acid", *recovery.DEFINITIONS)
+    takes_rows = code.node.name in ("acid", *OF_RECOVERIES)
     if takes_rows and histories.find_recorder(code).kind == "transactions":
         return next(iter(code.node.arguments[1:]), None)
     return None
@@ -54,7 +55,7 @@ def check_declaration(graph, code):
     verdicts = {}
     for word, *variants in list_stated(code):
         found = check_guarantee(graph, histories.find_recorder(code), word, variants)
-        if word in recovery.DEFINITIONS and find_rows(code):
+        if word in OF_RECOVERIES and find_rows(code):
             found = add_rows_at_rest(graph, code, word, found)
         verdicts |= found
     return verdicts
@@ -544,13 +545,40 @@ def is_settled_saga(recorder, record, correct):
 # ---------------------------------------------------------------- transactions
 
 
+def omit_recoveries(log):
+    return tuple(event for event in log if event[1] not in ("recover", "interrupt"))
+
+
+def has_serializable_effects(log, initial):
+    """At each recovery, commit each set of transactions that explains it, and ask for a serial order."""
+    for time, (_, name, *values) in enumerate(log):
+        if name != "recover":
+            continue
+        before = omit_recoveries(log[:time])
+        past = recovery.Past(before, initial)
+        # Each transaction gets a session of its own, so that any of them can still commit.
+        apart = [
+            (tx, *event[1:]) for tx, event in zip(outcomes.find_owners(before), before, strict=True)
+        ]
+        verdicts = []
+        for chosen in past.list_explanations(dict(values[0])):
+            if past.committed <= chosen:
+                commits = [(tx, "commit") for tx in chosen - past.committed]
+                verdicts.append(check_log((*apart, *commits), initial, "pl_3"))
+        if verdicts and not any(verdicts):
+            return False
+    return True
+
+
 def check_transactions(recorder, record, word):
     """Decide a level or an anomaly whenever a transaction ends, and the others at each recovery."""
     log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
     if word in recovery.DEFINITIONS:
         has_shards = len(recorder.list_nodes("recover")) > 1
         return outcomes.holds(word, log, initial, has_shards=has_shards)
-    log = tuple(event for event in log if event[1] not in ("recover", "interrupt"))
+    if word == "serializable_effects":
+        return has_serializable_effects(log, initial)
+    log = omit_recoveries(log)
     ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
     verdicts = {check_log(log[:end], initial, word) for end in ends}
     return False if False in verdicts else None if None in verdicts else True

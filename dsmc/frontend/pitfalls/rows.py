@@ -61,7 +61,7 @@ def _check_guarantee(
     if sparse and not has_shards:
         for event in sparse:
             yield _describe_absent_keys(event.span, f"{history.name}.recover({every_key})")
-    elif not any(_lists_all_keys(event.args[0], key_type) for event in recoveries):
+    elif not any(lists_all_keys(event.args[0], key_type) for event in recoveries):
         yield Diagnostic(
             "D868",
             f"`{name}` never sees all rows of `{history.name}` together",
@@ -89,7 +89,7 @@ def _find_unlisted_key(rows: x.Expr, key_type: t.Type) -> str:
     return next((show(key_type, key) for key in unlisted), "")
 
 
-def _lists_all_keys(rows: x.Expr, key_type: t.Type) -> bool:
+def lists_all_keys(rows: x.Expr, key_type: t.Type) -> bool:
     """Return whether a map is certain to have every key of a history."""
     presence = _decide_keys(rows)
     return len(presence) == t.size(key_type) and all(presence.values())

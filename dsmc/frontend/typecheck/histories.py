@@ -28,6 +28,7 @@ _ASSUMED_OF_DATABASES = {
     "available": "the server never crashes, and no partition cuts it off",
     "atomicity": "a commit installs all its writes in one step",
     "durability": "committed rows are never lost",
+    "serializable_effects": "only committed transactions change its rows",
 }
 
 
@@ -187,7 +188,7 @@ def _promise(
     if _history(node) and len(names) != len(node.arguments):
         scope.problems.add(
             "D303", node.span, f"`{node.name}` cannot take these arguments after `{names[0]}`",
-            help="only `acid`, `atomicity` and `durability` of a `transactions` history take rows,"
+            help="only guarantees such as `acid(tx, rows)` take rows,"
             " as one map",
         )  # fmt: skip
         return None
@@ -214,7 +215,14 @@ def _promise(
     if rows is not None and judges_recoveries(guarantee):
         with scope.unit():
             stored = recovery.check_stored_rows(scope, of, node.name, rows, properties.PROPERTY)
-        made = RowsPromise(name, guarantee, history, doc=doc, stated_by=stated_by, rows=stored)
+        made = RowsPromise(
+            name,
+            guarantee,
+            history,
+            doc=doc,
+            stated_by=stated_by,
+            rows=replace(stored).at(rows.span),
+        )
         return made.at(node.span)
     return Promise(name, guarantee, history, tuple(words), doc, stated_by=stated_by).at(node.span)
 

@@ -28,11 +28,17 @@ _RECOVERY_AFTER_COMMIT = Need(
     "no store recovers after a commit", "does", ("recover",), after=_COMMIT
 )
 
+SERIALIZABLE_EFFECTS = "serializable_effects"
 NO_UNCOMMITTED_READ = "no_uncommitted_read"
 _COMMITTED_WRITERS = Reading(
     "a transaction reads from one that never ends",
     NO_UNCOMMITTED_READ,
     premise=Premise.NO_ATOMICITY,
+)
+_STORED_EFFECTS = Reading(
+    "a transaction without a commit takes effect out of order",
+    SERIALIZABLE_EFFECTS,
+    premise=Premise.UNANSWERED_READS,
 )
 #: Some guarantees count a `read_where` as a read only if its key matches.
 _NO_PHANTOM = Reading(
@@ -84,6 +90,7 @@ DECLARATIONS = (
         "Papadimitriou 1979",
         ("serializable", "strong_snapshot_isolation"),
         synonyms=("strong_serializable", "pl_ss"),
+        stricter=(_COMMITTED_WRITERS, _STORED_EFFECTS),
     ),
     _session_level(
         "serializable",
@@ -91,6 +98,7 @@ DECLARATIONS = (
         "Papadimitriou 1979",
         ("snapshot_isolation", "pl_3"),
         synonyms=("strong_session_serializable", "ser"),
+        stricter=(_COMMITTED_WRITERS, _STORED_EFFECTS),
     ),
     _level(
         "pl_3",
@@ -98,6 +106,7 @@ DECLARATIONS = (
         _ADYA,
         ("generalized_snapshot_isolation", "repeatable_read"),
         synonyms=("conflict_serializable",),
+        stricter=(_COMMITTED_WRITERS, _STORED_EFFECTS),
     ),
     _level(
         "strong_snapshot_isolation",
@@ -250,6 +259,11 @@ DECLARATIONS = (
         "durability",
         "The stores keep every transaction that has committed, or whose writes have been relied on",
         needs=(_RECOVERY, _WRITE, _COMMIT, _RECOVERY_AFTER_COMMIT),
+    ),
+    _recovery(
+        SERIALIZABLE_EFFECTS,
+        "Some serial order explains the reads of all transactions that took effect, committed or not",
+        needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
     ),
     _recovery(
         "acid",

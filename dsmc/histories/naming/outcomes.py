@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from dsmc.histories import words
+from dsmc.histories.declarations.transactions import SERIALIZABLE_EFFECTS
 from dsmc.histories.model import Status, Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.naming.recovery import (
@@ -52,6 +53,8 @@ class _Sighting(NamedTuple):
 def name_breach(guarantee: str, events: Sequence[RecordedEvent], initial_value: Value) -> Breach:
     """Return how the last event of a history violates a guarantee. The breach cites positions of events."""
     evidence = _Evidence(events, initial_value)
+    if guarantee == SERIALIZABLE_EFFECTS:
+        return evidence.name_unserializable_effect()
     if guarantee == "atomicity":
         breaches = evidence.list_atomicity_breaches()
     else:
@@ -114,6 +117,15 @@ class _Evidence:
                 yield _describe_conflict("vanished transaction", shown, lacked)
         yield from self._list_lost_sources("lost dependency")
 
+    def name_unserializable_effect(self) -> Breach:
+        """Return a write that the last recovery has, although its transaction has not committed."""
+        name, problem = "unserializable effect", "no serial order explains the reads and the rows"
+        for shown in self._shown:
+            if shown.recovery is self._culprit and shown.write.status is Status.INFO:
+                clause = f"{_introduce(shown.write)} without a commit, and {shown.describe()}"
+                return Breach(name, f"{clause}, but {problem}", shown.cited)
+        return Breach(name, problem)
+
     def _list_conflicts(self) -> Iterator[tuple[_Sighting, _Sighting]]:
         """Yield the pairs in which the last recovery and an earlier one disagree about a transaction."""
         for shown in self._shown:
@@ -142,17 +154,19 @@ class _Evidence:
                 yield Breach("torn transaction", clause, shown.cited)
 
     def _list_lost_sources(self, name: str) -> Iterator[Breach]:
-        """Yield a breach for each committed read from a transaction that a recovery lacks."""
+        """Yield a breach for each transaction that counts, and has read from one that a recovery lacks."""
         committed = {event.transaction for event in self._events if event.method == "commit"}
+        shown = {sighting.write.transaction for sighting in self._shown}
         for lacked in self._lacked:
             if lacked.recovery is not self._culprit and not self._is_final(lacked):
                 continue
             for place, source in self._list_reads(lacked.write.transaction):
                 reader = self._events[place].transaction
-                if reader in committed:
+                if reader in committed or reader in shown:
+                    outcome = "committed" if reader in committed else "took effect"
                     clause = (
                         f"{_introduce(source, lacked.write)}, and {reader} read"
-                        f" {words.key(source.key)} = {words.value(source.value)} and committed,"
+                        f" {words.key(source.key)} = {words.value(source.value)} and {outcome},"
                         f" but {lacked.describe()}"
                     )
                     yield Breach(name, clause, (source.position, place, *lacked.cited))

@@ -43,9 +43,9 @@ class Transaction(NamedTuple):
     id: TransactionId
     outcome: Outcome = Outcome.UNDECIDED
     written: Rows = frozenset()
-    #: The clients whose open transactions have read one of its writes.
-    readers: frozenset[Client] = frozenset()
-    #: Whether a committed transaction has read one of its writes.
+    #: The unfinished transactions whose writes it has read.
+    sources: frozenset[TransactionId] = frozenset()
+    #: Whether a transaction that counts has read one of its writes.
     is_required: bool = False
     #: Whether it has read a write that will never count.
     has_read_lost_write: bool = False
@@ -120,34 +120,27 @@ class Explanation(NamedTuple):
         sources = [tx for tx in self.transactions if (key, value) in tx.written]
         if (key, value) in self.readable or reader in sources:
             yield self
-        elif not sources:
-            yield self._put(reader._replace(has_read_lost_write=True))
-        else:
-            for source in sources:
-                yield self._put(source._replace(readers=source.readers | {client}))
+            return
 
-    def rests_on_lost_write(self, client: Client) -> bool:
-        """Return whether a client's transaction has read a write that will never count."""
-        outcomes = {tx.outcome for tx in self.transactions if client in tx.readers}
-        reader = self.get(TransactionId(client))
-        return reader.has_read_lost_write or Outcome.ROLLED_BACK in outcomes
+        guesses = [reader._replace(sources=reader.sources | {source.id}) for source in sources]
+        for guess in guesses or [reader._replace(has_read_lost_write=True)]:
+            after = self._put(guess)
+            if not (reader.outcome is Outcome.COUNTED or reader.is_required):
+                yield after
+            elif after._can_count(reader.id):
+                yield after._require_sources(reader.id)
 
     def commit(self, client: Client) -> Iterator[Explanation]:
-        """End a transaction that must count, as must those whose writes it has read."""
-        if self.is_rolled_back(client) or self.rests_on_lost_write(client):
-            return
+        """End a transaction that must count."""
         name = TransactionId(client)
-        after = self
-        for source in self.transactions:
-            if client in source.readers:
-                after = after._put(source._replace(is_required=True))
-        yield after._forget_reads(client)._count(name)._remove(name)
+        if self._can_count(name):
+            yield self._count(name)._remove(name)
 
     def abort(self, client: Client) -> Iterator[Explanation]:
         """End a transaction that must not count. A read of its write is a matter of isolation."""
         tx = self.get(TransactionId(client))
         if tx.outcome is not Outcome.COUNTED:
-            yield self._forget_reads(client)._remove(tx.id)
+            yield self._remove(tx.id)
 
     # ------------------------------------------------------------ transactions that never end
 
@@ -157,7 +150,8 @@ class Explanation(NamedTuple):
         twin = TransactionId(client, tx.written)
         if twin not in self.list_abandoned():
             return True
-        if self.get(twin).readers or self.get(twin).is_required:
+        is_read = any(twin in other.sources for other in self.transactions)
+        if is_read or self.get(twin).is_required or tx.sources or tx.has_read_lost_write:
             return False
 
         # The two are interchangeable if each write of the twin directly precedes its repetition.
@@ -176,7 +170,7 @@ class Explanation(NamedTuple):
     def abandon(self, client: Client) -> Explanation:
         """Keep a client's transaction under another name, as it may still take effect."""
         tx = self.get(TransactionId(client))
-        after = self._forget_reads(client)._remove(tx.id)
+        after = self._remove(tx.id)
         if not tx.written:
             return after
 
@@ -186,8 +180,10 @@ class Explanation(NamedTuple):
             for write in self.pending
             if write.writer != name
         ]
-        renamed = tx._replace(id=name, has_read_lost_write=False)
-        return after._put(renamed)._replace(pending=tuple(pending))
+        after = after._put(tx._replace(id=name))
+        for reader in self._list_readers(tx.id):
+            after = after._put(reader._replace(sources=reader.sources - {tx.id} | {name}))
+        return after._replace(pending=tuple(pending))
 
     def decide_abandoned(self) -> Iterator[Explanation]:
         """Guess now which of the abandoned transactions count, and forget them."""
@@ -196,7 +192,7 @@ class Explanation(NamedTuple):
             yield self
             return
         tx = self.get(names[0])
-        if tx.outcome is not Outcome.ROLLED_BACK:
+        if self._can_count(tx.id):
             yield from self._keep_for_good(tx).decide_abandoned()
         if tx.outcome is not Outcome.COUNTED and not tx.is_required:
             yield from self._drop_for_good(tx).decide_abandoned()
@@ -206,9 +202,10 @@ class Explanation(NamedTuple):
         writers = {write.writer for write in self.pending}
         after = self
         for tx in map(self.get, self.list_abandoned()):
+            is_independent = not (tx.sources or tx.has_read_lost_write)
             if tx.outcome is Outcome.ROLLED_BACK:
                 after = after._drop_for_good(tx)
-            elif tx.id not in writers:
+            elif tx.outcome is Outcome.COUNTED or (tx.id not in writers and is_independent):
                 after = after._keep_for_good(tx)
         return after
 
@@ -218,9 +215,8 @@ class Explanation(NamedTuple):
 
     def _drop_for_good(self, tx: Transaction) -> Explanation:
         after = self._remove(tx.id)
-        for client in tx.readers:
-            reader = after.get(TransactionId(client))
-            after = after._put(reader._replace(has_read_lost_write=True))
+        for reader in self._list_readers(tx.id):
+            after = after._put(after.get(reader.id)._replace(has_read_lost_write=True))
         return after
 
     # ------------------------------------------------------------ recoveries
@@ -238,10 +234,13 @@ class Explanation(NamedTuple):
             # The transaction of another node can count later, so it need not count without a reason.
             if any(fewer <= shown and own.isdisjoint(shown - fewer) for fewer in found):
                 continue
+            if not all(map(self._can_count, shown)):
+                continue
             after = self
             for name in shown:
                 after = after._count(name)
-            if not after._has_rows(recovery.rows):
+            lacks_source = any(after.get(name).is_required for name in undecided - shown)
+            if lacks_source or not after._has_rows(recovery.rows):
                 continue
 
             found.append(shown)
@@ -266,6 +265,39 @@ class Explanation(NamedTuple):
                 after = after._put(tx._replace(shown=frozenset(shown.items())))
         return after
 
+    # ------------------------------------------------------------ who has read from whom
+
+    def rests_on_lost_write(self, name: TransactionId) -> bool:
+        """Return whether a transaction depends on a write that will never count."""
+        sources = self._list_sources(name)
+        is_rolled_back = any(source.outcome is Outcome.ROLLED_BACK for source in sources)
+        return is_rolled_back or any(tx.has_read_lost_write for tx in (self.get(name), *sources))
+
+    def _can_count(self, name: TransactionId) -> bool:
+        is_rolled_back = self.get(name).outcome is Outcome.ROLLED_BACK
+        return not (is_rolled_back or self.rests_on_lost_write(name))
+
+    def _require_sources(self, name: TransactionId) -> Explanation:
+        """Let the sources of a transaction count, unless they abort, which is a matter of isolation."""
+        after = self
+        for source in self._list_sources(name):
+            after = after._put(source._replace(is_required=True))
+        return after
+
+    def _list_sources(self, name: TransactionId) -> set[Transaction]:
+        """Return the transactions from which one has read, also through others."""
+        found: set[Transaction] = set()
+        pending = list(self.get(name).sources)
+        while pending:
+            source = self.get(pending.pop())
+            if source not in found:
+                found.add(source)
+                pending += source.sources
+        return found
+
+    def _list_readers(self, name: TransactionId) -> list[Transaction]:
+        return [tx for tx in self.transactions if name in tx.sources]
+
     # ------------------------------------------------------------ single changes
 
     def _count(self, name: TransactionId) -> Explanation:
@@ -280,7 +312,8 @@ class Explanation(NamedTuple):
                 pending.append(write)
 
         changed = {(key, value) for key, value in rows.items() if value != self.initial_value}
-        after = self._put(self.get(name)._replace(outcome=Outcome.COUNTED))
+        after = self._require_sources(name)
+        after = after._put(after.get(name)._replace(outcome=Outcome.COUNTED))
         return after._replace(rows=frozenset(changed), pending=tuple(pending))
 
     def _put(self, tx: Transaction) -> Explanation:
@@ -288,13 +321,11 @@ class Explanation(NamedTuple):
         return self._replace(transactions=others | {tx})
 
     def _remove(self, name: TransactionId) -> Explanation:
-        others = frozenset(tx for tx in self.transactions if tx.id != name)
+        others = frozenset(
+            tx._replace(sources=tx.sources - {name}) for tx in self.transactions if tx.id != name
+        )
         pending = tuple(write for write in self.pending if write.writer != name)
         return self._replace(transactions=others, pending=pending)
-
-    def _forget_reads(self, client: Client) -> Explanation:
-        transactions = [tx._replace(readers=tx.readers - {client}) for tx in self.transactions]
-        return self._replace(transactions=frozenset(transactions))
 
 
 def extend_each(

@@ -1,7 +1,7 @@
 """The observers of atomicity and durability, which give each transaction one outcome for the whole run.
 
-- A transaction counts, at every store, once it has committed, a recovery has shown it, or a committed
-  transaction has read its write.
+- A transaction counts, at every store, once it has committed, a recovery has shown it, or a
+  transaction that counts has read its write.
 - It never counts if it aborts, or if its node's crash interrupts it and that node recovers without it.
 - Until one of these happens, it may still take effect, like the request of a dead client.
 
@@ -132,8 +132,9 @@ class OutcomeObserver:
         if not state.explanations:
             return False  # an earlier event was the faulty one
         if event.method == "commit":
-            return all(guess.rests_on_lost_write(event.client) for guess in state.explanations)
-        return True  # a transaction aborts or writes, although a recovery has shown it
+            name = TransactionId(event.client)
+            return all(guess.rests_on_lost_write(name) for guess in state.explanations)
+        return True  # a transaction that counts aborts, writes a shown row, or reads a lost one
 
     def _fits_other_stores(self, state: _State, recovery: Recovery) -> bool:
         """Return whether whole transactions explain a recovery and the latest ones of the other stores."""

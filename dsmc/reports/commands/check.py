@@ -27,7 +27,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.plan import SWITCHES
-from dsmc.reports.acid import describe_acid, describe_unrecorded_recoveries
+from dsmc.reports.acid import describe_acid, describe_unseen_rows
 from dsmc.reports.basis import get_basis
 from dsmc.reports.clauses import list_clause_rows
 from dsmc.reports.document import (
@@ -392,7 +392,7 @@ def _build_verdicts(
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
     notes += filter(None, map(describe_further_kinds, report.results))
     notes += describe_acid(report.system, report.results)
-    notes += describe_unrecorded_recoveries(report.system)
+    notes += describe_unseen_rows(report.system)
     notes += [*covered, *filter(None, [_bounds(report.system)]), *basis]
     unmet = (s for s in report.surprises if job.expectations or not s.property)
     notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from tests.support.definitions import recovery
 
 
-def _find_owners(events):
+def find_owners(events):
     """Return the transaction of each event, as the position of its `begin`."""
     owners, current = [], {}
     for position, (client, method, *_) in enumerate(events):
@@ -23,13 +23,13 @@ def _find_owners(events):
 
 def _list_doubtful_reads(events, initial):
     """Yield each reader with its possible sources, if only unfinished transactions had written the value."""
-    owners = _find_owners(events)
+    owners = find_owners(events)
     for position, (_, method, *row) in enumerate(events):
         if method in ("read", "read_where") and row[1] != initial:
             past = recovery.Past(events[:position], initial)
             sources = {w.transaction for w in past.writes if [w.key, w.value] == row[:2]}
             if sources and sources.isdisjoint({owners[position], *past.committed, *past.aborted}):
-                yield [(owners[position], source) for source in sources]
+                yield [(position, owners[position], source) for source in sources]
 
 
 class World(NamedTuple):
@@ -38,6 +38,14 @@ class World(NamedTuple):
     never: frozenset = frozenset()
     #: The first value of each (transaction, key) that was recovered while the transaction counted.
     seen: frozenset = frozenset()
+    required: frozenset = frozenset()
+
+    def add_sources(self, past, reads):
+        """Require the transactions that count, and all from which they have read, unless those abort."""
+        required = (self.required | self.counted | past.committed) - past.aborted
+        for _ in reads:
+            required |= {source for reader, source in reads if reader in required} - past.aborted
+        return self._replace(required=required)
 
 
 @cache
@@ -48,13 +56,12 @@ def list_worlds(events, initial, exempt=None):
 
 
 def _explain(events, initial, reads_from, exempt):
-    owners = _find_owners(events)
+    owners = find_owners(events)
     worlds, stopped = {World()}, {}
     for position, (client, method, *arguments) in enumerate(events):
         tx = owners[position]
         past = recovery.Past(events[: position + 1], initial)
-        required = {source for reader, source in reads_from if reader in past.committed}
-        required = past.committed | (required - past.aborted)
+        reads = [(reader, source) for time, reader, source in reads_from if time <= position]
         if method in ("crash", "interrupt"):
             stopped[tx] = method
         elif stopped.pop(tx, None) == "interrupt":
@@ -63,12 +70,13 @@ def _explain(events, initial, reads_from, exempt):
         if method == "recover":
             own = {other for other in stopped if events[other][0][0] == client[0]}
             rows = dict(arguments[0])
-            worlds = {new for old in worlds for new in _recover(old, past, rows, required, own)}
+            worlds = {new for old in worlds for new in _recover(old, past, rows, reads, own)}
         elif method == "write":
             key, value = arguments
             worlds = {world for world in worlds if dict(world.seen).get((tx, key), value) == value}
+        worlds = {world.add_sources(past, reads) for world in worlds}
         worlds = {
-            w for w in worlds if not (w.counted & past.aborted or w.never & required - {exempt})
+            w for w in worlds if not (w.counted & past.aborted or w.never & w.required - {exempt})
         }
     return worlds
 
@@ -83,14 +91,15 @@ def _list_visible(world, past, key):
     return visible - past.aborted - world.never
 
 
-def _recover(world, past, rows, required, own):
+def _recover(world, past, rows, reads, own):
     visible = {tx for key in rows for tx in _list_visible(world, past, key)}
     for chosen in past.list_explanations(rows):
-        if world.counted | required <= chosen and not chosen & world.never:
-            counted = world.counted | (chosen & visible)
-            seen = {(tx, key): value for tx in counted for key, value in rows.items()}
+        after = world._replace(counted=world.counted | (chosen & visible)).add_sources(past, reads)
+        if after.required <= chosen and not chosen & world.never:
+            seen = {(tx, key): value for tx in after.counted for key, value in rows.items()}
             seen |= dict(world.seen)
-            yield World(counted, world.never | (own & visible - chosen), frozenset(seen.items()))
+            never = world.never | (own & visible - chosen)
+            yield after._replace(never=never, seen=frozenset(seen.items()))
 
 
 def _list_current_rows(events, initial):
@@ -117,7 +126,7 @@ def _is_atomic(events, initial, has_shards):
     _, method, *arguments = events[-1]
     before = list_worlds(events[:-1], initial)
     if method == "commit":
-        return not before or bool(list_worlds(events, initial, _find_owners(events)[-1]))
+        return not before or bool(list_worlds(events, initial, find_owners(events)[-1]))
     if method != "recover":
         return not before
 

@@ -342,7 +342,8 @@ role Store {{
   on restart {{ {either(redo, redo, "skip")}; {recover} }}
 }}"""
     names = either(
-        [f"acid(h{rows})"], [f"atomicity(h{rows})", f"durability(h{rows})", "read_committed"]
+        [f"acid(h{rows})", f"serializable_effects(h{rows})"],
+        [f"atomicity(h{rows})", f"durability(h{rows})", "read_committed"],
     )
     return text, names, ["restart Store at most 1", "restart Store at most 2"]
 

@@ -138,13 +138,14 @@ def has_two_outcomes(history, wrote, first, second):
     return (vanishes or returns) and is_before(first[1], second[1])
 
 
-@ANOMALY("{wrote}, and {client} read {key} = {value} and committed, but {recovered}")
+@ANOMALY("{wrote}, and {client} read {key} = {value} and <committed|took effect>, but {recovered}")
 @_with_true_parts
-def rests_on_lost_write(history, wrote, reader, key, text, recovered):
+def rests_on_lost_write(history, wrote, reader, key, text, verb, recovered):
     _, written = wrote
     reads = list_events(history, reader, "read", key(), text)
+    has_outcome = list_events(history, reader, "commit" if verb == "committed" else "write")
     has_read = is_before(written.get((key(), text)), reads)
-    return has_read and _lacks(recovered, written) and list_events(history, reader, "commit")
+    return has_read and _lacks(recovered, written) and has_outcome
 
 
 @ANOMALY("{recovered}, which the aborted transaction {client} wrote")
@@ -163,7 +164,18 @@ def recovers_unwritten(history, recovered):
     return not is_before(list_events(history, None, "write", *row), recoveries[:1])
 
 
-@ANOMALY("no choice of one outcome for each transaction explains the whole run")
+@ANOMALY("{wrote} without a commit, and {recovered}")
+@_with_true_parts
+def takes_effect_unfinished(history, wrote, recovered):
+    writer, written = wrote
+    has_committed = is_before(list_events(history, writer, "commit"), recovered[1][:1])
+    return _shows(recovered, written) and not has_committed
+
+
+@ANOMALY(
+    "no choice of one outcome for each transaction explains the whole run",
+    "no serial order explains the reads and the rows",
+)
 def has_no_outcomes(history):
     """This restates the verdict, which the tests of the observers compare with its definition."""
-    return history.find(None, "write")
+    return history.find(None, "begin")

@@ -1,0 +1,77 @@
+"""The observer of `serializable_effects`.
+
+An isolation level ignores a transaction that never commits, unless another reads its write. But recovery
+may apply such a transaction without validating its reads, and so overwrite a committed update. This
+observer counts the unfinished transactions that are needed to explain the rows, and requires a serial order.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterator
+from itertools import combinations
+
+from dsmc.base.frozen import replace
+from dsmc.histories.model import Status, Value
+from dsmc.histories.observing.attribution import check_attributions
+from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.recovery import Rows
+from dsmc.histories.observing.transacting import TransactionLog, TransactionRecorder
+from dsmc.histories.verdict import Holds, Undecided
+
+#: It ignores session order, since a late request may take effect after its client's next transaction.
+_LEVEL = "pl_3"
+
+
+class SerializableEffects:
+    """Checks each recovery, and the rows at rest. If the history `is_delegated`, a crash ends nothing."""
+
+    def __init__(self, initial_value: Value, *, is_delegated: bool) -> None:
+        self.initial: ObserverState = TransactionLog()
+        self.undecided_reason = ""
+        self._initial_value = initial_value
+        self._is_delegated = is_delegated
+        self._recorder = TransactionRecorder(initial_value, timed=False)
+        self._check = functools.cache(functools.partial(check_attributions, guarantee=_LEVEL))
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, TransactionLog)
+        if event.kind == "crash" and self._is_delegated:
+            return state
+        if event.method != "recover":
+            return self._recorder.step(state, event)
+
+        assert isinstance(event.value, frozenset)
+        logs = [log for log in _list_completions(state) if self._leaves(log, event.value)]
+        if not logs:
+            return state  # these rows violate atomicity or durability
+
+        verdicts = [self._check(self._recorder.build_history(log)).verdict for log in logs]
+        if any(isinstance(verdict, Holds) for verdict in verdicts):
+            return state
+        doubts = [verdict.why for verdict in verdicts if isinstance(verdict, Undecided)]
+        # A quiescent state can only pass or fail, so a doubt there must not pass.
+        if doubts and event.kind != "rest":
+            self.undecided_reason = min(doubts)
+            return UNDECIDED
+        return VIOLATED
+
+    def _leaves(self, log: TransactionLog, rows: Rows) -> bool:
+        """Return whether the committed transactions of a log leave these rows."""
+        committed = [tx for tx in log.transactions if tx.status is Status.OK]
+        values = {write.write: write.value for tx in committed for write in tx.writes}
+        for key, value in rows:
+            written = [values[version] for version in log.get_versions(key) if version in values]
+            if value != (written[-1] if written else self._initial_value):
+                return False
+        return True
+
+
+def _list_completions(log: TransactionLog) -> Iterator[TransactionLog]:
+    """Yield the log with each set of its unfinished writers committed."""
+    unfinished = [tx for tx in log.transactions if tx.writes and tx.status in (None, Status.INFO)]
+    for size in range(len(unfinished) + 1):
+        for chosen in combinations(unfinished, size):
+            committed = {replace(tx, status=Status.OK) for tx in chosen}
+            yield log._replace(transactions=log.transactions.difference(chosen) | committed)
