@@ -36,7 +36,13 @@ CASES = [
     ("register<0..1> = 0", "linearizable", WRITE, "no read ends (record it with `end h.read`)"),
     ("register<0..1> = 0", "causal", f"{NEVER} {{ {READ} }}", "no read ends (no run reaches"),
     ("register<0..1> = 0", "linearizable", READ, ""),
-    ("register<0..1> = 0", "monotonic_writes", f"{READ}; {WRITE}; {WRITE}", ""),
+    ("register<0..1> = 0", "monotonic_writes", f"{READ}; {WRITE}; {WRITE}; {READ}", ""),
+    (
+        "register<0..1> = 0",
+        "monotonic_writes",
+        f"{READ}; {WRITE}; {WRITE}",
+        "no read follows another",
+    ),
     ("register<0..1> = 0", "monotonic_writes", f"{READ}; {WRITE}", "no write follows another in a"),
     (
         "register<0..1> = 0",
