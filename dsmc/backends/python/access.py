@@ -36,6 +36,8 @@ class Pool:
         self.counts_iterations = count is not None
         if count is not None:
             self.objects |= build_counting_runtime(count)
+        #: The number of choices that traced steps have tried, in a list so that their code can change it.
+        self.tried = self.objects["tried"] = [0]
         self._names: dict[object, str] = {}
         #: Whether the step whose code is being generated enumerates a wide choice.
         self.is_step_wide = False

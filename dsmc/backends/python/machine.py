@@ -96,7 +96,7 @@ class TracedStep(Frozen):
         action = self.action
         if action.fairness is Fairness.NONE:
             return None
-        values = {name: encode(of, value) for name, value, of in self.labels}
+        values = {name: encode(of, value) for name, value, of in self.labels if name in action.key}
         return (action.owed or action.name, *(values[name] for name in action.key))
 
 
@@ -254,6 +254,11 @@ class PythonMachine:
         Its last argument is scratch space, a list of three items.
         """
         return self._traced["actions"]  # type: ignore[no-any-return]
+
+    @property
+    def choices_tried(self) -> int:
+        """The values and branches that its traced steps have tried so far, including rejected ones."""
+        return self._pool.tried[0]
 
     def redefine(self, function: str, implementation: Callable[..., Register]) -> None:
         """Make the traced steps call Python code in place of a function of the system."""

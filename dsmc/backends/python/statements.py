@@ -200,6 +200,19 @@ class Statements(Assignments):
 
     # ------------------------------------------------------------ choices
 
+    def write_choice(self, head: str, body: Then) -> None:
+        """See `Writer`. Traced code counts the values that it tries."""
+
+        def count_and_go_on() -> None:
+            self._count_choices(1)
+            body()
+
+        super().write_choice(head, count_and_go_on)
+
+    def _count_choices(self, count: int) -> None:
+        if self._traced:
+            self.line(f"tried[0] += {count}")
+
     def _branching(self, statement: s.Statement, then: Then, rest: int) -> None:
         match statement:
             case s.Require(x.Lit(False)):
@@ -262,6 +275,7 @@ class Statements(Assignments):
     def _choose(self, branches: tuple[s.Block, ...], then: Then) -> None:
         self.flush()
         self._remember()
+        self._count_choices(len(branches))
         for branch in branches:
             self._way(lambda branch=branch: self.block(branch, then))  # type: ignore[misc]
         self._forget()

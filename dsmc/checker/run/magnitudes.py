@@ -51,7 +51,7 @@ class _Search:
         self._decode = machine.decode
         self._length = run.length
         self._goal = Goal(machine, number, run, budget)
-        self._follower = Follower(machine, _identify, budget.step, budget.wait)
+        self._follower = Follower(machine, _identify, budget.step, budget.wait, budget.choose)
         self._steps = group_ticks(self._goal.list_steps(run)[: len(run.states) - 1])
         self._states = [run.states[0], *(step.target for step in self._steps)]
 

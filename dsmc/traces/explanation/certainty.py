@@ -120,7 +120,7 @@ class Search:
             state, restriction = stack.pop()
             if state in self._safe:
                 continue
-            continuation.budget.expand()
+            continuation.budget.expand(machine, state)
             found = expand(machine, state)
             left -= (len(found.successors) + 1) * weigh_state(machine, state)
             is_cut_off = machine.error in found.violated or not is_within(machine, state)

@@ -80,7 +80,7 @@ class Continuation:
 
     def list_work(self, state: State, others: Sequence[y.Action] = ()) -> list[TracedStep]:
         """Return the steps that change a state and are pending work, or belong to the `others`."""
-        self.budget.expand()
+        self.budget.expand(self._machine, state)
         steps = self._machine.steps_from(state, [*self._work, *others])
         self.spend(len(steps) * weigh_state(self._machine, state))
         return [step for step in steps if step.target not in (None, state)]

@@ -98,7 +98,9 @@ class Replays:
         self._run = trace.execution
         self.continuation = Continuation(machine, number, has_leaps=has_leaps(trace))
         self.is_about_end, budget = self.continuation.is_about_end, self.continuation.budget
-        self._follower = Follower(machine, charge=budget.step, charge_ticks=budget.wait)
+        self._follower = Follower(
+            machine, charge=budget.step, charge_ticks=budget.wait, charge_choices=budget.choose
+        )
         self._grouped = group_ticks([step for step in self._run.steps if step.target is not None])
         #: For the number of each tick in a long wait, that wait and the number of its first tick.
         self._waits: dict[int, tuple[Schedule, int]] = {}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
@@ -412,7 +413,10 @@ def _list_readers(trace: TraceData, number: int, variable: str) -> Iterator[int]
     """
     assert trace.execution is not None
     accesses, written = trace.execution.accesses, set[Location]()
-    for n in (step.number for step in trace.recorded if number <= step.number < len(accesses)):
+    first = bisect_left(trace.recorded, number, key=lambda step: step.number)
+    end = bisect_left(trace.recorded, len(accesses), key=lambda step: step.number)
+    for position in range(first, end):
+        n = trace.recorded[position].number
         for access in accesses[n]:
             target = access.target
             read = (source for source in access.sources if source != target)

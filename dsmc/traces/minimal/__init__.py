@@ -91,6 +91,7 @@ def _run_passes(attempts: Attempts) -> None:
         remove_acts(attempts, lambda act: bool(act.fault))
         remove_acts(attempts, lambda _: True)
         attempts.try_each(list_plain_crashes(attempts.machine.system, attempts.best.acts))
-        for propose in (list_regroupings, list_smaller_values):
-            while attempts.try_each(propose(attempts.best.acts)):
-                pass
+        while attempts.try_each(list_regroupings(attempts.best.acts)):
+            pass
+        while attempts.try_each(list_smaller_values(attempts)):
+            pass

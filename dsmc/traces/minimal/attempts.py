@@ -11,7 +11,7 @@ from dsmc.engine.outcome import Run
 from dsmc.traces.minimal.acts import Act, act_of
 from dsmc.traces.minimal.budget import Budget
 from dsmc.traces.minimal.goals import Goal
-from dsmc.traces.minimal.order import Rank, rank
+from dsmc.traces.minimal.order import Rank, rank, ranks_at_most
 from dsmc.traces.record.following import Follower, Path, extend_paths
 from dsmc.traces.runs.ticks import group_ticks
 
@@ -23,6 +23,8 @@ class Candidate(Frozen):
     steps: tuple[TracedStep, ...]
     acts: tuple[Act, ...]
     rank: Rank
+    #: The rank without the deciding step, if the run ends in one.
+    rank_of_acts: Rank
 
 
 class Attempts:
@@ -34,11 +36,31 @@ class Attempts:
     def __init__(self, machine: PythonMachine, number: int, run: Run, budget: Budget) -> None:
         self.machine = machine
         self._goal = Goal(machine, number, run, budget)
-        self._follower = Follower(machine, charge=budget.step, charge_ticks=budget.wait)
+        self._follower = Follower(
+            machine, charge=budget.step, charge_ticks=budget.wait, charge_choices=budget.choose
+        )
         self._find_act = functools.cache(functools.partial(act_of, machine.system))
         self._initial = machine.initial()[0]
         self._budget = budget
         self.best = self._candidate(run)
+        #: The runs along each prefix of the acts of `_followed`, as far as they were needed.
+        self._prefixes: list[list[Path]] = []
+        self._followed: Candidate | None = None
+
+    def is_enabled(self, position: int, act: Act) -> bool:
+        """Return whether an act can be taken in place of the best run's act at a position."""
+        return bool(self._advance(self._follow_best(position), act))
+
+    def _follow_best(self, length: int) -> list[Path]:
+        """Return the runs that take the first acts of the best run, from any initial state."""
+        if self._followed is not self.best:
+            self._followed = self.best
+            starts = dict.fromkeys([self.best.run.states[0], *self._initial])
+            self._prefixes = [list(map(Path, starts))]
+        for act in self.best.acts[len(self._prefixes) - 1 : length]:
+            paths = self._prefixes[-1]
+            self._prefixes.append(self._advance(paths, act) or paths)
+        return self._prefixes[length]
 
     def try_each(self, proposals: Iterable[Sequence[Act]]) -> bool:
         """Make the first proposal that gives a smaller run the best one, and return whether there is one.
@@ -69,15 +91,16 @@ class Attempts:
     def _candidate(self, run: Run) -> Candidate:
         steps = group_ticks(self._goal.list_steps(run))
         acts = tuple(map(self._find_act, steps))
-        return Candidate(run, tuple(steps), acts[:-1] if run.in_step else acts, rank(acts))
+        changeable = acts[:-1] if run.in_step else acts
+        return Candidate(run, tuple(steps), changeable, rank(acts), rank(changeable))
 
     def _runs(self, acts: Sequence[Act]) -> Iterable[Run]:
         """The runs that show it; at most one to each state, and none that is larger at once."""
-        best, most = self.best.acts, rank(self.best.acts)
+        best = self.best
 
         @functools.lru_cache  # of many initial states, many have the same acts
         def is_small(found: tuple[Act, ...]) -> bool:
-            return found != best and rank(found) <= most
+            return found != best.acts and ranks_at_most(found, best.rank_of_acts)
 
         for path in self._list_paths(acts):
             if is_small(self._list_acts(path)):
@@ -87,7 +110,7 @@ class Attempts:
 
     def _list_paths(self, acts: Sequence[Act]) -> list[Path]:
         """For each state in which the acts can end, a run to it with as few faults as any."""
-        paths = list(map(Path, dict.fromkeys([self.best.run.states[0], *self._initial])))
+        paths = self._follow_best(0)
         for act in acts:
             paths = self._advance(paths, act) or paths
         return paths

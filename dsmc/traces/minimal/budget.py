@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import math
 
-from dsmc.backends.narrow import staged
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
 from dsmc.base.work import measure_work
 from dsmc.engine.machine import Machine, State
 from dsmc.ir.system import System
-from dsmc.ir.width import choices, chooses_widely
+from dsmc.ir.width import chooses_widely
 
 #: So many different steps are taken, so many of them again, and so many choices are looked at.
 STEPS, FOLLOWED, LOOKED = 5_000, 300_000, 500_000
@@ -18,7 +18,9 @@ TICKS = 2_000_000
 SPENT = "minimisation used up its budget, so the counterexample may not be minimal"
 #: Each so many messages in flight make a transition count once more.
 _MESSAGES = 16
-#: The choices that count for a step whose wide choices are sampled.
+#: The choices of one in this many expansions are counted, and stand for those of the next ones.
+_EXPANSIONS_PER_COUNT = 16
+#: The further choices that count for a step whose wide choices are sampled.
 _SAMPLES = 50
 #: The work that Z3 may do to find those samples, which it does anew in each state.
 SOLVING = 5.0
@@ -42,10 +44,12 @@ class Budget:
         #: Whether it has raised `Spent`.
         self.is_spent = False
         self._last_work = measure_work() + effort * SOLVING if is_sampled else math.inf
-        self._widths = {a.name: choices(staged(a, system).action) for a in system.actions}
+        #: The price of beginning each action, apart from the choices that it tries.
+        self._prices = {a.name: 1 for a in system.actions}
         if is_sampled:
-            self._widths |= {a.name: _SAMPLES for a in system.actions if chooses_widely(a)}
-        self._all = sum(self._widths.values())
+            self._prices |= {a.name: _SAMPLES for a in system.actions if chooses_widely(a)}
+        self._expansions = 0
+        self._expansion_price = 0
 
     def follow(self) -> None:
         """A step is taken again."""
@@ -55,7 +59,12 @@ class Budget:
     def step(self, action: str) -> None:
         """The steps of an action from a state are taken for the first time."""
         self._steps -= 1
-        self._looked -= self._widths[action]
+        self._looked -= self._prices[action]
+        self._check()
+
+    def choose(self, choices: int) -> None:
+        """Charge for the choices that some steps have tried."""
+        self._looked -= choices
         self._check()
 
     def wait(self, ticks: int) -> None:
@@ -63,10 +72,15 @@ class Budget:
         self._ticks -= ticks
         self._check()
 
-    def expand(self) -> None:
-        """All successors of a state are looked at."""
-        self._looked -= self._all
+    def expand(self, machine: PythonMachine, state: State) -> None:
+        """Charge for listing all successors of a state. Counting their choices takes as long again."""
         self._check()
+        if self._expansions % _EXPANSIONS_PER_COUNT == 0:
+            before = machine.choices_tried
+            machine.list_raw_steps(state)
+            self._expansion_price = sum(self._prices.values()) + machine.choices_tried - before
+        self._expansions += 1
+        self.choose(self._expansion_price)
 
     def _check(self) -> None:
         poll()

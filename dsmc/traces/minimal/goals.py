@@ -30,7 +30,7 @@ class Goal:
         """Return the run along a path, with its deciding step or cycle, if it decides the property."""
         if self._original.start is not None:
             return self._add_cycle(path, self._original.start)
-        self._budget.expand()
+        self._budget.expand(self._machine, path[-1])
         run: Run | None = Run(path, in_step=self._original.in_step)
         if self._number in self._machine.step_deciders:
             steps = expand(self._machine, path[-1]).judge_steps(lambda n: n == self._number)

@@ -16,15 +16,22 @@ Rank: TypeAlias = tuple[int, int, int, int, tuple[int, ...]]
 
 def rank(acts: Sequence[Act]) -> Rank:
     """The place of a run in the order: the smaller, the simpler to read."""
+    return (*_measure(acts), tuple(_values(acts)))
+
+
+def ranks_at_most(acts: Sequence[Act], most: Rank) -> bool:
+    """Return whether `rank(acts) <= most`. The values are slow to rank, and only break a tie."""
+    counts = _measure(acts)
+    most_counts = most[:-1]
+    if counts != most_counts:
+        return counts < most_counts
+    return rank(acts) <= most
+
+
+def _measure(acts: Sequence[Act]) -> tuple[int, int, int, int]:
     faults = sum(bool(act.fault) for act in acts)
     interrupted = sum(act.is_interrupted for act in acts)
-    return (
-        faults,
-        sum(act.length for act in acts),
-        interrupted,
-        switches(acts),
-        tuple(_values(acts)),
-    )
+    return faults, sum(act.length for act in acts), interrupted, switches(acts)
 
 
 def is_same_size(one: Rank, other: Rank) -> bool:

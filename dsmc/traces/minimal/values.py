@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import takewhile
 from typing import TypeAlias
 
@@ -11,6 +12,7 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import make
 from dsmc.ir.types import Type, Value
 from dsmc.traces.minimal.acts import Act
+from dsmc.traces.minimal.attempts import Attempts
 
 #: What values of a type become.
 _Change: TypeAlias = Callable[[Type, Value], Value]
@@ -19,12 +21,24 @@ _MANY = 100
 _SIMPLE = (t.Int, t.Enum, t.Symbols, t.Role, t.Bool)
 
 
-def list_smaller_values(acts: tuple[Act, ...]) -> Iterator[list[Act]]:
-    """Yield the acts with one of their values replaced by a smaller one, or exchanged with it."""
-    for of, large in sorted(_chosen(acts), key=lambda pair: (str(pair[0]), pair[1])):
+def list_smaller_values(attempts: Attempts) -> Iterator[list[Act]]:
+    """Yield the best run's acts with one value replaced by a smaller one, or exchanged with it.
+
+    The first act that changes must be enabled. Otherwise nothing has chosen its value: it is, for example,
+    a computed field of the only message in flight.
+    """
+    acts = attempts.best.acts
+    first_uses = _find_first_uses(acts)
+    for of, large in sorted(first_uses, key=lambda pair: (str(pair[0]), pair[1])):
         for small in _below(of, large):
-            for change in (_replaced(of, large, small), _exchanged(of, large, small)):
-                yield [_with(act, change) for act in acts]
+            first_large = first_uses[of, large]
+            first_of_both = min(first_large, first_uses.get((of, small), first_large))
+            for position, change in (
+                (first_large, _replaced(of, large, small)),
+                (first_of_both, _exchanged(of, large, small)),
+            ):
+                if attempts.is_enabled(position, _with(acts[position], change)):
+                    yield [_with(act, change) for act in acts]
 
 
 def _below(of: Type, large: Value) -> Iterator[Value]:
@@ -49,16 +63,16 @@ def _exchanged(which: Type, large: Value, small: Value) -> _Change:
     return lambda of, value: other.get(value, value) if of == which else value
 
 
-def _chosen(acts: tuple[Act, ...]) -> set[tuple[Type, Value]]:
-    """The simple values that stand in labels."""
-    found: set[tuple[Type, Value]] = set()
+def _find_first_uses(acts: tuple[Act, ...]) -> dict[tuple[Type, Value], int]:
+    """Return the simple values in the labels of some acts, each with the position of its first act."""
+    found: dict[tuple[Type, Value], int] = {}
 
-    def note(of: Type, value: Value) -> Value:
-        found.add((of, value))
+    def note(position: int, of: Type, value: Value) -> Value:
+        found.setdefault((of, value), position)
         return value
 
-    for act in acts:
-        _with(act, note)
+    for position, act in enumerate(acts):
+        _with(act, partial(note, position))
     return found
 
 

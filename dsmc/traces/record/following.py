@@ -59,7 +59,8 @@ class Follower:
 
     `identify` gives what must be equal in the parameters of two steps of an action; by default, all.
     `charge` is called with the name of an action before its steps from a state are first computed,
-    and `charge_ticks` with the length of each new wait.
+    `charge_choices` with the number of choices that they tried, and `charge_ticks` with
+    the length of each new wait.
     """
 
     def __init__(
@@ -68,7 +69,9 @@ class Follower:
         identify: Callable[[TracedStep], Hashable] = lambda step: step.labels,
         charge: Callable[[str], None] = lambda _: None,
         charge_ticks: Callable[[int], None] = lambda _: None,
+        charge_choices: Callable[[int], None] = lambda _: None,
     ) -> None:
+        self._charge_choices = charge_choices
         self._ticks, self._charge_ticks = Ticks(machine), charge_ticks
         self._waits: dict[tuple[State, Schedule], Wait | None] = {}
         self.machine, self._identify, self._charge = machine, identify, charge
@@ -114,7 +117,10 @@ class Follower:
             if name in self._actions and is_within(self.machine, state):
                 self._charge(name)
                 poll()
-                for raw in self.machine.list_raw_steps(state, by=self._actions[name]):
+                before = self.machine.choices_tried
+                steps = self.machine.list_raw_steps(state, by=self._actions[name])
+                self._charge_choices(self.machine.choices_tried - before)
+                for raw in steps:
                     if (key := raw[:2]) not in self._identities:
                         self._identities[key] = self._identify(self._decode(raw))
                     groups.setdefault(self._identities[key], []).append(raw)
