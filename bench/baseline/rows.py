@@ -22,9 +22,10 @@ from dsmc.analyses.prove import prove
 from dsmc.base.work import measure_work
 from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.results import LogEntry
+from dsmc.frontend.project import Job
 
 #: The rows of `dsmc prove`. All others are checked.
-_PROOFS = [Case(f"prove {name}", ROOT / "specs" / f"{name}.dsm", model="") for name in SHIPPED]
+PROOFS = [Case(f"prove {name}", ROOT / "specs" / f"{name}.dsm", model="") for name in SHIPPED]
 
 
 class Measurement(NamedTuple):
@@ -54,9 +55,16 @@ def list_rows() -> Iterator[Case]:
             body=body,
             selected=" ".join(selected),
         )
-    yield from _PROOFS
+    yield from PROOFS
     for path in sorted(ROOT.glob("bench/field/*.dsm")):
         yield Case(f"field {path.stem}", path, model="")
+
+
+def load_job(case: Case) -> Job:
+    """Return the job that a row checks."""
+    with TemporaryDirectory(prefix="bench-") as folder:
+        path = case.write(Path(folder)) if case.body else case.spec
+        return next(job for job in load(path) if case.model in ("", job.name))
 
 
 def measure_row(case: Case, seconds: int) -> Measurement:
@@ -72,12 +80,10 @@ def _measure(case: Case, seconds: int) -> Measurement:
     """A time limit in the options would change the schedule, so the check is interrupted instead."""
     limit_cpu(seconds)
     began = time.perf_counter()
-    with TemporaryDirectory(prefix="bench-") as folder:
-        path = case.write(Path(folder)) if case.body else case.spec
-        job = next(job for job in load(path) if case.model in ("", job.name))
+    job = load_job(case)
     selected, before = tuple(case.selected.split()), measure_work()
     try:
-        if case in _PROOFS:
+        if case in PROOFS:
             verdicts = _list_verdicts(prove(job).results)
             return Measurement(Record(round(measure_work() - before, 2), "induction", verdicts))
         report = check(job, Options(selected, threads=1, minimise=False, handler_coverage=False))
@@ -86,7 +92,7 @@ def _measure(case: Case, seconds: int) -> Measurement:
 
     work = None if report.interrupted else round(sum(entry.work for entry in report.attempts), 2)
     deciding = _list_deciding_attempts(report)
-    techniques = "; ".join(sorted(set(map(_name_technique, deciding))))
+    techniques = "; ".join(sorted(set(map(name_technique, deciding))))
     share = sum(entry.seconds for entry in deciding) / (time.perf_counter() - began)
     return Measurement(Record(work, techniques, _list_verdicts(report.results)), share)
 
@@ -108,6 +114,7 @@ def _list_deciding_attempts(report: Report) -> list[LogEntry]:
     return deciding
 
 
-def _name_technique(entry: LogEntry) -> str:
+def name_technique(entry: LogEntry) -> str:
+    """Return the variant, the reason and the engine of an attempt."""
     engine = entry.statistics.engine.name if entry.statistics else ""
     return ", ".join(filter(None, (entry.variant, entry.description, engine)))
