@@ -219,8 +219,7 @@ def test_the_lookups_of_the_audit_follow_the_work_of_the_search(searched, lookup
     done = 0
     for _ in budget.ration(range(100)):
         add_work(0.1)
-        for _ in range(1000):
-            budget.count_comparison()
+        budget.count_comparison(variables=2_000)
         done += 1
     assert done == lookups
 

@@ -59,7 +59,7 @@ class Lookup:
         # First try all of them with a cheap test that can only confirm, and then with the solver.
         undecided = []
         for stored in map(self._decode, keys):
-            self._budget.count_comparison()
+            self._budget.count_comparison(len(self._visible))
             for permutation in self._shapes.match(values, stored.values, self._visible):
                 concrete = tuple(self._permute(state, permutation).values())
                 pattern = self._select_visible(stored.values)

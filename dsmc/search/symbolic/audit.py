@@ -43,8 +43,8 @@ _LOOKUP_WORK = 0.003
 #: All lookups together get this share of the search's work, or else the least work.
 _LOOKUP_SHARE = 0.15
 _LEAST_WORK = 0.3
-#: The work of loading a stored state and comparing it with a concrete one, apart from the solver.
-_COMPARISON_WORK = 1e-4
+#: The work of loading and comparing one variable of a stored state, apart from the solver.
+_VARIABLE_WORK = 5e-5
 
 
 class LookupBudget:
@@ -52,11 +52,11 @@ class LookupBudget:
 
     def __init__(self, searched: float) -> None:
         self._limit = max(_LEAST_WORK, _LOOKUP_SHARE * searched)
-        self._comparisons = 0
+        self._variables = 0
 
-    def count_comparison(self) -> None:
-        """Charge for comparing a concrete state with a stored one."""
-        self._comparisons += 1
+    def count_comparison(self, variables: int) -> None:
+        """Charge for comparing this many variables of a concrete state with those of a stored one."""
+        self._variables += variables
 
     def ration(self, lookups: Iterable[T]) -> Iterator[T]:
         """Yield lookups until the budget is spent.
@@ -67,7 +67,7 @@ class LookupBudget:
         for lookup in lookups:
             yield lookup
             solving = measure_work() - began
-            if solving + _COMPARISON_WORK * self._comparisons > self._limit:
+            if solving + _VARIABLE_WORK * self._variables > self._limit:
                 return
 
 
@@ -189,7 +189,7 @@ class _Lookup:
 
         for shape in self._shapes_by_visible_part.get(visible_part, ()):
             for region in store.visited[shape]:
-                self._budget.count_comparison()
+                self._budget.count_comparison(len(self._visible))
                 stored = store.load(shape, region)
                 if is_in_region(self._machine, state, stored, region.condition, self._visible):
                     return True
