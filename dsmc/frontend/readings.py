@@ -75,7 +75,7 @@ def _is_met(premise: Premise, program: Program, history: History) -> bool:
         case Premise.UNANSWERED_READS:
             methods = {event.method for event in list_events(program, history.name)}
             has_reads = not methods.isdisjoint(("read", "read_where"))
-            return has_reads and bool(program.faults and _find_judged_store(program, history))
+            return has_reads and _find_judged_store(program, history) is not None
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
 

@@ -62,6 +62,7 @@ REMARKS = {
     "tx_double_insert": "no phantom(tx)",
     "tx_fractured_query": "no phantom(tx)",
     "tx_half_installed": "guarantee no_uncommitted_read(tx)",
+    "tx_late_request": "guarantee serializable_effects(tx, [1: Store.balance])",
     "tx_unvalidated_replay": "guarantee serializable_effects(tx)",
 }
 #: The corrected designs that still get a remark.

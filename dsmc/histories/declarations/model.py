@@ -84,7 +84,7 @@ class Premise(Enum):
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
     NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"
-    UNANSWERED_READS = "reads, a fault, and recoveries or rows that `atomicity` judges"
+    UNANSWERED_READS = "reads, and recoveries or rows that `atomicity` judges"
     NO_SAGA_OUTCOME = "no form of `all_or_compensated`"
     PREDICATE_READS = "a `read_where`"
     #: Such a reading is checked under a partition that may last forever.

@@ -13,7 +13,7 @@ from dsmc.frontend.guarantees import find_subject, write_guarantee
 from dsmc.frontend.readings import find_readings
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
-from dsmc.histories.declarations import Family, list_implied
+from dsmc.histories.declarations import Family, judges_recoveries, list_implied
 from dsmc.histories.declarations.model import Premise
 from tests.support.laws.budgets import list_limits
 from tests.support.laws.extras import ENDLESS_HISTORY
@@ -49,6 +49,11 @@ def _judge_guarantee(subject, history, title, faults=None, keyword="guarantee"):
     text, (name, *words) = subject.text, title.split()
     if not _find_promise(subject.job, history, title):
         text += f"\n{keyword} {name}({', '.join((history, *words))})\n"
+    return _judge_declared(subject, text, history, title, faults)
+
+
+def _judge_declared(subject, text, history, title, faults):
+    """Return the worst verdict on the parts of a guarantee that a text declares."""
     verdicts = list_verdicts(subject.check(text, faults=faults))
     names = _find_promise(subject.load(text), history, title).list_names()
     parts = [verdicts[part] for part in names if part in verdicts]
@@ -170,6 +175,9 @@ def _judge_declaration(subject, line, faults=None):
     keyword, _, call = line.partition(" ")
     name, _, arguments = call.partition("(")
     history, *words = arguments.removesuffix(")").split(", ")
+    if words and judges_recoveries(name) and not _find_promise(subject.job, history, name):
+        # Its second argument is an expression for the rows.
+        return _judge_declared(subject, f"{subject.text}\n{line}\n", history, name, faults)
     return _judge_guarantee(subject, history, " ".join((name, *words)), faults, keyword)
 
 
