@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import multiprocessing
 import os
 import resource
@@ -71,7 +70,6 @@ _PAXOS = Case(
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
 _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
-_NO_HURRY = {"dsmc.search.native.binding.search._HURRY_TRANSITIONS": math.inf}
 MECHANISMS = (
     Mechanism(
         "lookahead",
@@ -181,20 +179,6 @@ MECHANISMS = (
         },
         _SETTLEMENT,
         states=10_000,
-    ),
-    Mechanism(
-        "witnesses without a second search",
-        _NO_HURRY,
-        Case("uploads, unreduced", _BENCH / "side_work/uploads.dsm", body="expect all hold"),
-        states=5_000_000,
-        reductions=NO_REDUCTIONS,
-    ),
-    Mechanism(
-        "looking for growth without a second search",
-        _NO_HURRY,
-        Case("barrier, unreduced", _BENCH / "side_work/barrier.dsm", body="expect all hold"),
-        states=5_000_000,
-        reductions=NO_REDUCTIONS,
     ),
     Mechanism(
         "liveness shortcuts",

@@ -6,7 +6,6 @@ import ctypes
 import functools
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from enum import IntEnum
 from itertools import chain
 from typing import NamedTuple
@@ -15,7 +14,7 @@ from dsmc.backends.c.codegen.layout import Layout, box_register
 from dsmc.backends.codec import width
 from dsmc.base.limits import Interrupts
 from dsmc.engine.machine import State
-from dsmc.ir.system import Fires, Reachable, System
+from dsmc.ir.system import System
 from dsmc.search.native.binding.library import (
     MAX_WORD,
     WORD_BYTES,
@@ -32,9 +31,6 @@ from dsmc.search.native.binding.signatures import POINTER, STOP_CALLBACK, U32, U
 from dsmc.search.native.code import NativeCode
 from dsmc.search.native.observers import PartialResolver, join_words
 from dsmc.search.space import LostTraceError
-
-#: A smaller search is cheap to repeat, so its witnesses stay the same for all engines and thread counts.
-_HURRY_TRANSITIONS = 100_000
 
 
 class Event(IntEnum):
@@ -146,7 +142,6 @@ class Search(Resource):
         self.threads = threads
         self._code = code
         self._renumber = renumber
-        self._properties = system.properties
         self._property_count = len(system.properties)
         self._c = Library(code.runtime)
 
@@ -414,7 +409,6 @@ class Search(Resource):
         """Return the keys of the trace that decided a property. Raises `LostTraceError`.
 
         Among the shortest traces, C prefers the one that Python would choose, for at most `seconds`.
-        A witness may be any of them (`_hurry`).
         """
         # C fills in one state for each level up to that of the hit.
         keys = (U64 * decision.level)()
@@ -423,49 +417,27 @@ class Search(Resource):
             self._c.dsmc_way(self._handle, prop, keys)
             return list(keys)
 
-        def trace(seconds: float) -> list[int]:
-            path_count = 1
-            status = self._run(
-                self._c.dsmc_trace, prop, decision.kind, path_count, decision.level, keys, seconds
-            )
-            _require_trace(status)
-            return list(keys)
-
-        is_witness = isinstance(self._properties[prop], Reachable | Fires)
-        return self._hurry(trace, seconds) if is_witness else trace(seconds)
+        path_count = 1
+        status = self._run(
+            self._c.dsmc_trace, prop, decision.kind, path_count, decision.level, keys, seconds
+        )
+        _require_trace(status)
+        return list(keys)
 
     def find_paths(self, level: int, keys: Sequence[int], seconds: float) -> list[list[int]]:
         """Return the keys of shortest paths to some states of a level. Raises `LostTraceError`.
 
-        C tracks at most 16 targets at once. It chooses the paths as `find_trace` chooses a witness.
+        C tracks at most 16 targets at once. `seconds` is as in `find_trace`.
         """
         path_count = len(keys)
         unused_property = 0
-
-        def trace(seconds: float) -> list[int]:
-            # C reads the targets from this buffer, and writes step i of path j at i * path_count + j.
-            buffer = (U64 * (level * path_count))(*keys)
-            status = self._run(
-                self._c.dsmc_trace, unused_property, HitKind.KEY, path_count, level, buffer, seconds
-            )
-            _require_trace(status)
-            return list(buffer)
-
-        steps = self._hurry(trace, seconds)
-        return [steps[path::path_count] for path in range(path_count)]
-
-    def _hurry(self, trace: Callable[[float], list[int]], seconds: float) -> list[int]:
-        """Rebuild paths without a second search, if that is repeatable and worth it.
-
-        To find the path that Python would choose, C expands all earlier levels again. Given no time for
-        that, it follows the first predecessor that it meets. Which one that is depends on the order of
-        the stored states, and that is the same in each run only with one thread.
-        """
-        if self.threads == 1 and self.counts().transitions >= _HURRY_TRANSITIONS:
-            # Under symmetry a range error can hide that path, although another one exists.
-            with suppress(LostTraceError):
-                return trace(0)
-        return trace(seconds)
+        # C reads the targets from this buffer, and writes step i of path j at i * path_count + j.
+        buffer = (U64 * (level * path_count))(*keys)
+        status = self._run(
+            self._c.dsmc_trace, unused_property, HitKind.KEY, path_count, level, buffer, seconds
+        )
+        _require_trace(status)
+        return [buffer[path::path_count] for path in range(path_count)]
 
     def get_key(self, index: int) -> int:
         """Return the key of a state by its position in discovery order. Needs an exact store."""
