@@ -140,7 +140,10 @@ ALLOWED = (
     "dsmc.ir.faults",
     "dsmc.histories",
     "tests.reference",
-    "tests.support.definitions.recovery",  # a brute-force definition that imports nothing of dsmc
+    # Brute-force definitions, which use no observer.
+    "tests.support.definitions.operations",
+    "tests.support.definitions.outcomes",
+    "tests.support.definitions.recovery",
 )
 #: These follow the histories of dsmc's own searches.
 FORBIDDEN = "dsmc.histories.observing"
