@@ -62,7 +62,8 @@ class _AbstractSpec:
     """
 
     def __init__(self, files: tuple[Parsed, ...], given: tuple[ast.Ident, ...]) -> None:
-        instance = Instance(tuple((name, ast.Number(0)) for name in given))
+        # Any placeholder will do, except 0, which asks for no threads.
+        instance = Instance(tuple((name, ast.Number(1)) for name in given))
         self.files, _, self.errors = expand(files, instance)
         self.instances: dict[object, tuple[Scope, Program]] = {}
 
