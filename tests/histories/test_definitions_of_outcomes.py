@@ -16,6 +16,8 @@ from tests.support.definitions import outcomes, recovery
 CLIENTS = (("a", 0), ("b", 0))
 STORES = (("a", 0), ("store", 0))
 METHODS = ("read", "recover")
+#: The keys.
+X, Y = 10, 11
 
 
 def make_event(client, method, *arguments):
@@ -38,7 +40,7 @@ def draw_recovery(rng, events):
     past = recovery.Past(events, 0)
     chosen = past.committed | {tx for tx in past.begun - past.aborted if rng.random() < 0.5}
     contents = {w.key: w.value for w in past.writes if w.transaction in chosen}
-    rows = tuple((key, contents.get(key, 0)) for key in rng.choice(("x", "y", "xy")))
+    rows = tuple((key, contents.get(key, 0)) for key in rng.choice(([X], [Y], [X, Y])))
     return rng.choice(STORES), "recover", rows
 
 
@@ -53,7 +55,7 @@ def draw_event(rng, events, crash):
         return client, rng.choice(("begin", "begin", "commit", "abort"))
     (method,) = rng.choices(("write", "read", "commit", "abort", crash), weights=(8, 4, 3, 1, 4))
     if method in ("write", "read"):
-        return client, method, rng.choice("xy"), rng.choice((0, 1, 1, 2))
+        return client, method, rng.choice((X, Y)), rng.choice((0, 1, 1, 2))
     return client, method
 
 
@@ -110,11 +112,11 @@ def test_serializable_effects_follows_its_definition():
 
 def interrupt(value):
     """Return a transaction of a remote client that crashes."""
-    return [(("b", 0), "begin"), (("b", 0), "write", "x", value), (("b", 0), "crash")]
+    return [(("b", 0), "begin"), (("b", 0), "write", X, value), (("b", 0), "crash")]
 
 
 def recover(value, node="store"):
-    return [((node, 0), "recover", [("x", value)])]
+    return [((node, 0), "recover", [(X, value)])]
 
 
 @pytest.mark.parametrize("node", ["b", "store"])

@@ -31,6 +31,7 @@ SIZES = {
     "guide/order_saga": _NONE,
     "guide/outbox": "",
     "guide/quorum_reads": "const N = 2",
+    "guide/sharded_transfer": "const LOG_FIRST = false; faults { restart Coordinator at most 1 }",
     "guide/trip_saga": "",
     "isolation": "const KEYS = 1; explore while Tx.2.left > 0",
     "kafka_truncation": "const RECORDS = 1",
