@@ -58,7 +58,8 @@ def describe_unseen_rows(system: System) -> list[str]:
     """Return a line for each thing that a guarantee cannot see in the rows that it was given."""
     lines = []
     for observer in system.observers:
-        promise, history = observer.promise, observer.history
+        promise = observer.promise
+        history = observer.history
         if not isinstance(promise, RowsPromise):
             continue
         key_type, _ = history.get_row_types()
@@ -78,7 +79,9 @@ def describe_unseen_rows(system: System) -> list[str]:
 def _restarts_own_store(system: System, observer: Observer, promise: RowsPromise) -> bool:
     """Return whether one role begins transactions, stores their rows, and restarts."""
     stored = looked_at([promise.rows], system.functions_by_name)
-    clients, stores, restarting = set(), set(), set()
+    clients = set()
+    stores = set()
+    restarting = set()
     for action in system.actions:
         role = action.origin.role
         events = [

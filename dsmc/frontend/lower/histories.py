@@ -161,7 +161,8 @@ class _Histories:
         about: tuple[x.Expr, ...] = ()
         if isinstance(promise, RowsPromise):
             no_client = (x.number(0), x.number(0))
-            method, about = RECOVER, (*no_client, promise.rows)
+            method = RECOVER
+            about = (*no_client, promise.rows)
         rest = self._number(promise, Occasion("rest", method, tuple(e.type for e in about)))
         return x.Observe(variable.name, rest, (read(variable), *about), _NUMBER)
 

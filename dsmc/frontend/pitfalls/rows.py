@@ -112,7 +112,8 @@ def _decide_keys(rows: x.Expr) -> dict[t.Value, bool | None]:
         case x.Apply(Op.PUT, (_, _, slot)) if len(keys) == 1:
             return dict.fromkeys(keys, _decide_slot(slot))
         case x.Cond(_, yes, no):
-            first, second = _decide_keys(yes), _decide_keys(no)
+            first = _decide_keys(yes)
+            second = _decide_keys(no)
             return {key: first[key] if first[key] == second[key] else None for key in keys}
         case x.Let(_, _, body):
             return _decide_keys(body)

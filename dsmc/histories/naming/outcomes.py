@@ -119,7 +119,8 @@ class _Evidence:
 
     def name_unserializable_effect(self) -> Breach:
         """Return a write that the last recovery has, although its transaction has not committed."""
-        name, problem = "unserializable effect", "no serial order explains the reads and the rows"
+        name = "unserializable effect"
+        problem = "no serial order explains the reads and the rows"
         for shown in self._shown:
             if shown.recovery is self._culprit and shown.write.status is Status.INFO:
                 clause = f"{_introduce(shown.write)} without a commit, and {shown.describe()}"
