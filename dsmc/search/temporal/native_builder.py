@@ -18,9 +18,11 @@ from typing import NamedTuple
 
 from dsmc.backends.fairness import decode_tag, find_strong_groups
 from dsmc.base.frozen import Frozen
+from dsmc.base.work import add_work
 from dsmc.engine.liveness.check import LimitError
 from dsmc.engine.liveness.prefixes import choose_roots
 from dsmc.engine.liveness.state_graph import Constraint, Graph
+from dsmc.engine.machine import State
 from dsmc.engine.stop import states_limit
 from dsmc.ir.system import System
 from dsmc.reduce.interface import Hints
@@ -30,6 +32,9 @@ from dsmc.search.temporal.limits import LimitMonitor
 
 #: The seconds for which C runs between two checks of the limits.
 SLICE = 0.1
+#: The work of adding an edge to a graph and searching it, and of decoding a state of a lasso.
+_EDGE_WORK = 4e-7
+_DECODING_WORK = 1e-5
 
 
 class BuiltGraph(NamedTuple):
@@ -96,6 +101,7 @@ class GraphBuilder(Frozen):
                 self._unfold_symmetry(native)
             native.finish()
             view = self._view(native, stopped)
+            add_work(_EDGE_WORK * len(view.targets))
             if must_adapt and hints.relaxed:
                 _relax_fairness(native, view.constraints, hints.relaxed)
 
@@ -144,6 +150,11 @@ class GraphBuilder(Frozen):
         counts = native.counts()
         arrays = native.view_arrays()
         constraints = self.decode_labels(native)
+
+        def get_state(node: int) -> State:
+            add_work(_DECODING_WORK)
+            return self.search.decode(native.get_key(node))
+
         return Graph(
             initial=range(counts.initial),
             first=arrays.first,
@@ -152,7 +163,7 @@ class GraphBuilder(Frozen):
             strong=list(map(bool, arrays.strong)),
             facts=arrays.facts,
             unexpanded=_FlaggedNodes(arrays.unexpanded),
-            get_state=lambda node: self.search.decode(native.get_key(node)),
+            get_state=get_state,
             constraints=constraints,
             stopped=stopped,
             has_range_error=counts.has_cut_steps,
