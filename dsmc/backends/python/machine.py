@@ -11,7 +11,7 @@ import functools
 import itertools
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, get_args
 
 from dsmc.backends.acting import actor
@@ -58,6 +58,8 @@ Labelled: TypeAlias = Callable[[Any, list[tuple[Owed | None, Any]], list[int]], 
 ByAction: TypeAlias = Callable[[Any, list[Any], list[int]], None]
 #: The number of an action, the encoded labels and events of one of its steps, and the target.
 RawStep: TypeAlias = tuple[int, tuple[Any, ...], tuple[Any, ...], State]
+#: The name, plain value and type of each label of a step.
+Labels: TypeAlias = tuple[tuple[str, Value, Type], ...]
 Facts: TypeAlias = Callable[[Any], int]
 
 
@@ -315,8 +317,10 @@ class PythonMachine:
         """Return the steps from a state that have a result, without the cost of decoding them."""
         found = [] if found is None else found
         for action in self.raw_actions if by is None else [self.raw_actions[self._number(by)]]:
-            with suppress(RangeError):
+            try:  # noqa: SIM105 - `suppress` would cost more than most actions
                 action(state, found, [(), (), ""])
+            except RangeError:
+                pass
         return found
 
     def decode_step(self, step: RawStep) -> TracedStep:
@@ -371,11 +375,20 @@ class PythonMachine:
         target: State | None, error: str = "", reason: str = "",
     ) -> TracedStep:  # fmt: skip
         action = self.system.actions[number]
-        shown = tuple(
-            (name, decode(of, label), of)
-            for (name, of), label in zip(labels_of(action), labels, strict=False)
-        )
+        shown = self._decode_labels(number, labels)
         return TracedStep(action, shown, tuple(map(_event, events)), target, error, reason)
+
+    @cached_property
+    def _decode_labels(self) -> Callable[[int, tuple[Register, ...]], Labels]:
+        """Decodes the labels of the action with a number. A long run repeats a few of them."""
+        actions = self.system.actions
+
+        @functools.lru_cache(4096)
+        def decode_labels(number: int, labels: tuple[Register, ...]) -> Labels:
+            typed = zip(labels_of(actions[number]), labels, strict=False)
+            return tuple((name, decode(of, label), of) for (name, of), label in typed)
+
+        return decode_labels
 
     # ------------------------------------------------------------ states
 

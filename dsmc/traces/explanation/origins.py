@@ -47,6 +47,8 @@ def list_origins(trace: TraceData, location: Location, before: int) -> Iterator[
             continue
         if counts_down(trace.execution.steps[step.number - 1]):
             yield Origin(step.number, Cause.TIME)
+        elif not step.crashed:
+            yield Origin(step.number, Cause.WRITE)
         else:
             change = describe_location(variable, location.keys, old, new)
             is_lost = change.owner in step.crashed and _is_lost(variable, step)

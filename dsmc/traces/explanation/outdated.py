@@ -169,11 +169,10 @@ def _list_late_timers(trace: TraceData, receipts: list[Step]) -> Iterator[_Suspe
             timer = timers.get(target.variable)
             if timer is None:
                 continue
-            entries = [
-                read_entry(timer, target.keys, state) for state in trace.states[step.number :]
-            ]
-            is_one_timer = isinstance(entries[0].type, t.Int | t.Option)  # and not a map of them
-            if is_one_timer and all(map(count_ticks_left, entries)):
+            states = trace.states[step.number :]
+            if not isinstance(read_entry(timer, target.keys, states[0]).type, t.Int | t.Option):
+                continue  # it is a map of timers
+            if all(count_ticks_left(read_entry(timer, target.keys, state)) for state in states):
                 return code
         return None
 

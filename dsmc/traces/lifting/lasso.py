@@ -110,6 +110,9 @@ def _make_projection(part: Reduced) -> Callable[[Any], object]:
         hidden.update(part.system.channels)
     hidden.update(Purpose.OPTIONAL.select(part.system.variables))
     shown = tuple(v for v in part.system.variables if v.name not in hidden)
+    if not part.hints.symmetric:
+        return lambda state: tuple(state[variable.name] for variable in shown)
+
     system = replace(part.system, variables=shown, observers=())
     return Canonical(
         system,

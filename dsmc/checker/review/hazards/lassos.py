@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Collection, Iterator
 from itertools import count
 
@@ -81,9 +82,10 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
         if (kind := told_kind(mark, "receive")) in kinds and action.fairness is not y.Fairness.NONE
     }
     machine = _restrict(cycle.system, [action for action, _ in handlers.values()])
+    is_removed = functools.cache(lambda message: _is_removed(message, cycle))
     for step in (step for state in cycle.states for step in machine.steps_from(state)):
         message = _find_received(step)
-        if message and step.owed in met and not _is_removed(message, cycle):
+        if message and step.owed in met and not is_removed(message):
             kind = handlers[step.action.name][1]
             help = f"if every message must arrive, add `fair` to the declaration of `{kind}`"
             if program.message(kind).instance:

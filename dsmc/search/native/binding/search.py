@@ -11,7 +11,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from dsmc.backends.c.codegen.layout import Layout, box_register
-from dsmc.backends.codec import width
+from dsmc.backends.codec import Register, width
 from dsmc.base.limits import Interrupts
 from dsmc.engine.machine import State
 from dsmc.ir.system import System
@@ -161,6 +161,7 @@ class Search(Resource):
 
         #: The cache of `_read_box`.
         self._boxes: dict[int, list[int]] = {}
+        self._decoded_boxes: dict[tuple[str, int], Register] = {}
         self._is_depth_first = False
         self._is_in_background = False
         #: The properties that were decided before the search became depth-first.
@@ -454,13 +455,18 @@ class Search(Resource):
 
         bit_fields = join_words(words[: layout.packed_words])
         references = words[layout.packed_words :]
-        boxes = tuple(
-            box_register(type_, references[index], self._read_box)
-            for index, type_ in enumerate(layout.boxed.values())
-        )
+        boxes = tuple(map(self._decode_box, layout.boxed, references))
 
         state = layout.to_reference(bit_fields, boxes)
         return self._renumber(state) if self._renumber else state
+
+    def _decode_box(self, variable: str, reference: int) -> Register:
+        """Return the value of a variable of unbounded size. The states of a run share most of them."""
+        key = (variable, reference)
+        if key not in self._decoded_boxes:
+            of = self.layout.boxed[variable]
+            self._decoded_boxes[key] = box_register(of, reference, self._read_box)
+        return self._decoded_boxes[key]
 
     def _read_box(self, reference: int) -> list[int]:
         """Return the leaves of the tree that stores a value of unbounded size."""
