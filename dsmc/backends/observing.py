@@ -60,7 +60,6 @@ from dsmc.ir.history import (
     UNDECIDED,
     History,
     Occasion,
-    RowsPromise,
     list_required_steps,
 )
 from dsmc.ir.ops import RangeError
@@ -345,7 +344,6 @@ def _observe_recoveries(observer: Observer, guarantee: type[Atomicity | Durabili
         alone,
         {occasion.method for occasion in observer.occasions if occasion.kind == "does"},
         has_shards=len(observer.members) > 1,
-        has_rows_at_rest=isinstance(observer.promise, RowsPromise),
         is_delegated=observer.history.delegated,
     )
 

@@ -7,6 +7,8 @@ from dsmc import Mistakes
 from dsmc.checker.api import Options, check, load
 from dsmc.cli import main
 from dsmc.frontend.compile import warnings
+from dsmc.histories.observing import attribution
+from dsmc.histories.verdict import Undecided
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from tests.support.common import words
 
@@ -266,3 +268,40 @@ def test_the_count_of_the_last_release_is_accepted(spec):
     report = check(load(spec(text))[0])
     assert report.statistics.states > 5
     assert not report.surprises
+
+
+#: Crashes leave four transactions open, whose values recur in turns. The observer then forgets some.
+RECURRING = """history tx: transactions<1..1, 0..3> = 0
+role Store {{
+  stable count: 0..5 = 0
+  var is_busy: bool = false
+  action write when not is_busy {{
+    is_busy := true; count += 1; tx.begin; tx.write(1, 1 + count mod 2)
+  }}
+  on restart {{ if count == 0 {{ tx.recover([1: 0]) }} }}
+}}
+faults {{ restart Store at most 4 between steps }}
+guarantee atomicity(tx, [1: if Store.count == 5 then {last} else 0])
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("last", "word"), [(3, "violated"), (0, "holds")])
+def test_the_rows_are_judged_after_many_crashes(spec, last, word):
+    (job,) = load(spec(RECURRING.format(last=last)))
+    assert words(check(job, Options(minimise=False)))["atomicity"] == word
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
+@pytest.mark.parametrize("guarantee", ["atomicity", "durability", "serializable_effects"])
+def test_rows_that_the_observer_cannot_judge_are_unknown(spec, monkeypatch, guarantee, reductions):
+    monkeypatch.setattr("dsmc.histories.observing.recovery.MOST_CANDIDATES", 1)
+    monkeypatch.setattr(attribution, "_check", lambda *_: Undecided("use fewer transactions"))
+    text = f"""history undecided: transactions<1..1, 0..1> = 0
+role Store {{ on start {{ undecided.begin; undecided.write(1, 1) }} }}
+guarantee {guarantee}(undecided, [1: 1])"""
+    (job,) = load(spec(text))
+    result = check(job, Options(reductions=reductions)).result(guarantee)
+    assert result.word == "unknown"
+    assert "use fewer transactions" in result.note

@@ -22,7 +22,7 @@ from dsmc.checker.coverage.antecedents import (
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.build import any_of
-from dsmc.ir.history import UNDECIDED
+from dsmc.ir.history import UNDECIDED, RowsPromise
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Observer
 from dsmc.ir.temporal import Not
@@ -139,6 +139,10 @@ class _Prober:
             if isinstance(prop, y.Temporal) and prop.form == "ltl":
                 nested = list_ltl_claims(prop.shown or prop.formula)
                 asked[number] = tuple(self._triggers(prop, claim) for claim in nested)
+        for number, observer in guarantees.items():
+            prop = self._system.properties[number]
+            if isinstance(prop, y.Quiescent) and isinstance(observer.promise, RowsPromise):
+                untold[number] = self._probe_undecided_rows(prop)
         properties = (*self._system.properties, *self._probes)
         return Probed(replace(self._system, properties=properties), asked, untold)
 
@@ -155,6 +159,13 @@ class _Prober:
         number = x.Lit(UNDECIDED, of)
         reached = x.equal(x.Global(observer.variable, of), number)
         self._probes.append(y.Reachable(f"{observer.variable}?", reached))
+        return self._first + len(self._probes) - 1
+
+    def _probe_undecided_rows(self, prop: y.Quiescent) -> int:
+        """Add a probe for a quiescent state whose rows the observer cannot judge, and return its number."""
+        answer = next(part for part in x.walk(prop.expr) if isinstance(part, x.Observe))
+        is_undecided = x.equal(answer, x.Lit(UNDECIDED, answer.type))
+        self._probes.append(_probe(prop, f"{answer.observer} at rest?", is_undecided))
         return self._first + len(self._probes) - 1
 
     def _claims(

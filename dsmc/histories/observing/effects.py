@@ -51,8 +51,7 @@ class SerializableEffects:
         if any(isinstance(verdict, Holds) for verdict in verdicts):
             return state
         doubts = [verdict.why for verdict in verdicts if isinstance(verdict, Undecided)]
-        # A quiescent state can only pass or fail, so a doubt there must not pass.
-        if doubts and event.kind != "rest":
+        if doubts:
             self.undecided_reason = min(doubts)
             return UNDECIDED
         return VIOLATED

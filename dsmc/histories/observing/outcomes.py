@@ -81,7 +81,6 @@ class OutcomeObserver:
         methods: Collection[str],
         *,
         has_shards: bool = True,
-        has_rows_at_rest: bool = False,
         is_delegated: bool = False,
     ) -> None:
         first = Explanation(alone.initial_value)
@@ -91,7 +90,6 @@ class OutcomeObserver:
         self._has_reads = any(method in methods for method in _READS)
         self._has_recoveries = "recover" in methods
         self._has_shards = has_shards
-        self._has_rows_at_rest = has_rows_at_rest
         self._is_delegated = is_delegated
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
@@ -105,8 +103,6 @@ class OutcomeObserver:
 
         if event.method != "recover" and event.client not in state.running:
             state, event = self._continue_after_crash(state, event)
-        if self._has_rows_at_rest and not state.is_exact:
-            return self._give_up(_TOO_LATE)  # at rest, it could only answer yes or no
         alone = self._alone.step(state.alone, event)
         if alone is UNDECIDED:
             return self._give_up(self._alone.undecided_reason)
