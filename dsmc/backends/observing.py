@@ -22,6 +22,7 @@ from dsmc.histories.declarations.clauses import select_saga_clauses
 from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Name, Value
 from dsmc.histories.objects import SPECIFICATIONS, Specification
+from dsmc.histories.observing.attribution import respects_real_time
 from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.database.observer import Connection, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.delivery import Broadcast, PerKey
@@ -319,7 +320,9 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
         case "transactions", "no_uncommitted_read":
             return UncommittedReads(find_initial_value(observer.history))
         case "transactions", other:
-            recorder = _recorder(observer.history, timed=other.startswith(("strict", "strong")))
+            # The names `strong_session_…` need no times, but released state counts include them.
+            is_timed = respects_real_time(other) or other.startswith("strong_session")
+            recorder = _recorder(observer.history, timed=is_timed)
             return TransactionObserver(recorder, other)
         case _, other if all(known.name != other for known in GUARANTEES):
             raise UnknownGuaranteeError(other)

@@ -2,13 +2,15 @@
 
 import pytest
 
-from dsmc.backends.observing import _remembers
+from dsmc.backends.observing import _remembers, find_initial_value
 from dsmc.base.frozen import replace
 from dsmc.histories import declarations
 from dsmc.histories.declarations import Family, Subject, list_declarations
-from dsmc.histories.observing.observers import HistoryEvent, UnknownGuaranteeError
+from dsmc.histories.isolation.levels import LEVELS
+from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, UnknownGuaranteeError
 from dsmc.reduce.monitors.rewrite import _list_supporting_classes
 from tests.histories.test_definitions_of_events import list_broadcast_guarantees
+from tests.histories.test_definitions_of_outcomes import follow
 
 pytestmark = pytest.mark.slow
 
@@ -69,3 +71,15 @@ def test_a_declaration_alone_does_not_count_as_a_definition(monkeypatch):
     declare_integrity(monkeypatch, Subject.BROADCAST)
     assert list_declarations(Subject.BROADCAST)[-1].name == "integrity"
     assert list_broadcast_guarantees() == compared
+
+
+def test_every_name_of_a_level_that_respects_real_time_sees_a_stale_read(lowered):
+    observer = find_observer(lowered, Subject.TRANSACTIONS)
+    writer = [(("a", 0), "begin"), (("a", 0), "write", 0, 1), (("a", 0), "commit")]
+    initial = find_initial_value(observer.history)
+    reader = [(("b", 0), "begin"), (("b", 0), "read", 0, initial), (("b", 0), "commit")]
+    for level in list_declarations(Subject.TRANSACTIONS, Family.ISOLATION):
+        if level.name in LEVELS:
+            for name in (level.name, *level.synonyms):
+                state = follow(_remembers(rename(observer, name), None), writer + reader)
+                assert (state is VIOLATED) == LEVELS[level.name].orders.real_time, name

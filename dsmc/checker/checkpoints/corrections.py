@@ -134,6 +134,11 @@ def _compares_recoveries(_: Job, system: System) -> bool:
     return any(compares_recoveries(each.history, each.promise) for each in system.observers)
 
 
+def _states_pl_ss(_: Job, system: System) -> bool:
+    of_histories = [each for each in system.observers if not each.history.is_database]
+    return any(each.promise.guarantee == "pl_ss" for each in of_histories)
+
+
 def _duplicates_items(job: Job, system: System) -> bool:
     constructs = (action.origin.construct for action in system.actions)
     return _uses(job, "queue") and Construct.DUPLICATION in constructs
@@ -608,6 +613,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "one-outcome",
         "`atomicity` and `durability` did not compare the recoveries of a run",
         _compares_recoveries,
+        is_in_system=False,
+    ),
+    Correction(
+        "untimed-pl-ss",
+        "`pl_ss` did not record the real-time order of transactions",
+        _states_pl_ss,
         is_in_system=False,
     ),
 )

@@ -72,9 +72,8 @@ def _check(guarantee: str, history: Transactions) -> Verdict:
     from dsmc.histories.isolation.deciders import is_serial
     from dsmc.histories.isolation.dependencies import SESSIONS
 
-    facts, level = _read_facts(history), levels.ALL_LEVELS.get(guarantee)
-    is_timed = level is not None and level.orders.real_time
-    if not is_timed and facts.unclear is None and is_serial(facts, SESSIONS):
+    facts = _read_facts(history)
+    if not respects_real_time(guarantee) and facts.unclear is None and is_serial(facts, SESSIONS):
         return Holds()
     return levels.named(facts, guarantee)
 
@@ -130,6 +129,14 @@ def _attribute(history: AmbiguousHistory, chosen: tuple[Access, ...]) -> Transac
         for one, own in zip(transactions, accesses, strict=True)
     )
     return replace(history.newest, transactions=tuple(changed))
+
+
+def respects_real_time(guarantee: str) -> bool:
+    """Return whether a guarantee, by any of its names, depends on when transactions begin and end."""
+    from dsmc.histories.isolation.levels import ALL_LEVELS, ALL_SYNONYMS
+
+    level = ALL_LEVELS.get(ALL_SYNONYMS.get(guarantee, guarantee))
+    return level is not None and level.orders.real_time
 
 
 def can_check(guarantee: str) -> bool:
