@@ -323,16 +323,21 @@ def find_decided(event: HistoryEvent, interrupted: Collection[_Client]) -> _Clie
     """
     if event.method not in ("commit", "abort"):
         return None
-    if event.client in interrupted:
-        return event.client
-    node, _ = event.client
-    of_node = [client for client in interrupted if client[0] == node]
-    if len(of_node) > 1:
+    candidates = list_decidable(event.client, interrupted)
+    if len(candidates) > 1:
         raise MisuseError(
             f"a crash has left several transactions open, so `{event.method}` must name one,"
             f" as in `tx[(self, n)].{event.method}`"
         )
-    return of_node[0] if of_node else None
+    return candidates[0] if candidates else None
+
+
+def list_decidable(decider: _Client, unfinished: Collection[_Client]) -> list[_Client]:
+    """Return whose unfinished transaction a client may end: its own, or else any of its node's."""
+    if decider in unfinished:
+        return [decider]
+    node, _ = decider
+    return [(owner, thread) for owner, thread in unfinished if owner == node]
 
 
 def reject_out_of_turn(event: HistoryEvent, *, is_open: bool) -> None:

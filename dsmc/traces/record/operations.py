@@ -10,9 +10,9 @@ from dsmc.backends.observing import build_event, plain
 from dsmc.backends.python.events import Recorded
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
-from dsmc.histories.model import PENDING, Name, Operation, Status
+from dsmc.histories.model import PENDING, Name, Operation, Status, Value
 from dsmc.histories.naming import Breach
-from dsmc.histories.observing.transacting import Tx
+from dsmc.histories.observing.transacting import Tx, list_decidable
 from dsmc.ir.history import RECOVER, History
 from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import CITED, CULPRIT, Bar, Tag
@@ -141,24 +141,20 @@ class Transaction(Frozen):
 
 def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
     """The transactions among the events of one history, in the order in which they began."""
-    found: list[tuple[str, list[Entry]]] = []
+    transactions: list[tuple[str, list[Entry]]] = []
     begun: Counter[object] = Counter()
-    current: dict[tuple[object, int], list[Entry]] = {}
+    # Oldest first, so one that a crash has interrupted precedes those that its node has begun since.
+    unfinished: dict[tuple[Value, Value], list[Entry]] = {}
     for entry in entries:
         client = (entry.node, entry.thread)
         if (entry.kind, entry.method) == (DOES, "begin"):
-            current.pop(client, None)  # keeps the oldest first, as a crash has interrupted those
-            current[client] = []
-            found.append((Tx(client, begun[client]).name, current[client]))
+            unfinished.pop(client, None)
+            unfinished[client] = [entry]
+            transactions.append((Tx(client, begun[client]).name, unfinished[client]))
             begun[client] += 1
-        if entry.method in ("commit", "abort") and not _is_open(current.get(client)):
-            # A restarted node decides the transaction of another thread.
-            of_node = (other for other in current if other[0] == entry.node)
-            client = next((other for other in of_node if _is_open(current[other])), client)
-        if client in current and entry.method != RECOVER:
-            current[client].append(entry)
-    return [Transaction(name, tuple(events)) for name, events in found]
-
-
-def _is_open(events: list[Entry] | None) -> bool:
-    return events is not None and events[-1].method not in ("commit", "abort")
+        elif entry.method in ("commit", "abort"):
+            if owners := list_decidable(client, unfinished):
+                unfinished.pop(owners[0]).append(entry)
+        elif client in unfinished and entry.method != RECOVER:
+            unfinished[client].append(entry)
+    return [Transaction(name, tuple(events)) for name, events in transactions]
