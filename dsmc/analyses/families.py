@@ -18,7 +18,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
-from dsmc.histories.declarations.transactions import SERIALIZABLE_EFFECTS
+from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS
 from dsmc.ir.history import RECOVER, History, Promise, RowsPromise
 from dsmc.ir.system import is_time_passes
 
@@ -87,8 +87,8 @@ def list_families(history: History, promises: Iterable[Promise] = ()) -> list[Fa
     with_rows = {promise.guarantee for promise in own if isinstance(promise, RowsPromise)}
     titles: dict[str, list[str]] = {}
     for one in list_applicable(history):
-        if one.name == SERIALIZABLE_EFFECTS:
-            continue  # it only refines `serializable`
+        if one.name in (SERIALIZABLE_EFFECTS, NO_LOST_EFFECT):
+            continue  # they only refine isolation levels
         sees_rows = history.method(RECOVER) is not None or one.name in with_rows
         lacks_recovery = one.family is declarations.Family.RECOVERY and not sees_rows
         if one.stands_for or lacks_recovery or one.family is declarations.Family.COMPLETION:

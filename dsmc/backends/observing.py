@@ -26,7 +26,7 @@ from dsmc.histories.observing.attribution import respects_real_time
 from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.database.observer import Connection, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.delivery import Broadcast, PerKey
-from dsmc.histories.observing.effects import SerializableEffects
+from dsmc.histories.observing.effects import EffectObserver
 from dsmc.histories.observing.linearizability import Linearizable
 from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
 from dsmc.histories.observing.observers import (
@@ -314,9 +314,11 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return _observe_recoveries(observer, Atomicity)
         case "transactions", "durability":
             return _observe_recoveries(observer, Durability)
-        case "transactions", "serializable_effects":
+        case "transactions", ("serializable_effects" | "no_lost_effect") as other:
             history = observer.history
-            return SerializableEffects(find_initial_value(history), is_delegated=history.delegated)
+            return EffectObserver(
+                other, find_initial_value(history), is_delegated=history.delegated
+            )
         case "transactions", "no_uncommitted_read":
             return UncommittedReads(find_initial_value(observer.history))
         case "transactions", other:

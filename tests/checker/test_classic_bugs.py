@@ -128,7 +128,7 @@ SEPARATED = {
     "tx_phantom": ["phantom", "g2"],
     "tx_rolled_back": ["aborted_read", "dirty_read", "read_committed"],
     "tx_unlogged": ["atomicity", "durability"],
-    "tx_unvalidated_replay": ["serializable_effects"],
+    "tx_unvalidated_replay": ["serializable_effects", "no_lost_effect"],
     "tx_write_skew": [
         "write_skew",
         "g2_item",
@@ -169,6 +169,23 @@ def test_no_bug_is_silent(name):
     if name != "avail_heals":  # its `real` fails only under a lasting partition
         assert report.result("real").verdict is Verdict.VIOLATED
     assert REMARKS.get(name, "violated") in list_remarks(report)
+
+
+@pytest.mark.parametrize(
+    ("name", "isolation"),
+    [
+        ("tx_late_request", "guarantee snapshot_isolation"),
+        ("tx_unvalidated_replay", "no lost_update"),
+    ],
+)
+def test_a_weaker_level_does_not_hide_an_uncommitted_lost_update(spec, name, isolation):
+    text = DESIGNS[name].read_text()
+    path = spec(text.replace("guarantee acid", f"{isolation}(tx)\nguarantee atomicity"))
+    (broken,) = load(path)
+    (fixed,) = load(path, Overrides(("FIXED=true",)))
+    remark = REMARKS[name].replace("serializable_effects", "no_lost_effect")
+    assert list_remarks(check(broken, OPTIONS)) == {remark}
+    assert not list_remarks(check(fixed, OPTIONS))
 
 
 @pytest.mark.parametrize("name", FIXABLE)

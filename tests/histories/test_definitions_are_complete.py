@@ -25,6 +25,9 @@ SINGLE = {
     (Subject.TRANSACTIONS, "serializable_effects"): (
         test_definitions_of_outcomes.test_serializable_effects_follows_its_definition
     ),
+    (Subject.TRANSACTIONS, "no_lost_effect"): (
+        test_definitions_of_outcomes.test_no_lost_effect_follows_its_definition
+    ),
     (Subject.OPERATIONS, "convergent"): (
         test_definitions_of_workloads.test_a_recording_has_converged_if_the_final_reads_agree
     ),

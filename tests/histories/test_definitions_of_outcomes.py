@@ -1,16 +1,17 @@
 """The observers that compare recoveries agree with the definition, and stay finite in endless runs."""
 
 from collections import Counter
+from itertools import product
 from random import Random
 
 import pytest
 
 from dsmc.histories.naming.outcomes import RecordedEvent, name_breach
-from dsmc.histories.observing.effects import SerializableEffects
+from dsmc.histories.observing.effects import EffectObserver
 from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent
 from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability
-from tests.reference.guarantees import has_serializable_effects
+from tests.reference.guarantees import has_isolated_effects
 from tests.support.definitions import outcomes, recovery
 
 CLIENTS = (("a", 0), ("b", 0))
@@ -98,16 +99,33 @@ def test_one_guarantee_fails_exactly_when_no_outcomes_explain_the_run(crash):
 
 @pytest.mark.slow
 def test_serializable_effects_follows_its_definition():
-    observer = SerializableEffects(0, is_delegated=False)
+    observer = EffectObserver("serializable_effects", 0, is_delegated=False)
     rng, verdicts = Random(2), Counter()
     for _ in range(300):
         events = ()
         while len(events) < 12:
             events += (draw_event(rng, events, "crash"),)
         holds = follow(observer, events) is not VIOLATED
-        assert holds == has_serializable_effects(events, 0), events
+        assert holds == has_isolated_effects(events, 0, "serializable_effects"), events
         verdicts[holds] += 1
     assert min(verdicts[True], verdicts[False]) > 10
+
+
+@pytest.mark.slow
+def test_no_lost_effect_follows_its_definition():
+    observer = EffectObserver("no_lost_effect", 0, is_delegated=False)
+    a, b = CLIENTS
+    ends = ("commit", "abort", "crash")
+    verdicts = Counter()
+    for first, second, seen, key, stored in product(ends, ends, (0, 1), (X, Y), (0, 1, 2)):
+        events = ((a, "begin"), (a, "read", key, 0), (a, "write", X, 1), (a, first))
+        events += ((b, "begin"), (b, "read", X, seen), (b, "write", key, 2), (b, second))
+        events += ((a, "recover", ((key, stored),)),)
+        holds = follow(observer, events) is not VIOLATED
+        assert holds == has_isolated_effects(events, 0, "no_lost_effect"), events
+        verdicts[key, holds] += 1
+    assert verdicts[X, False] == 2
+    assert not verdicts[Y, False]  # a write skew is allowed
 
 
 def interrupt(value):

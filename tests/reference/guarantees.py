@@ -23,7 +23,8 @@ from tests.support.definitions.operations import OF_REGISTERS, Call, list_execut
 ALWAYS, AT_REST = Table(), Table()
 
 
-OF_RECOVERIES = (*recovery.DEFINITIONS, "serializable_effects")
+OF_EFFECTS = {"serializable_effects": "pl_3", "no_lost_effect": "no_lost_update"}
+OF_RECOVERIES = (*recovery.DEFINITIONS, *OF_EFFECTS)
 _GUARANTEE = ast.Guarantee | ast.NoAnomaly
 
 
@@ -549,8 +550,8 @@ def omit_recoveries(log):
     return tuple(event for event in log if event[1] not in ("recover", "interrupt"))
 
 
-def has_serializable_effects(log, initial):
-    """At each recovery, commit each set of transactions that explains it, and ask for a serial order."""
+def has_isolated_effects(log, initial, word):
+    """At each recovery, commit each set of transactions that explains it, and check their isolation."""
     for time, (_, name, *values) in enumerate(log):
         if name != "recover":
             continue
@@ -564,7 +565,7 @@ def has_serializable_effects(log, initial):
         for chosen in past.list_explanations(dict(values[0])):
             if past.committed <= chosen:
                 commits = [(tx, "commit") for tx in chosen - past.committed]
-                verdicts.append(check_log((*apart, *commits), initial, "pl_3"))
+                verdicts.append(check_log((*apart, *commits), initial, OF_EFFECTS[word]))
         if verdicts and not any(verdicts):
             return False
     return True
@@ -576,8 +577,8 @@ def check_transactions(recorder, record, word):
     if word in recovery.DEFINITIONS:
         has_shards = len(recorder.list_nodes("recover")) > 1
         return outcomes.holds(word, log, initial, has_shards=has_shards)
-    if word == "serializable_effects":
-        return has_serializable_effects(log, initial)
+    if word in OF_EFFECTS:
+        return has_isolated_effects(log, initial, word)
     log = omit_recoveries(log)
     ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
     verdicts = {check_log(log[:end], initial, word) for end in ends}

@@ -29,6 +29,7 @@ _ASSUMED_OF_DATABASES = {
     "atomicity": "a commit installs all its writes in one step",
     "durability": "committed rows are never lost",
     "serializable_effects": "only committed transactions change its rows",
+    "no_lost_effect": "only committed transactions change its rows",
 }
 
 

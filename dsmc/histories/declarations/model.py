@@ -27,7 +27,7 @@ class Family(Enum):
     ISOLATION = "isolation"
     ORDER = "order"
     REACH = "reach"
-    #: The members of the remaining families imply nothing.
+    #: The members of the remaining families are not ranked.
     ANOMALY = "anomaly"
     WORKLOAD = "workload"
     RECOVERY = "recovery"

@@ -29,6 +29,7 @@ _RECOVERY_AFTER_COMMIT = Need(
 )
 
 SERIALIZABLE_EFFECTS = "serializable_effects"
+NO_LOST_EFFECT = "no_lost_effect"
 NO_UNCOMMITTED_READ = "no_uncommitted_read"
 _COMMITTED_WRITERS = Reading(
     "a transaction reads from one that never ends",
@@ -38,6 +39,12 @@ _COMMITTED_WRITERS = Reading(
 _STORED_EFFECTS = Reading(
     "a transaction without a commit takes effect out of order",
     SERIALIZABLE_EFFECTS,
+    premise=Premise.UNANSWERED_READS,
+)
+#: For the guarantees that forbid a lost update, but allow some other unserializable runs.
+_STORED_UPDATES = Reading(
+    "a transaction without a commit takes effect, and an update is lost",
+    NO_LOST_EFFECT,
     premise=Premise.UNANSWERED_READS,
 )
 #: Some guarantees count a `read_where` as a read only if its key matches.
@@ -113,6 +120,7 @@ DECLARATIONS = (
         "Snapshot isolation in which each snapshot includes all earlier commits in real time",
         _CROOKS,
         ("snapshot_isolation",),
+        stricter=(_COMMITTED_WRITERS, _STORED_UPDATES),
     ),
     _session_level(
         "snapshot_isolation",
@@ -121,6 +129,7 @@ DECLARATIONS = (
         _CERONE,
         ("prefix_consistency", "parallel_snapshot_isolation", "generalized_snapshot_isolation"),
         synonyms=("strong_session_snapshot_isolation", "si"),
+        stricter=(_COMMITTED_WRITERS, _STORED_UPDATES),
     ),
     _level(
         "generalized_snapshot_isolation",
@@ -128,6 +137,7 @@ DECLARATIONS = (
         _CROOKS,
         ("read_committed",),
         synonyms=("gsi", "pl_si"),
+        stricter=(_COMMITTED_WRITERS, _STORED_UPDATES),
     ),
     _session_level(
         "parallel_snapshot_isolation",
@@ -135,6 +145,7 @@ DECLARATIONS = (
         _SOVRAN,
         ("causal",),
         synonyms=("psi",),
+        stricter=(_COMMITTED_WRITERS, _STORED_UPDATES),
     ),
     _session_level(
         "prefix_consistency",
@@ -149,6 +160,7 @@ DECLARATIONS = (
         _ADYA,
         ("read_committed",),
         synonyms=("repeatable_reads", "pl_2_99", "rr"),
+        stricter=(_COMMITTED_WRITERS, _STORED_UPDATES),
     ),
     _session_level(
         "causal",
@@ -263,6 +275,12 @@ DECLARATIONS = (
     _recovery(
         SERIALIZABLE_EFFECTS,
         "Some serial order explains the reads of all transactions that took effect, committed or not",
+        implies=(NO_LOST_EFFECT,),
+        needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
+    ),
+    _recovery(
+        NO_LOST_EFFECT,
+        "There is no lost update among the transactions that took effect, committed or not",
         needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
     ),
     _recovery(
@@ -324,6 +342,7 @@ DECLARATIONS = (
         "P4: two transactions read the same version of a key, and both wrote the key",
         _ADYA,
         synonyms=("p4",),
+        stricter=(_NO_PHANTOM, _STORED_UPDATES),
     ),
     _item_anomaly(
         "read_skew",

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from dsmc.histories import words
-from dsmc.histories.declarations.transactions import SERIALIZABLE_EFFECTS
+from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS
 from dsmc.histories.model import Status, Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.naming.recovery import (
@@ -54,7 +54,9 @@ def name_breach(guarantee: str, events: Sequence[RecordedEvent], initial_value: 
     """Return how the last event of a history violates a guarantee. The breach cites positions of events."""
     evidence = _Evidence(events, initial_value)
     if guarantee == SERIALIZABLE_EFFECTS:
-        return evidence.name_unserializable_effect()
+        return evidence.name_unfinished_effect("unserializable effect")
+    if guarantee == NO_LOST_EFFECT:
+        return evidence.name_unfinished_effect("lost update")
     if guarantee == "atomicity":
         breaches = evidence.list_atomicity_breaches()
     else:
@@ -117,9 +119,8 @@ class _Evidence:
                 yield _describe_conflict("vanished transaction", shown, lacked)
         yield from self._list_lost_sources("lost dependency")
 
-    def name_unserializable_effect(self) -> Breach:
+    def name_unfinished_effect(self, name: str) -> Breach:
         """Return a write that the last recovery has, although its transaction has not committed."""
-        name = "unserializable effect"
         problem = "no serial order explains the reads and the rows"
         for shown in self._shown:
             if shown.recovery is self._culprit and shown.write.status is Status.INFO:

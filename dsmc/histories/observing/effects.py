@@ -1,8 +1,13 @@
-"""The observer of `serializable_effects`.
+"""The observer of `serializable_effects` and `no_lost_effect`.
 
 An isolation level ignores a transaction that never commits, unless another reads its write. But recovery
-may apply such a transaction without validating its reads, and so overwrite a committed update. This
-observer counts the unfinished transactions that are needed to explain the rows, and requires a serial order.
+may apply such a transaction without validating its reads, and so overwrite a committed update.
+
+Example: A and B both read x = 0. A writes x := 1 and commits, and B writes x := 2 and never ends. If the
+store recovers x = 1, B need not count. If it recovers x = 2, B must count, and A's update is lost.
+
+The observer tries every set of unfinished writers as committed. So it reports a violation only if each set
+that explains the rows also breaks the isolation.
 """
 
 from __future__ import annotations
@@ -12,6 +17,7 @@ from collections.abc import Iterator
 from itertools import combinations
 
 from dsmc.base.frozen import replace
+from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS
 from dsmc.histories.model import Status, Value
 from dsmc.histories.observing.attribution import check_attributions
 from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent, ObserverState
@@ -19,20 +25,22 @@ from dsmc.histories.observing.recovery import Rows
 from dsmc.histories.observing.transacting import TransactionLog, TransactionRecorder
 from dsmc.histories.verdict import Holds, Undecided
 
-#: It ignores session order, since a late request may take effect after its client's next transaction.
-_LEVEL = "pl_3"
+#: The level that each guarantee requires, or the anomaly that it forbids. Both ignore session order, since
+#: a late request may take effect after its client's next transaction.
+_ISOLATION = {SERIALIZABLE_EFFECTS: "pl_3", NO_LOST_EFFECT: "lost_update"}
 
 
-class SerializableEffects:
+class EffectObserver:
     """Checks each recovery, and the rows at rest. If the history `is_delegated`, a crash ends nothing."""
 
-    def __init__(self, initial_value: Value, *, is_delegated: bool) -> None:
+    def __init__(self, guarantee: str, initial_value: Value, *, is_delegated: bool) -> None:
         self.initial: ObserverState = TransactionLog()
         self.undecided_reason = ""
         self._initial_value = initial_value
         self._is_delegated = is_delegated
         self._recorder = TransactionRecorder(initial_value, timed=False)
-        self._check = functools.cache(functools.partial(check_attributions, guarantee=_LEVEL))
+        check = functools.partial(check_attributions, guarantee=_ISOLATION[guarantee])
+        self._check = functools.cache(check)
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`."""

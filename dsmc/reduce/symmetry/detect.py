@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from dsmc.base.frozen import Frozen, cache_on_node, replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.histories.declarations import judges_recoveries
-from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
+from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, NO_UNCOMMITTED_READ
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -219,7 +219,8 @@ class _Asked:
             self._first_value(history.name, history.type, history.start, observed)
         if observer.promise.guarantee == "convergent" and (shown := history.method("show")):
             self._first_value(history.name, shown.asks[0], t.default(shown.asks[0]), observed)
-        judges_reads = not judges_recoveries(observer.promise.guarantee)
+        guarantee = observer.promise.guarantee
+        judges_reads = guarantee == NO_LOST_EFFECT or not judges_recoveries(guarantee)
         if history.object == "transactions" and judges_reads and not _forbids_dirty_reads(observer):
             text = f"`{observer.promise.guarantee}` may depend on whose aborted write is read"
             self._blame(observed, text, history.span)

@@ -342,7 +342,7 @@ role Store {{
   on restart {{ {either(redo, redo, "skip")}; {recover} }}
 }}"""
     names = either(
-        [f"acid(h{rows})", f"serializable_effects(h{rows})"],
+        [f"acid(h{rows})", f"serializable_effects(h{rows})", f"no_lost_effect(h{rows})"],
         [f"atomicity(h{rows})", f"durability(h{rows})", "read_committed"],
     )
     return text, names, ["restart Store at most 1", "restart Store at most 2"]
