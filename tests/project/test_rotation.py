@@ -15,7 +15,7 @@ CONFTEST = """
 from pathlib import Path
 from tests.support import tiers
 from tests.support.selection import rotation
-from tests.support.selection.testmap import Entry
+from tests.support.selection.times import Entry
 from tests.support.tiers import pytest_addoption, pytest_collection_modifyitems, pytest_configure
 
 rotation.BUDGET = 1_900

@@ -12,13 +12,15 @@ import pytest
 from bench.planted.faults import SAMPLE
 from bench.planted.planting import edit_source
 from tests.support.common import ROOT
-from tests.support.selection import repository, testmap
+from tests.support.selection import repository, testmap, times
 from tests.support.selection.changed import select_tests
 from tests.support.selection.nearness import rank_tests, take_within_budget
+from tests.support.selection.packages import select_by_package
 from tests.support.selection.quick import choose_quick
 from tests.support.selection.repository import Change
 from tests.support.selection.source import Source
-from tests.support.selection.testmap import Entry, Map
+from tests.support.selection.testmap import Map
+from tests.support.selection.times import Entry
 
 SHOP = {
     "dsmc/__init__.py": "",
@@ -92,6 +94,15 @@ def commit(root):
     git(root, "commit", "--no-gpg-sign", "--message", "step")
 
 
+def record(root, *arguments):
+    command = [sys.executable, "-m", "tests.support.selection.record", *arguments]
+    environment = os.environ | {
+        "PYTEST_ADDOPTS": "-p no:dsmc -p no:cacheprovider",
+        "PYTEST_XDIST_AUTO_NUM_WORKERS": "1",
+    }
+    subprocess.run(command, cwd=root, env=environment, check=True)
+
+
 @pytest.fixture(scope="module")
 def recorded_shop(tmp_path_factory):
     root = tmp_path_factory.mktemp("shop")
@@ -104,13 +115,8 @@ def recorded_shop(tmp_path_factory):
     ignored = shutil.ignore_patterns("__pycache__", testmap.PATH.name)
     shutil.copytree(testmap.PATH.parent, root / "tests/support/selection", ignore=ignored)
     git(root, "init")
-    command = [sys.executable, "-m", "tests.support.selection.record"]
-    environment = os.environ | {
-        "PYTEST_ADDOPTS": "-p no:dsmc -p no:cacheprovider",
-        "PYTEST_XDIST_AUTO_NUM_WORKERS": "1",
-    }
-    subprocess.run(command, cwd=root, env=environment, check=True)
-    subprocess.run([*command, "-k", "test_fee"], cwd=root, env=environment, check=True)
+    record(root)
+    record(root, "-k", "test_fee")
     commit(root)
     return root
 
@@ -119,6 +125,7 @@ def recorded_shop(tmp_path_factory):
 def shop(recorded_shop, tmp_path, monkeypatch):
     root = shutil.copytree(recorded_shop, tmp_path / "shop")
     monkeypatch.setattr(testmap, "PATH", root / testmap.PATH.relative_to(ROOT))
+    monkeypatch.setattr(times, "PATH", root / times.PATH.relative_to(ROOT))
     return root
 
 
@@ -178,6 +185,43 @@ def test_calls_that_are_newer_than_the_map_are_followed(shop):
 
 
 @pytest.mark.slow
+def test_recording_some_tests_stores_their_times_and_creates_no_map(shop):
+    testmap.PATH.unlink()
+    before = times.read_entries()
+    edit(shop, "tests/test_new.py", "", "def test_new(): pass")
+    record(shop, "-k", "test_new or test_fee")
+    after = times.read_entries()
+    assert after.keys() == {*before, "tests/test_new.py::test_new"}
+    assert {test for test in after if after[test].is_quick} == before.keys()
+    assert not testmap.PATH.exists()
+
+
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        ("dsmc/reduce/dead.py", "quick namesake cheap"),
+        ("dsmc/reports/text.py", "quick command"),
+        ("tests/reduce/test_dead.py", "namesake quick"),
+        ("tests/support/common.py", "quick cheap namesake command manual"),
+        ("specs/raft.dsm", "quick model manual"),
+        ("README.md", "quick manual"),
+    ],
+)
+def test_without_a_map_a_change_selects_the_tests_of_its_package(path, expected):
+    entries = {
+        "tests/ir/test_types.py::quick": Entry(1, "", is_quick=True),
+        "tests/reduce/test_paths.py::cheap": Entry(2, ""),
+        "tests/reduce/test_dead.py::namesake": Entry(3, ""),
+        "tests/cli/test_check.py::command": Entry(4, ""),
+        "tests/project/test_docs.py::manual": Entry(5, ""),
+        "models/raft.dsm::model": Entry(6, ""),
+    }
+    selected = select_by_package(entries, [Change(path)])
+    assert [test.partition("::")[2] for test in selected] == expected.split()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not testmap.PATH.exists(), reason="needs `make test-map`")
 def test_each_planted_fault_selects_the_test_that_catches_it():
     recorded, source, missed = testmap.read_map(), Source(repository.read_code(ROOT)), []
     for name, fault in SAMPLE.items():
@@ -189,7 +233,7 @@ def test_each_planted_fault_selects_the_test_that_catches_it():
             # The repair of a fault changes the same functions as planting it does.
             changes.append(Change(Path(path).relative_to(ROOT).as_posix(), faulty))
         known = {test for test in recorded.tests if test.startswith(fault.test)}
-        nearest = take_within_budget(recorded, select_tests(recorded, source, changes))
+        nearest = take_within_budget(recorded.tests, select_tests(recorded, source, changes))
         if known and known.isdisjoint(nearest):
             missed.append(name)
     assert not missed
@@ -216,4 +260,4 @@ def test_the_nearest_tests_come_first_until_the_budget_is_spent():
     recorded = Map({test: Entry(time, "") for test, time in seconds.items()}, reach, {}, {})
     ranked = rank_tests(recorded, [reach["a.py::hot"], reach["a.py::rare"]], ["a.py"])
     assert ranked == ["cheap", "of the function", "of the file", "broad"]
-    assert take_within_budget(recorded, ranked) == ranked[:3]
+    assert take_within_budget(recorded.tests, ranked) == ranked[:3]

@@ -1,7 +1,7 @@
 """Chooses the tests of `make test`, `make test-slow`, `make test-ci` and `make test-changed`.
 
-The first two together run every test. The test map (`selection/`) says which tests are quick, and which
-a change can affect. A test that it does not know yet counts as affected, and as quick unless it is `slow`.
+The first two together run every test. `selection/` has the recorded times, and says which tests are quick
+and which a change can affect. A test without a time counts as affected, and as quick unless it is `slow`.
 """
 
 from pathlib import Path
@@ -10,13 +10,14 @@ from subprocess import CalledProcessError
 import pytest
 
 from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_evening
-from tests.support.selection import repository
+from tests.support.selection import repository, testmap
 from tests.support.selection.changed import select_tests
 from tests.support.selection.left_out import LeftOut
 from tests.support.selection.nearness import take_within_budget
+from tests.support.selection.packages import select_by_package
 from tests.support.selection.rotation import count_shares, find_share
 from tests.support.selection.source import Source
-from tests.support.selection.testmap import read_entries, read_map
+from tests.support.selection.times import read_entries
 
 _CHANGES = pytest.StashKey()
 _LEFT_OUT = pytest.StashKey()
@@ -83,6 +84,10 @@ def pytest_sessionstart(session):
     if _CHANGES in config.stash and not hasattr(config, "workerinput"):
         paths = " ".join(change.path for change in config.stash[_CHANGES])
         config.get_terminal_writer().line(f"Files that differ from {config.option.base}: {paths}")
+        if not testmap.PATH.exists():
+            config.get_terminal_writer().line(
+                "There is no test map, so tests are chosen by package."
+            )
 
 
 def _split_quick(items):
@@ -99,7 +104,7 @@ def _split_quick(items):
 
 
 def _choose_share(items, number, left_out):
-    """Return the required tests, those that are newer than the map, and one share of the others."""
+    """Return the required tests, those without a recorded time, and one share of the others."""
     entries = read_entries()
     required, others = {}, {}
     for item in items:
@@ -119,17 +124,23 @@ def _choose_share(items, number, left_out):
 
 
 def _choose_affected(items, changes, left_out):
-    """Return the tests that are newer than the map, and then those nearest to some changes."""
-    recorded = read_map()
+    """Return the tests that were never recorded, and then those nearest to some changes."""
+    if testmap.PATH.exists():
+        recorded = testmap.read_map()
+        entries = recorded.tests
+        ranked = select_tests(recorded, Source(repository.read_code(ROOT)), changes)
+    else:
+        entries = read_entries()
+        ranked = select_by_package(entries, changes)
+
     by_id = {item.nodeid: item for item in items}
-    ranked = select_tests(recorded, Source(repository.read_code(ROOT)), changes)
     affected = [test for test in ranked if test in by_id]
-    nearest = take_within_budget(recorded, affected)
-    omitted = {test: recorded.tests[test].seconds for test in affected[len(nearest) :]}
+    nearest = take_within_budget(entries, affected)
+    omitted = {test: entries[test].seconds for test in affected[len(nearest) :]}
     left_out.record(
         omitted, "The change can affect them, but the budget was spent on nearer tests."
     )
-    new = [item for item in items if item.nodeid not in recorded.tests]
+    new = [item for item in items if item.nodeid not in entries]
     return new + [by_id[test] for test in nearest]
 
 

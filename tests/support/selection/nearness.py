@@ -32,7 +32,7 @@ def _divide(points, tests, scores):
         scores[test] += share
 
 
-def take_within_budget(recorded, tests):
+def take_within_budget(entries, tests):
     """Return the first tests, as many as fit the budget."""
-    totals = accumulate(recorded.tests[test].seconds for test in tests)
+    totals = accumulate(entries[test].seconds for test in tests)
     return [test for test, total in zip(tests, totals, strict=True) if total <= BUDGET]

@@ -1,6 +1,7 @@
 """Runs tests with probes, and stores what they reach: `python -m tests.support.selection.record`.
 
-Arguments go to pytest and select tests. The map then keeps its entries for all other tests.
+Arguments go to pytest and select tests. The other tests then keep their times, and their part of the
+map. Such a recording does not create a map, since it would hide the other tests from every change.
 """
 
 import json
@@ -17,11 +18,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.selection import probes
+from tests.support.selection import probes, testmap
 from tests.support.selection.quick import choose_quick
 from tests.support.selection.repository import read_code
 from tests.support.selection.source import split_module
-from tests.support.selection.testmap import Entry, Map, read_map, write_map
+from tests.support.selection.testmap import Map, read_map, write_map
+from tests.support.selection.times import Entry, update_entries, write_entries
 
 ROOT = Path(__file__).parents[3]
 
@@ -120,15 +122,29 @@ def build_map(folder, root, earlier):
     return Map(tests, reach, checksums, {name: sorted(imports[name]) for name in sorted(imports)})
 
 
+def _store_all(folder):
+    """Replace the map, the times and the choice of quick tests."""
+    recorded = build_map(folder, ROOT, Map({}, {}, {}, {}))
+    write_map(recorded)
+    write_entries(recorded.tests)
+
+
+def _store_some(folder):
+    """Update the times of the recorded tests, and their part of the map if there is one."""
+    update_entries({test: entry for test, entry, _ in _read_tests(folder, {})})
+    if testmap.PATH.exists():
+        write_map(build_map(folder, ROOT, read_map()))
+
+
 def main():
-    """Record the tests that the arguments select, or all, and rewrite the map."""
+    """Record the tests that the arguments select, or all."""
     arguments = sys.argv[1:]
-    earlier = read_map() if arguments else Map({}, {}, {}, {})
+    store = _store_some if arguments else _store_all
     with tempfile.TemporaryDirectory() as folder:
         options = ["-n", "auto", "--dist", "worksteal", "--tier", "all"]
         code = run_recorded([*options, *arguments], Path(folder), ROOT)
         if code in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED):
-            write_map(build_map(Path(folder), ROOT, earlier))
+            store(Path(folder))
     return code
 
 

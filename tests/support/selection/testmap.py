@@ -1,4 +1,4 @@
-"""The test map: what each test reached and cost when it was recorded, and whether it is quick.
+"""The test map: what each test reached when it was recorded. It is large, so it is not committed.
 
 A set of tests is an integer with one bit for each test. The file is compressed with xz, and has a line
 of JSON for the tests, a line for the code, and then the bits of each name.
@@ -9,16 +9,9 @@ import lzma
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.support.selection.times import Entry, parse_entries
+
 PATH = Path(__file__).with_name("map.xz")
-
-
-class Entry(NamedTuple):
-    """What the map knows about one test."""
-
-    seconds: float
-    #: `slow` or `smoke` if it has that mark.
-    mark: str
-    is_quick: bool = False
 
 
 class Map(NamedTuple):
@@ -39,20 +32,10 @@ class Map(NamedTuple):
         return [test for test, digit in zip(self.tests, digits, strict=False) if digit == "1"]
 
 
-def read_entries():
-    """Return the tests of the map, without reading the rest."""
-    with lzma.open(PATH) as file:
-        return _parse_entries(file.readline())
-
-
-def _parse_entries(line):
-    return {test: Entry(*fields) for test, fields in json.loads(line).items()}
-
-
 def read_map():
     """Return the whole map."""
     with lzma.open(PATH) as file:
-        tests = _parse_entries(file.readline())
+        tests = parse_entries(file.readline())
         names, checksums, imports = json.loads(file.readline())
         size = len(tests) // 8 + 1
         reach = {name: int.from_bytes(file.read(size), "little") for name in names}
