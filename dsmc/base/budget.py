@@ -15,10 +15,12 @@ from dsmc.base.limits import due, overtime, poll
 
 #: The budget of each phase, and what a character of source adds, so that a spec is never too large
 #: only for being long.
-BASE_STEPS, STEPS_PER_CHARACTER = 500_000, 10
+BASE_STEPS = 500_000
+STEPS_PER_CHARACTER = 10
 #: The steps for evaluating one operation of a constant, and for making one element of a set. They
 #: are cheaper than a node, which every later pass visits again.
-OPERATION, ELEMENT = 1 / 8, 1 / 16
+OPERATION = 1 / 8
+ELEMENT = 1 / 16
 #: The base in a `hurry`, which lasts less than the slack of a time limit.
 _HURRIED_STEPS = 20_000
 
@@ -61,7 +63,8 @@ def get_steps_left() -> float:
 
 def find_budget(characters: int) -> int:
     """Return the steps of one phase for source of this length."""
-    return (_HURRIED_STEPS if _local.is_hurried else BASE_STEPS) + STEPS_PER_CHARACTER * characters
+    base = _HURRIED_STEPS if _local.is_hurried else BASE_STEPS
+    return base + STEPS_PER_CHARACTER * characters
 
 
 @contextmanager
@@ -79,23 +82,27 @@ def count_steps(steps: int) -> Iterator[None]:
 @contextmanager
 def count_inner_steps(steps: int) -> Iterator[None]:
     """Like `count_steps`, for a part of a phase. The phase is charged, and fails at its next `spend`."""
-    outer, inner = _local.left, [float(steps)]
+    outer = _local.left
     if outer is None:
         with count_steps(steps):
             yield
         return
+
+    inner = [float(steps)]
     try:
         _local.left = inner
         yield
     finally:
         _local.left = outer
-        outer[0] -= steps - max(inner[0], 0)
+        used = steps - max(inner[0], 0)
+        outer[0] -= used
 
 
 @contextmanager
 def hurry() -> Iterator[None]:
     """Allow work that has to be done after a time limit, but make its budgets small."""
-    before, _local.is_hurried = _local.is_hurried, True
+    before = _local.is_hurried
+    _local.is_hurried = True
     try:
         with overtime():
             yield

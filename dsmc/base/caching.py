@@ -12,7 +12,8 @@ T = TypeVar("T")
 
 def compute_once(function: Callable[[], T]) -> Callable[[], T]:
     """Cache the result of a function. Other threads wait for the first call instead of repeating it."""
-    cached, lock = functools.cache(function), threading.Lock()
+    cached = functools.cache(function)
+    lock = threading.Lock()
 
     @functools.wraps(function)
     def call() -> T:
@@ -23,7 +24,10 @@ def compute_once(function: Callable[[], T]) -> Callable[[], T]:
 
 
 class _UnlockedProperty(functools.cached_property[Any]):
-    """In Python 3.11 all instances share a lock, so one check could block another beyond its limits."""
+    """A cached property without a lock.
+
+    In Python 3.11 all instances share one, so a check could block another beyond its limits.
+    """
 
     def __get__(self, instance: Any, owner: type | None = None) -> Any:
         if instance is None:

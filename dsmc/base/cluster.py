@@ -31,11 +31,14 @@ from dsmc.base.resources import cores
 from dsmc.base.shares import Capacity, Share, divide_nodes
 from dsmc.base.source import NOWHERE
 
-LOCAL, AUTO = "local", "auto"
-#: The oldest Ray that is tested for joining, and the only one on which a private instance is known to
-#: stay on loopback.
-_OLDEST_RAY, _PRIVATE_RAY = (2, 52), (2, 61)
-_CONNECT_SECONDS, _POLL_SECONDS = 5.0, 0.1
+LOCAL = "local"
+AUTO = "auto"
+#: The oldest Ray that is tested for joining.
+_OLDEST_RAY = (2, 52)
+#: The only Ray on which a private instance is known to stay on loopback.
+_PRIVATE_RAY = (2, 61)
+_CONNECT_SECONDS = 5.0
+_POLL_SECONDS = 0.1
 #: How long Ray may take to report that resources have become free.
 _REPORT_SECONDS = 1.0
 #: A node with less free memory gets no search worker.
@@ -72,9 +75,9 @@ class Cluster:
         return {node: count for node, count in sorted(cpus.items()) if count}
 
     def divide(self, workers: int, threads: int, memory: int | None) -> list[Share]:
-        """Apply `divide_nodes` to what other jobs had left free at the first call.
+        """Give each worker a share of the CPUs and memory that were free at the first call.
 
-        If that is nothing, wait behind a task that asks for a CPU, which the autoscaler can see.
+        If nothing is free, wait behind a task that asks for a CPU, which the autoscaler can see.
         """
         import ray
 
@@ -142,6 +145,7 @@ def connect(address: str, workers: int = 0) -> Iterator[Cluster]:
 
 
 def _hold_connection(address: str, workers: int) -> Iterator[Cluster]:
+    """Yield the open connection, or else a new one that is closed afterwards."""
     if _open:
         yield _open[0]
         return
@@ -149,7 +153,9 @@ def _hold_connection(address: str, workers: int) -> Iterator[Cluster]:
         raise _make_error("D760", "--cluster local does not work on Windows", "use --jobs, or WSL")
     if importlib.util.find_spec("ray") is None:
         raise _make_error("D732", "--cluster needs Ray", suggest_extra("ray"))
-    stack, cluster = ExitStack(), Cluster(address)
+
+    stack = ExitStack()
+    cluster = Cluster(address)
     try:
         if "ray" not in sys.modules or not sys.modules["ray"].is_initialized():
             if _get_ray_version() < _OLDEST_RAY:
@@ -300,7 +306,7 @@ def _probe(address: str) -> tuple[str, int]:
     """Return the host and port that answer. Ray itself would retry for minutes."""
     host, _, port = address.rpartition(":")
     help = "give the HOST:PORT that `ray start --head` printed, `auto` or `local`"
-    if not host or "/" in host or not port.isdecimal() or int(port) >> 16:
+    if not host or "/" in host or not port.isdecimal() or int(port) > 65535:
         raise _make_error("D740", f"`{address}` is not a cluster address", help)
     try:
         with socket.create_connection((host.strip("[]"), int(port)), _CONNECT_SECONDS) as link:
@@ -319,7 +325,8 @@ def _probe(address: str) -> tuple[str, int]:
 @contextmanager
 def _call_ray(failure: str, help: str = "") -> Iterator[None]:
     """Turn Ray's errors into a diagnostic, and undo its changes to the settings of this process."""
-    handler, thresholds = signal.getsignal(signal.SIGTERM), gc.get_threshold()
+    handler = signal.getsignal(signal.SIGTERM)
+    thresholds = gc.get_threshold()
     try:
         yield
     except Exception as error:
@@ -332,6 +339,7 @@ def _call_ray(failure: str, help: str = "") -> Iterator[None]:
 
 
 def _check_versions(cluster: Cluster) -> None:
+    """Raise `Mistakes` unless every node has exactly this source of dsmc."""
     import ray
 
     def describe_version() -> str:  # sent by value, so it also runs where dsmc is missing
@@ -345,7 +353,8 @@ def _check_versions(cluster: Cluster) -> None:
         source = b"".join(f.read_bytes() for f in files if f.suffix in (".py", ".c", ".h"))
         return f"dsmc {package.__version__} (source {hashlib.sha256(source).hexdigest()[:8]})"
 
-    nodes, own = cluster.list_nodes(), describe_version()
+    nodes = cluster.list_nodes()
+    own = describe_version()
     with _call_ray(f"cannot run tasks on the Ray cluster at {cluster.address}"):
         versions = fetch([ray.remote(**place_on(n))(describe_version).remote() for n in nodes])
     hosts = {node["NodeID"]: node["NodeManagerAddress"] for node in ray.nodes()}

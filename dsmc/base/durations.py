@@ -10,4 +10,7 @@ _UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "min": 60, "h": 3600}
 def parse_duration(text: str) -> float | None:
     """Return the seconds of a number with an optional unit, or None for any other text."""
     parts = re.fullmatch(r"([0-9]{1,15}(?:\.[0-9]+)?) ?([a-z]*)", text)
-    return float(parts[1]) * _UNITS[parts[2]] if parts and parts[2] in _UNITS else None
+    if parts is None:
+        return None
+    number, unit = parts.groups()
+    return float(number) * _UNITS[unit] if unit in _UNITS else None

@@ -33,21 +33,26 @@ class RayExecutor:
     ) -> Generator[R | WorkerLost, None, None]:
         """See `Executor`."""
         remote: Any = ray.remote(max_retries=2, **_CPU)(_run_task)
-        waiting, interpreter = enumerate(tasks), Interpreter.capture()
+        waiting = enumerate(tasks)
+        interpreter = Interpreter.capture()
         running: dict[Any, int] = {}
         finished: dict[int, bytes | WorkerLost] = {}
-        freed = ""
+        free_node = ""
         try:
             for turn in count():
                 while turn not in finished:
                     for index, task in islice(waiting, self.workers - len(running)):
                         # Ray takes up to 0.1 s to learn that another node has a free CPU again.
-                        placed = remote.options(**place_on(freed) | _CPU) if freed else remote
-                        running[placed.remote(interpreter, pickle.dumps((function, task)))] = index
+                        placed = remote
+                        if free_node:
+                            placed = remote.options(**place_on(free_node) | _CPU)
+                        payload = pickle.dumps((function, task))
+                        running[placed.remote(interpreter, payload)] = index
                     if not running:
                         return
                     (reference,) = wait_for(list(running), 1)
-                    finished[running.pop(reference)], freed = _receive(reference)
+                    reply, free_node = _receive(reference)
+                    finished[running.pop(reference)] = reply
                     on_done()
                 reply = finished.pop(turn)
                 yield reply if isinstance(reply, WorkerLost) else unpack_reply(reply)
@@ -58,7 +63,7 @@ class RayExecutor:
 
 
 def _run_task(interpreter: Interpreter, payload: bytes) -> tuple[bytes, str]:
-    """We pickle the values ourselves, because deep trees need the caller's recursion limit."""
+    """Run a task, and name its node. It is pickled by us, since deep trees need our recursion limit."""
     interpreter.apply()
     return run_task(payload), ray.get_runtime_context().get_node_id()
 

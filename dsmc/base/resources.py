@@ -13,7 +13,8 @@ from pathlib import Path
 
 #: The default memory limit, as a share of the available memory.
 _SHARE = 0.9
-_STATUS, _MEMINFO = Path("/proc/self/status"), Path("/proc/meminfo")
+_STATUS = Path("/proc/self/status")
+_MEMINFO = Path("/proc/meminfo")
 #: Linux control groups, which `psutil` does not cover.
 _CGROUP_ROOT = Path("/sys/fs/cgroup")
 _CGROUP_MEMBERSHIP = Path("/proc/self/cgroup")
@@ -43,9 +44,10 @@ def most_bytes() -> int:
     own = resident_bytes()
     available = _measure_available() + own
     for folder in _list_cgroups():
-        for quota in (one for name in _MEMORY_QUOTAS for one in _read_quota(folder, name)):
+        quotas = [quota for name in _MEMORY_QUOTAS for quota in _read_quota(folder, name)]
+        if quotas:
             used_by_others = max(0, _measure_unreclaimable(folder) - own)
-            available = min(available, quota - used_by_others)
+            available = min(available, min(quotas) - used_by_others)
     return int(_SHARE * available)
 
 

@@ -40,29 +40,45 @@ def divide_nodes(
     """
     placed = _place(nodes, workers or _count_workers(nodes), memory)
     size = _find_smallest(nodes, placed)
+    if memory:
+        size = min(size, memory)
+
     shares = []
     for node in placed:
-        cpus, count = nodes[node].cpus, placed.count(node)
-        part = cpus // count or cpus * _CPU_UNITS // count / _CPU_UNITS
-        shares.append(Share(node, min(part, threads or part), min(size, memory or size)))
+        cpus = _divide_cpus(nodes[node].cpus, placed.count(node))
+        if threads:
+            cpus = min(cpus, threads)
+        shares.append(Share(node, cpus, size))
     return shares
+
+
+def _divide_cpus(cpus: int, workers: int) -> float:
+    """Return the CPUs of each worker, rounded down. It is a fraction only if there are too few."""
+    if cpus >= workers:
+        return cpus // workers
+    units = cpus * _CPU_UNITS // workers
+    return units / _CPU_UNITS
 
 
 def _place(nodes: Mapping[str, Capacity], workers: int, memory: int | None) -> list[str]:
     """Put each worker where it gets the most memory, and then the most CPUs."""
-    counts, placed = Counter[str](), []
+    counts = Counter[str]()
+    placed = []
 
     def rank(node: str) -> tuple[float, float]:
-        free, count = nodes[node], counts[node] + 1
+        free = nodes[node]
+        count = counts[node] + 1
         return min(free.memory / count, memory or math.inf), free.cpus / count
 
     for _ in range(workers):
-        placed.append(max(nodes, key=rank))
-        counts[placed[-1]] += 1
+        best = max(nodes, key=rank)
+        placed.append(best)
+        counts[best] += 1
     return placed
 
 
 def _find_smallest(nodes: Mapping[str, Capacity], placed: list[str]) -> int:
+    """Return the least memory that a worker gets, given the node of each worker."""
     return min(nodes[node].memory // count for node, count in Counter(placed).items())
 
 

@@ -12,7 +12,7 @@ from dsmc.base.frozen import Frozen
 
 
 class DoubtKind(enum.Enum):
-    """The last three are defects in dsmc. The others are expected of a correct abstraction."""
+    """What went wrong. The last three are defects in dsmc, but a correct abstraction has the others."""
 
     #: A monitor's alarm ended the search.
     ALARM = enum.auto()

@@ -45,18 +45,22 @@ class Expansion(NamedTuple):
         return self._is_stopped(self.work)
 
     def _is_stopped(self, count: int) -> bool:
-        """A step with a range error might have changed the state."""
+        """Do the first `count` steps all leave the state as it is? One with a range error might not."""
         stays = all(successor == self.state for successor in self.successors[:count])
         return stays and self.machine.error not in self.violated
 
     def judge_end(self, is_wanted: Wanted) -> Iterator[int]:
         """Yield the `quiescent` and `no deadlock` properties that the state violates."""
-        ends = (self.machine.rest_deciders, self.machine.stuck_deciders)
-        for count, deciders in zip((self.work, self.faultless), ends, strict=True):
-            if deciders and self._is_stopped(count):
-                yield from (
-                    n for n, fails in deciders.items() if is_wanted(n) and fails(self.state)
-                )
+        ends = (
+            (self.machine.rest_deciders, self.work),
+            (self.machine.stuck_deciders, self.faultless),
+        )
+        for deciders, step_count in ends:
+            if not deciders or not self._is_stopped(step_count):
+                continue
+            for number, fails in deciders.items():
+                if is_wanted(number) and fails(self.state):
+                    yield number
 
     def judge_steps(self, is_wanted: Wanted) -> Iterator[tuple[int, State]]:
         """Yield each transition property that a step violates, with the target of the first such step."""

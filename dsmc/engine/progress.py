@@ -14,7 +14,8 @@ from dsmc.base.frozen import Frozen
 from dsmc.engine.outcome import Run
 
 #: The distance between milestones: at least this many transitions, and this fraction of all so far.
-_LEAST, _FRACTION = 1 << 12, 16
+_LEAST = 1 << 12
+_FRACTION = 16
 
 #: The work (see `base.work`) of a transition of the symbolic engine in Python, without the solver.
 SYMBOLIC_TRANSITION = 1.5e-4

@@ -43,11 +43,13 @@ def repeat_walks(
 
 def list_nearest(initial: Iterable[State], successors: Successors, enough: int) -> list[State]:
     """Search breadth-first until there are `enough` states. The last expansion may add more."""
-    found = dict.fromkeys(initial)
-    for state in (waiting := list(found)):
-        if len(found) >= enough:
+    states = list(dict.fromkeys(initial))
+    seen = set(states)
+    for state in states:  # the list grows as the queue of the search
+        if len(states) >= enough:
             break
-        new = dict.fromkeys(other for other in successors(state) if other not in found)
-        found |= new
-        waiting += new
-    return waiting
+        for successor in successors(state):
+            if successor not in seen:
+                seen.add(successor)
+                states.append(successor)
+    return states

@@ -61,7 +61,9 @@ class Stop(str):
         """Derive the text from the cause."""
         value = _format_size(int(limit)) if cause is Cause.MEMORY_LIMIT else limit
         stop = super().__new__(cls, cause.value.format(detail or value))
-        stop.cause, stop.limit, stop.detail = cause, limit, detail
+        stop.cause = cause
+        stop.limit = limit
+        stop.detail = detail
         return stop
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -107,9 +109,17 @@ def is_limit(reason: str) -> bool:
 
 
 def is_over(stopped: str, depth: int) -> bool:
-    """Return whether no liveness check may follow a search. At depth 0, initial states are missing."""
-    final = (Cause.INTERRUPTED, Cause.FIRST_FOUND, Cause.OUT_OF_MEMORY, Cause.MEMORY_LIMIT)
-    return bool(stopped and not depth) or cause_of(stopped) in (*final, Cause.ABANDONED)
+    """Return whether no liveness check may follow a search."""
+    if stopped and not depth:
+        return True  # some initial states are missing
+    final = (
+        Cause.INTERRUPTED,
+        Cause.FIRST_FOUND,
+        Cause.OUT_OF_MEMORY,
+        Cause.MEMORY_LIMIT,
+        Cause.ABANDONED,
+    )
+    return cause_of(stopped) in final
 
 
 def cause_of(reason: str) -> Cause | None:

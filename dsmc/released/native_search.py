@@ -30,7 +30,8 @@ def explore(
     symmetric: tuple[Symmetric, ...] = (),
 ) -> Explored:
     """Search with the C engine, whose time limit runs from `asked`. Raises `CompileError`."""
-    goal, config = make_goal(wanted, limits, to_the_end=to_the_end), replace(manner, checkpoint="")
+    goal = make_goal(wanted, limits, to_the_end=to_the_end)
+    config = replace(manner, checkpoint="")
     if checkpoint is not None:
         config = replace(
             manner,

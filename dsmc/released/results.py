@@ -23,7 +23,8 @@ def shown(
     causes: bool = True,
 ) -> Result:
     """Describe a run under a given verdict. Raises `ReplayError` if the validator rejects it."""
-    number, options = machine.system.properties.index(prop), Options(fair=fair, minimise=causes)
+    number = machine.system.properties.index(prop)
+    options = Options(fair=fair, minimise=causes)
     return collect_evidence(job, machine, number, run, options).describe(number, verdict)
 
 

@@ -44,7 +44,8 @@ def build_automaton(
     # `expand` appends new locations to the list, which thus serves as the queue.
     successors = [tableau.expand(location.next) for location in tableau.locations]
     locations = tuple(tableau.locations)
-    untils = dict.fromkeys(f for one in locations for f in one.now if isinstance(f, Until))
+    subformulas = (part for location in locations for part in location.now)
+    untils = dict.fromkeys(part for part in subformulas if isinstance(part, Until))
     acceptance = tuple(_find_accepting(locations, until) for until in untils)
     return BuchiAutomaton(locations, initial, tuple(successors), acceptance)
 

@@ -110,7 +110,7 @@ class FairComponent(Frozen):
             return (edge for edge in self.successors(node) if edge[0] in self.nodes)
 
         def meets_any(target: int, label: int) -> bool:
-            return any(self.fairness.is_met_by(one, target, label) for one in requirements)
+            return any(self.fairness.is_met_by(needed, target, label) for needed in requirements)
 
         path = find_shortest_path(start, list_inner_edges, meets_any)
         assert path is not None, "a fair component meets every requirement"

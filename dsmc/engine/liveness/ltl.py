@@ -58,7 +58,8 @@ Normal: TypeAlias = "Fact | And | Or | Next | Until | Release"
 
 #: The bit that is set in every state.
 ALWAYS_SET = 1
-TRUE, FALSE = Fact(ALWAYS_SET), Fact(0)
+TRUE = Fact(ALWAYS_SET)
+FALSE = Fact(0)
 #: A formula with more disjuncts is not split, because one automaton is then smaller.
 _MAX_DISJUNCTS = 64
 
@@ -141,7 +142,8 @@ def _evaluate(formula: Normal, facts: Sequence[int], cycle_start: int) -> list[b
         case Until(left, right):
             return _evaluate_until(evaluate(left), evaluate(right), cycle_start)
         case Release(left, right):  # the dual of `until`
-            not_left, not_right = ([not v for v in evaluate(side)] for side in (left, right))
+            not_left = [not value for value in evaluate(left)]
+            not_right = [not value for value in evaluate(right)]
             return [not value for value in _evaluate_until(not_left, not_right, cycle_start)]
         case _:
             assert_never(formula)

@@ -82,7 +82,8 @@ class BreadthFirstTree:
 
     def _expand(self, level: list[int], successors: Successors) -> list[int]:
         """Add the undiscovered successors of a level to the tree, and return them."""
-        parents, discovered = self._parents, list[int]()
+        parents = self._parents
+        discovered = []
         for node in level:
             for target, label in successors(node):
                 if target not in parents:
@@ -116,7 +117,8 @@ def find_shortest_path(
 
 def _follow_parents(parents: Mapping[int, Edge | None], last: int) -> Path:
     """Return the path to `last`, given each node's parent and the label of the edge from it."""
-    nodes, labels = [last], list[int]()
+    nodes = [last]
+    labels = []
     while (edge := parents[nodes[-1]]) is not None:
         parent, label = edge
         nodes.append(parent)

@@ -43,7 +43,8 @@ def _match_suffix_pattern(negated: Normal) -> ViolationPattern | None:
         case Release(Fact(FALSE.bits), Until(Fact(TRUE.bits), Fact(recurring))):
             return ViolationPattern(ALWAYS_SET, ALWAYS_SET, (recurring,))  # □◇recurring
         case And(left, right):
-            first, second = _match_suffix_pattern(left), _match_suffix_pattern(right)
+            first = _match_suffix_pattern(left)
+            second = _match_suffix_pattern(right)
             if first is None or second is None:
                 return None
             pending = first.pending | second.pending
@@ -77,14 +78,15 @@ def _search_pending(
     graph: Graph, reachable: BreadthFirstTree, pattern: ViolationPattern
 ) -> BreadthFirstTree:
     """Return the nodes that a run reaches from a trigger while the `pending` facts stay true."""
-    facts, pending = graph.facts, pattern.pending
-    # A root has the trigger and the pending facts. Without a trigger, it must be initial.
+    facts = graph.facts
+    pending = pattern.pending
     at_root = pending | (pattern.trigger or 0)
-    roots = [
-        (node, depth)
-        for node, depth in zip(reachable.nodes, reachable.depths, strict=True)
-        if facts[node] & at_root == at_root and (pattern.trigger is not None or depth == 0)
-    ]
+    roots = []
+    for node, depth in zip(reachable.nodes, reachable.depths, strict=True):
+        if pattern.trigger is None and depth > 0:
+            continue  # without a trigger, the facts must be pending from an initial state on
+        if facts[node] & at_root == at_root:
+            roots.append((node, depth))
 
     def list_pending_edges(node: int) -> Iterator[Edge]:
         return (edge for edge in graph.list_edges(node) if facts[edge[0]] & pending == pending)

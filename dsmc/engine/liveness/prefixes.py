@@ -13,9 +13,11 @@ from dsmc.base.frozen import replace
 from dsmc.engine.liveness.state_graph import Graph
 
 #: Prefixes are tried in graphs of more than `LARGE` states, up to 1 / `MIN_RATIO` of their size.
-LARGE, MIN_RATIO = 100_000, 4
+LARGE = 100_000
+MIN_RATIO = 4
 #: The first prefix expands `FIRST_SIZE` states, and each further one `GROWTH` times as many.
-FIRST_SIZE, GROWTH = 4096, 4
+FIRST_SIZE = 4096
+GROWTH = 4
 #: A prefix starts from one initial state for this many expanded states.
 STATES_PER_ROOT = 64
 
@@ -42,9 +44,16 @@ def build_prefix(graph: Graph, size: int) -> Graph:
     nodes = [graph.initial[index] for index in choose_roots(len(graph.initial), size)]
     numbers = {node: number for number, node in enumerate(nodes)}
     initial = range(len(nodes))
-    first, targets, labels = [0], list[int](), list[int]()
+
+    first = [0]
+    targets = []
+    labels = []
+    unexpanded = set()
     for number, node in enumerate(nodes):  # the list grows as the queue of the search
-        for target, label in graph.list_edges(node) if number < size else ():
+        if number >= size or node in graph.unexpanded:
+            unexpanded.add(number)
+        edges = graph.list_edges(node) if number < size else ()
+        for target, label in edges:
             if target not in numbers:
                 numbers[target] = len(nodes)
                 nodes.append(target)
@@ -58,6 +67,6 @@ def build_prefix(graph: Graph, size: int) -> Graph:
         targets=targets,
         labels=labels,
         facts=[graph.facts[node] for node in nodes],
-        unexpanded={n for n, node in enumerate(nodes) if n >= size or node in graph.unexpanded},
+        unexpanded=unexpanded,
         get_state=lambda number: graph.get_state(nodes[number]),
     )

@@ -21,7 +21,8 @@ _MAX_EXPANDED = 100_000
 
 def shorten_lasso(graph: Graph, negated: Normal, lasso: Lasso) -> Lasso:
     """Return the shortest counterexample that follows a part of a lasso and then loops back."""
-    path, best = lasso.stem.join(lasso.cycle), lasso
+    path = lasso.stem.join(lasso.cycle)
+    best = lasso
     successors = _limit_expansions(graph)
     for end, node in enumerate(path.nodes):
         returns = BreadthFirstTree([(node, 0)], successors, max_depth=best.length - end - 1)

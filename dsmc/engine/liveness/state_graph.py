@@ -55,7 +55,8 @@ class Graph(Frozen):
 
     def list_edges(self, node: int) -> Iterable[Edge]:
         """Return the edges that leave a node."""
-        start, end = self.first[node], self.first[node + 1]
+        start = self.first[node]
+        end = self.first[node + 1]
         return zip(self.targets[start:end], self.labels[start:end], strict=True)
 
     def list_edges_with_stuttering(self, node: int) -> list[Edge]:

@@ -25,7 +25,8 @@ from dsmc.reduce.monitors.rewrite import has_restarting_client
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.passes import PROTOCOL
 
-_FIRST, _SECOND = Generation.RELEASE_246D402C, Generation.RELEASE_CF67BFBE
+_FIRST = Generation.RELEASE_246D402C
+_SECOND = Generation.RELEASE_CF67BFBE
 _ITEM_FAULTS = (y.Construct.LOSS, y.Construct.DUPLICATION)
 #: The anomalies that depend on which version a transaction read.
 _OF_VERSIONS_READ = (
@@ -99,9 +100,12 @@ def _names_mutated_action(system: y.System) -> bool:
 
 def _has_nested_values(system: y.System) -> bool:
     inner = (of for v in system.variables for of in t.inside(v.type))
-    return any(
-        isinstance(of, t.Message) or t.element_of(t.element_of(of) or t.BOOL) for of in inner
-    )
+    return any(isinstance(of, t.Message) or _is_nested_collection(of) for of in inner)
+
+
+def _is_nested_collection(type_: t.Type) -> bool:
+    element = t.element_of(type_)
+    return element is not None and t.element_of(element) is not None
 
 
 def _has_restarted_session(system: y.System) -> bool:
@@ -138,9 +142,9 @@ def _observes_non_triviality(system: y.System) -> bool:
 def _keeps_unselected_guarantee(system: y.System) -> bool:
     names = {prop.name for prop in system.properties}
     subjects = (v.subject for v in y.Purpose.PROGRESS.select(system.variables).values())
-    return any(names.isdisjoint(one.properties) for one in system.observers) or any(
-        names.isdisjoint(_list_suffixes(subject)) for subject in subjects
-    )
+    if any(names.isdisjoint(observer.properties) for observer in system.observers):
+        return True
+    return any(names.isdisjoint(_list_suffixes(subject)) for subject in subjects)
 
 
 def _list_suffixes(subject: str) -> list[str]:
@@ -150,7 +154,7 @@ def _list_suffixes(subject: str) -> list[str]:
 
 
 def _has_hidden_implicit_property(system: y.System) -> bool:
-    """Assertions that share a line have primes too, but hide nothing."""
+    """Does a declared property have the name of an implicit one, which therefore has a prime?"""
     implicit = (y.Assertion, y.NoDeadlock, y.NoError)
     declared = {prop.name for prop in system.properties if not isinstance(prop, implicit)}
     primed = (prop.name for prop in system.properties if prop.name.endswith("'"))
@@ -162,12 +166,14 @@ def _uses_library(*files: str) -> Callable[[y.System], bool]:
     return lambda system: any(st.span.source.name in names for st in _list_statements(system))
 
 
+def _counts_steps(prop: y.Property) -> bool:
+    if isinstance(prop, y.Temporal):
+        return has_next(prop.formula)
+    return isinstance(prop, y.Transition | y.Scenario)
+
+
 def _may_count_merged_steps(system: y.System) -> bool:
-    counts_steps = any(
-        isinstance(p, y.Transition | y.Scenario)
-        or (isinstance(p, y.Temporal) and has_next(p.formula))
-        for p in system.properties
-    )
+    counts_steps = any(map(_counts_steps, system.properties))
     return counts_steps and (bool(system.channels) or _has_throwing_fault(system))
 
 
@@ -419,10 +425,12 @@ def list_corrections(
     release: Generation, scopes: Scope, system: y.System, switches: Collection[str] = ()
 ) -> list[str]:
     """Return the errors of a release that may affect a system, which some switches have reduced."""
-    return [
-        one.text
-        for one in _CORRECTIONS
-        if release <= one.last and one.scope in scopes
-        if not one.switches or any(switch in switches for switch in one.switches)
-        if one.may_affect(system)
-    ]
+    texts = []
+    for correction in _CORRECTIONS:
+        if release > correction.last or correction.scope not in scopes:
+            continue
+        if correction.switches and set(correction.switches).isdisjoint(switches):
+            continue
+        if correction.may_affect(system):
+            texts.append(correction.text)
+    return texts

@@ -22,7 +22,8 @@ from dsmc.reduce.plan import Generation
 from dsmc.search.native.checkpoint.errors import report_damage
 from dsmc.search.native.checkpoint.systems import DESCRIPTIVE, name_class
 
-_FIRST, _SECOND = Generation.RELEASE_246D402C, Generation.RELEASE_CF67BFBE
+_FIRST = Generation.RELEASE_246D402C
+_SECOND = Generation.RELEASE_CF67BFBE
 _THIRD = Generation.RELEASE_C78C0539
 #: The fields that each class had in the last version with format 3.
 _FIELDS = json.loads((resources.files(__package__) / "fields.json").read_text(encoding="utf-8"))
@@ -55,35 +56,42 @@ _ADDED: dict[tuple[type, str], Generation] = {
 
 def write_as(value: object, release: Generation) -> str:
     """Return the text that `write_out` gave for a value in a release."""
+    return write_out(value, lambda record: _select_fields_as(record, release))
 
-    def select(record: Frozen) -> dict[str, Any]:
-        known = _FIELDS.get(name_class(type(record)), "").split()
-        fields = {name: getattr(record, name) for name in known}
-        # A later field counts only where it changes the meaning, and then no saved hash matches.
-        fields |= {
-            name: field
-            for name, field in select_fields(record).items()
-            if name not in (*known, *DESCRIPTIVE) and field != record._defaults.get(name, record)
-        }
-        if release is Generation.CURRENT:
-            return fields
-        omitted = _OMITTED_IN.get(type(record), ())
-        fields = {
-            name: field
-            for name, field in fields.items()
-            if name not in _OMITTED and name not in omitted
-            if release > _ADDED.get((type(record), name), 0) or field != record._defaults[name]
-        }
-        match record if release is _FIRST else None:
+
+def _select_fields_as(record: Frozen, release: Generation) -> dict[str, Any]:
+    """Return the fields by which a release identified a record, in the order in which it had them."""
+    known = _FIELDS.get(name_class(type(record)), "").split()
+    fields = {name: getattr(record, name) for name in known}
+    # A later field counts only where it changes the meaning, and then no saved hash matches.
+    for name, value in select_fields(record).items():
+        if name in known or name in DESCRIPTIVE:
+            continue
+        if not _has_default(record, name, value):
+            fields[name] = value
+    if release is Generation.CURRENT:
+        return fields
+
+    omitted = _OMITTED.union(_OMITTED_IN.get(type(record), ()))
+    for name, value in list(fields.items()):
+        is_newer = release <= _ADDED.get((type(record), name), 0)
+        if name in omitted or (is_newer and _has_default(record, name, value)):
+            del fields[name]
+
+    if release is _FIRST:
+        match record:
             case Origin(title=title):
                 fields["text"] = title
             case Budget():
                 fields["reserve"] = 0.0
             case Attempt():
-                fields |= {"guided": False, "after": fields.pop("after")}
-        return fields
+                fields["guided"] = False
+                fields["after"] = fields.pop("after")  # it was the last field
+    return fields
 
-    return write_out(value, select)
+
+def _has_default(record: Frozen, name: str, value: object) -> bool:
+    return name in record._defaults and value == record._defaults[name]
 
 
 def describe_as_released(part: Reduced) -> ReductionList:
@@ -105,14 +113,15 @@ def list_ordered_requests(
     """
     searched = tuple(prop for prop in system.properties if not isinstance(prop, APART))
     part = part or Reduced(replace(system, properties=searched))
-    asked = enumerate(system.properties)
-    proves = part.proves & {
-        p.name for n, p in asked if n in attempt.properties or isinstance(p, NoError)
+    asked = {
+        prop.name
+        for number, prop in enumerate(system.properties)
+        if number in attempt.properties or isinstance(prop, NoError)
     }
-    request, items = (
-        replace(attempt, reason=Reason.SOLVER_REDUCTIONS),
-        describe_as_released(part).items,
-    )
+    proves = part.proves & asked
+    request = replace(attempt, reason=Reason.SOLVER_REDUCTIONS)
+
+    items = describe_as_released(part).items
     for percent, place in product(range(101), range(len(items) + 1)):
         phrase = ("", f"partial order (about {percent}% of transitions explored)")
         listed = ReductionList((*items[:place], phrase, *items[place:]))
@@ -123,7 +132,8 @@ def upgrade_entry(path: Path, data: dict[str, Any], asked: Collection[int]) -> d
     """Return the data of a result as `journal` writes it. Raises `Mistakes` if it is damaged."""
     try:
         data = _upgrade(data, asked)
-        int(writer := data.get("writer", "0"), 16)
+        writer = data.get("writer", "0")
+        int(writer, 16)  # raises unless it is a hash
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None
     return data | {"format": 3, "writer": [writer, ""], "corrections": [], "properties": []}
@@ -138,16 +148,23 @@ def _upgrade(data: dict[str, Any], asked: Collection[int]) -> dict[str, Any]:
     if "ledger" in old:
         return {"generation": Generation.RELEASE_CF67BFBE} | data
     statistics = old["statistics"] | {"reductions": ()}
-    proof, decided = ["Proved", statistics["applied"], ""], {n for n, *_ in old["decided"]}
-    proven = asked if statistics["complete"] and not statistics["applied"] else old["proven"]
-    ledger = [[n, *proof] for n in proven if n not in decided]
-    ledger += (
-        [n, "RunFound", [*run, None, []], n not in old["not_shortest"], ""]
-        for n, *run in old["decided"]
-    )
-    for n, verdict, note, run in old["lives"]:
-        entry = proof if verdict == "holds" else ["Open", note]
-        ledger.append([n, *(["RunFound", run, False, note] if run else entry)])
+    proof = ["Proved", statistics["applied"], ""]
+    with_run = {number for number, *_ in old["decided"]}
+    is_exhaustive = statistics["complete"] and not statistics["applied"]
+    proven = asked if is_exhaustive else old["proven"]
+
+    ledger = [[number, *proof] for number in proven if number not in with_run]
+    for number, *run in old["decided"]:
+        is_shortest = number not in old["not_shortest"]
+        ledger.append([number, "RunFound", [*run, None, []], is_shortest, ""])
+    for number, verdict, note, lasso in old["lives"]:
+        if lasso:
+            ledger.append([number, "RunFound", lasso, False, note])
+        elif verdict == "holds":
+            ledger.append([number, *proof])
+        else:
+            ledger.append([number, "Open", note])
+
     changed = {"statistics": statistics, "ledger": ledger, "graph_note": old["lives_note"]}
     findings = old | changed | {"unminimised": ()}
     return data | {"generation": Generation.RELEASE_246D402C, "findings": findings}

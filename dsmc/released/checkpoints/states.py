@@ -30,14 +30,15 @@ def has_states_of(
     folder: Folder, manifest: Manifest, code: str, observers: Collection[str]
 ) -> bool:
     """Return whether a checkpoint holds the states of some C, with one of the hashes of `observers`."""
-    whose = manifest.identity
-    if ENCODING != "1 little" or whose.get("encoding") not in _ENCODINGS:
+    identity = manifest.identity
+    if ENCODING != "1 little" or identity.get("encoding") not in _ENCODINGS:
         return False
     code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model.h").read_text("utf-8")))
     code = code.replace("(address)", "(unsigned long)")  # the same type where those versions ran
 
     def matches(header: str) -> bool:
-        return any(_hash_code(header + code + one) == whose.get("model") for one in observers)
+        hashes = (_hash_code(header + code + observer) for observer in observers)
+        return identity.get("model") in hashes
 
     if matches(""):
         return True

@@ -35,26 +35,35 @@ class ReleasedWork:
     """Tells which of the work belongs to a check, and which of it a release got wrong."""
 
     def __init__(self, manifests: Collection[Manifest], entries: Mapping[Path, JsonObject]) -> None:
-        self._entries, self._write = entries, functools.cache(write_as)
+        self._entries = entries
+        self._write = functools.cache(write_as)
         self.results = {path: summarise_entry(path, self.read(path, [0])) for path in entries}
-        generations = [*map(find_generation, manifests)]
-        generations += (one.generation for one in self.results.values())
+        results = self.results.values()
+
+        generations = [find_generation(manifest) for manifest in manifests]
+        generations += [result.generation for result in results]
         self._oldest = min(generations)
+
         #: The generations of the saved searches whose reductions can be rebuilt.
-        self.generations = {
-            min(find_generation(one), Generation.RELEASE_C78C0539)  # later ones came with format 4
-            for one in manifests
-            if one.identity.get("check")
-            if not self.is_lost(one.identity.get("reductions", ""), find_generation(one))
-        }
-        writers = [WRITERS.get(m.identity.get("writer", ""), find_generation(m)) for m in manifests]
+        self.generations: set[Generation] = set()
+        for manifest in manifests:
+            generation = find_generation(manifest)
+            is_lost = self.is_lost(manifest.identity.get("reductions", ""), generation)
+            if manifest.identity.get("check") and not is_lost:
+                # Later generations came with format 4.
+                self.generations.add(min(generation, Generation.RELEASE_C78C0539))
+
+        writers = [
+            WRITERS.get(manifest.identity.get("writer", ""), find_generation(manifest))
+            for manifest in manifests
+        ]
+        if not writers:
+            writers = [WRITERS.get(result.writer, result.generation) for result in results]
         #: The release whose library matters most: saved states count for more than results.
-        self.release = max(
-            writers or [WRITERS.get(one.writer, one.generation) for one in self.results.values()]
-        )
-        self._has_runs = any(one.decisions for one in manifests) or any(
-            one.has_run for one in self.results.values()
-        )
+        self.release = max(writers)
+
+        has_decisions = any(manifest.decisions for manifest in manifests)
+        self._has_runs = has_decisions or any(result.has_run for result in results)
 
     def read(self, path: Path, asked: Collection[int]) -> JsonObject:
         """Return the data of a result in the present format. Raises `Mistakes`."""
@@ -80,7 +89,9 @@ class ReleasedWork:
         return [text for texts in each for text in texts]
 
     def _doubt_observers(self, system: y.System, unhit: Collection[int]) -> Scope:
-        """An observer stops after a false violation. That did not happen if the check found no run at
+        """Return `FALSE_VIOLATION` if an observer may have stopped early, and else the empty scope.
+
+        An observer stops after a false violation. That did not happen if the check found no run at
         all, or if a search evaluated both that observer's verdict and its probe, and hit neither.
         """
 
@@ -96,7 +107,8 @@ class ReleasedWork:
         self, system: y.System, folder: Folder, manifest: Manifest, searched: Searched
     ) -> bool:
         """Return whether a checkpoint holds valid states of a search in the check of a system."""
-        own, observers = searched.machine.system, [""]
+        own = searched.machine.system
+        observers = [""]
         if own.observers:
             unhit = searched.properties - manifest.decisions.keys()
             scopes = Scope.OBSERVER | self._doubt_observers(own, unhit)
@@ -136,6 +148,7 @@ class ReleasedWork:
 
 def find_generation(manifest: Manifest) -> Generation:
     """Return the generation of the reductions of a saved search."""
-    whose = manifest.identity
-    release = WRITERS.get(whose.get("writer", ""), Generation.RELEASE_CF67BFBE)
-    return {str(one): one for one in Generation}.get(whose.get("generation", ""), release)
+    for generation in Generation:
+        if str(generation) == manifest.identity.get("generation"):
+            return generation
+    return WRITERS.get(manifest.identity.get("writer", ""), Generation.RELEASE_CF67BFBE)

@@ -8,7 +8,8 @@ from dsmc.checker.checkpoints.saved_library import list_texts
 from dsmc.frontend.project import Job
 from dsmc.reduce.plan import Generation
 
-_FIRST, _SECOND = Generation.RELEASE_246D402C, Generation.RELEASE_CF67BFBE
+_FIRST = Generation.RELEASE_246D402C
+_SECOND = Generation.RELEASE_CF67BFBE
 _THIRD = Generation.RELEASE_C78C0539
 #: The `hash_package` of each release, as a checkout and as a wheel, and of the last commit with format 3.
 WRITERS = {
