@@ -22,6 +22,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import is_partitioned, variables_in
 from dsmc.ir.build import apply, conj, disj, quantify, replace_part
 from dsmc.ir.faults import STOPPING, THROWING
+from dsmc.ir.flow import list_jumps_out
 from dsmc.ir.names import ENABLED, HOST, is_own, numbered, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
@@ -160,7 +161,7 @@ class Precondition:
         changed = {st.place.base for st in code if isinstance(st, s.Assign)}
         changed = {variable for variable in changed if variable.name in needed}
         blocks = any(isinstance(st, s.Require | s.Pick) for st in code)
-        if _jumps_out(code) or (changed and (blocks or s.Choose in map(type, code))):
+        if list_jumps_out((statement,)) or (changed and (blocks or s.Choose in map(type, code))):
             return self._branch(statement, then, exits)
         if blocks:
             return conj(self._branch(statement, x.TRUE, exits), then)
@@ -235,11 +236,6 @@ class Precondition:
         message = f"cannot compute when this action is enabled: {reason}"
         help = "state the condition in the action's `when` guard"
         return Mistakes((Diagnostic("D606", message, self._span, "", help),))
-
-
-def _jumps_out(code: list[s.Statement]) -> bool:
-    inner = {st.name for st in code if isinstance(st, s.Scoped)}
-    return any(isinstance(st, s.Leave) and st.name not in inner for st in code)
 
 
 def _quote_implicit(e: x.Expr) -> x.Expr:

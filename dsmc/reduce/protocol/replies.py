@@ -25,7 +25,9 @@ from itertools import chain
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.flow import count_on_longest_path
 from dsmc.ir.names import FROM, SELF
+from dsmc.ir.traversal import filter_block
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step
 from dsmc.reduce.symmetry.observed import narrow
 
@@ -123,19 +125,14 @@ class Calls:
         return [step for step in self._network.steps if self._list_sent(step.body, routes)]
 
     def _count_sends(self, block: s.Block, routes: Collection[Route]) -> int:
-        """Return the most messages that one run of a block sends on the routes: 0, 1, or more for many."""
-        total = 0
-        for statement in block:
-            if self._network.sent_by(statement):
-                if self._list_sent((statement,), routes):
-                    total += 1
-                continue
+        """Return the most messages that one run of a block sends on the routes: 0, 1 or `_MANY`."""
 
-            # Only one branch of a choice runs, but the body of a loop may run many times.
-            in_branches = [self._count_sends(inner, routes) for inner in s.blocks_of(statement)]
-            repetitions = _MANY if isinstance(statement, s.For | s.While) else 1
-            total += repetitions * max(in_branches, default=0)
-        return total
+        def is_send(statement: s.Statement) -> bool:
+            return isinstance(statement, s.Assign) and bool(self._list_sent((statement,), routes))
+
+        # Jumps only skip sends. Following them would change the systems of released checkpoints.
+        without_jumps = filter_block(block, lambda statement: not isinstance(statement, s.Leave))
+        return count_on_longest_path(without_jumps, is_send, limit=_MANY)
 
     def _only_receives(self, steps: Sequence[Step]) -> bool:
         """Return whether each step consumes a message. A timeout would compete with the reply."""

@@ -25,6 +25,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import apply
 from dsmc.ir.expr import is_first_of
+from dsmc.ir.flow import list_jumps_out
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -192,17 +193,5 @@ def _always_exits(branch: s.Block, inner_labels: set[str]) -> bool:
     """Return whether every path through a branch jumps out of the loop that has the `inner_labels`."""
     ends_with_jump = bool(branch) and isinstance(branch[-1], s.Leave)
     # An earlier jump, such as the `return` of a procedure, may bypass the last one.
-    return ends_with_jump and inner_labels.isdisjoint(_find_jumps_out(branch))
-
-
-def _find_jumps_out(block: s.Block) -> set[str]:
-    """Return the labels outside a block to which it may jump."""
-    labels = set()
-    for statement in block:
-        if isinstance(statement, s.Leave):
-            labels.add(statement.name)
-        elif isinstance(statement, s.Scoped):
-            labels |= _find_jumps_out(statement.body) - {statement.name}
-        else:
-            labels.update(*map(_find_jumps_out, s.blocks_of(statement)))
-    return labels
+    targets = {jump.name for jump in list_jumps_out(branch) if isinstance(jump, s.Leave)}
+    return ends_with_jump and inner_labels.isdisjoint(targets)

@@ -6,7 +6,6 @@ has every run that follows the script and may have more, so its runs are only su
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import pairwise, takewhile
@@ -23,6 +22,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, internal, read
 from dsmc.ir.faults import STOPPING, THROWING
+from dsmc.ir.flow import count_on_longest_path
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.selections import build_fit
@@ -208,11 +208,12 @@ class _Script:
 
     def _list_later_lines(self, action: y.Action, number: int) -> list[int]:
         """Return the numbers of the lines after one that further parts of its step may take."""
-        most = _count_parts(action.body)
-        most -= self._takes[number].sort == "message" or _begins_with_receipt(action)
         following = (n for n in self._takes if n > number)
-        parts = takewhile(lambda n: _is_part(self._takes[n]), following)
-        return [n for count, n in enumerate(parts) if count < most]
+        parts = list(takewhile(lambda n: _is_part(self._takes[n]), following))
+        most = count_on_longest_path(action.body, _marks_part, limit=len(parts) + 1)
+        if most and (self._takes[number].sort == "message" or _begins_with_receipt(action)):
+            most -= 1  # the line itself takes the first receipt
+        return parts[:most]
 
     def _strip(self, block: s.Block) -> s.Block:
         """Remove the assertions and the updates of observers. Neither blocks a step."""
@@ -246,14 +247,9 @@ def _begins_with_receipt(action: y.Action) -> bool:
     return is_first or action.origin.is_forgery
 
 
-def _count_parts(block: s.Block) -> float:
-    """Return the most receipts and crashes on one path through some code."""
-    count = 0.0
-    for one in block:
-        inner = max(map(_count_parts, s.blocks_of(one)), default=0)
-        count += math.inf if inner and isinstance(one, s.For | s.While) else inner
-        count += isinstance(one, s.Mark) and one.kind in ("receive", *STOPPING)
-    return count
+def _marks_part(statement: s.Statement) -> bool:
+    """Return whether a statement is the mark of a receipt or a crash."""
+    return isinstance(statement, s.Mark) and statement.kind in ("receive", *STOPPING)
 
 
 def _fix(param: y.Param, wanted: dict[str, Value]) -> y.Param:

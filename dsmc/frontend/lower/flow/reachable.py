@@ -5,134 +5,105 @@ Variables, messages and the results of procedures may have any value, and any fa
 
 from __future__ import annotations
 
-import enum
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import TypeAlias
 
+from dsmc.base.frozen import replace
 from dsmc.frontend.conditions import Known, bind, decide, evaluate_constant, fold_constant
 from dsmc.frontend.lower.flow.waits import is_timed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import members
+from dsmc.ir.flow import Flow, Jump
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions
 
 #: How many combinations of the values of `for` and `pick` are tried. Further names may have any value.
 MOST_CASES = 64
 
-_Jump: TypeAlias = s.Leave | s.Throw | s.Break | s.Stop | s.Return
 #: The statements without which code simply runs to its end.
-_CONTROL = _Jump | s.Receive | s.Await | s.Require | s.Pick | s.Loop | s.While
-
-
-class _Point(enum.Enum):
-    END = "the end of the code"
-    TIMED_WAIT = "a `sleep` or a `timeout after`"
-
-
-#: Where a path through some code leads: to a point, or to a jump out of the code.
-_Outcome: TypeAlias = _Point | _Jump
+_CONTROL = Jump | s.Receive | s.Await | s.Require | s.Pick | s.Loop | s.While
+#: The only fact is that some path gets here.
+_Reached: TypeAlias = set[None]
 
 
 def can_reach_timed_wait(block: s.Block, functions: Functions, threads: Iterable[Known]) -> bool:
     """Return whether one of some threads, given by their constant locals, can reach a timed wait."""
-    paths = _Paths(functions)
-    if _Point.TIMED_WAIT not in paths.follow(block, {}, 0):  # spares trying every case in vain
+
+    def search(known: Known, cases: int) -> bool:
+        paths = _WaitSearch(functions, known, cases)
+        paths.run(block, {None})
+        return paths.has_found_wait
+
+    if not search({}, cases=0):  # spares trying every case in vain
         return False
-    return any(_Point.TIMED_WAIT in paths.follow(block, known, MOST_CASES) for known in threads)
+    return any(search(known, MOST_CASES) for known in threads)
 
 
-class _Paths:
-    """Yields the outcomes of code lazily. `cases` is the number of combinations that may still be tried."""
+class _WaitSearch(Flow[None]):
+    """Follows the paths that the constants allow, until one reaches a timed wait."""
 
-    def __init__(self, functions: Functions) -> None:
+    def __init__(self, functions: Functions, known: Known, cases: int) -> None:
+        super().__init__()
+        self.has_found_wait = False
         self._functions = functions
+        #: The constant locals that are in scope.
+        self._known = known
+        #: The number of combinations that may still be tried.
+        self._cases = cases
 
-    def follow(self, block: s.Block, known: Known, cases: int) -> Iterator[_Outcome]:
+    def follow(self, block: s.Block, facts: _Reached) -> _Reached:
+        """Follow a block, in which each `let` and `pick` binds a name for the remaining statements."""
+        outer = self._known
         for position, statement in enumerate(block):
-            match statement:
-                case s.Let(name, value):
-                    known = {**known, **bind(name, value, self._functions, known)}
-                case s.Pick(where=where):
-                    choices = self._list_cases(statement, known, cases)
-                    for choice in choices:
-                        if self._allows(where, choice):
-                            rest = block[position + 1 :]
-                            yield from self.follow(rest, choice, cases // len(choices))
-                    return
-                case _ if any(isinstance(part, _CONTROL) for part in s.walk((statement,))):
-                    can_end = False
-                    for outcome in self._enter(statement, known, cases):
-                        if outcome is _Point.END:
-                            can_end = True
-                        else:
-                            yield outcome
-                    if not can_end:
-                        return
-        yield _Point.END
+            if not facts or self.has_found_wait:
+                break
+            if isinstance(statement, s.Pick):
+                rest = (s.Require(statement.where), *block[position + 1 :])
+                facts = self._follow_cases(statement, partial(self.follow, rest, facts))
+                break
+            facts = self.visit(statement, facts)
+        self._known = outer
+        return facts
 
-    def _enter(self, statement: s.Statement, known: Known, cases: int) -> Iterator[_Outcome]:
+    def visit(self, statement: s.Statement, facts: _Reached) -> _Reached:
         match statement:
-            case s.Leave() | s.Throw() | s.Break() | s.Stop() | s.Return():
-                yield statement
-            case s.Await(condition) | s.Require(condition):
-                if self._allows(condition, known):
-                    yield _Point.END
-            case s.If(condition, then, orelse):
-                is_true = decide(condition, self._functions, known)
-                for block in {True: (then,), False: (orelse,), None: (then, orelse)}[is_true]:
-                    yield from self.follow(block, known, cases)
+            case s.Let(name, value):
+                self._known = {**self._known, **bind(name, value, self._functions, self._known)}
+            case _ if not any(isinstance(part, _CONTROL) for part in s.walk((statement,))):
+                return facts
             case s.Receive(arms):
                 for arm in arms:
-                    if self._allows(arm.when, known):
-                        if is_timed(arm):
-                            yield _Point.TIMED_WAIT
-                        yield from self.follow(arm.body, known, cases)
-            case s.Loop() | s.While() | s.For():
-                for outcome in self._enter_loop(statement, known, cases):
-                    yield _Point.END if isinstance(outcome, s.Break) else outcome
-            case s.Scoped(name, body):
-                for outcome in self.follow(body, known, cases):
-                    yield _Point.END if outcome == s.Leave(name) else outcome
-            case s.Try(body, handler):
-                is_caught = any(map(_may_be_struck, s.walk(body)))
-                for outcome in self.follow(body, known, cases):
-                    if isinstance(outcome, s.Throw) and statement.catches(outcome.error):
-                        is_caught = True
-                    else:
-                        yield outcome
-                if is_caught:
-                    yield from self.follow(handler, known, cases)
-            case s.Choose(branches):
-                for branch in branches:
-                    yield from self.follow(branch, known, cases)
-            case s.Labelled() | s.Atomic() | s.Lock():
-                yield from self.follow(statement.body, known, cases)
+                    if is_timed(arm) and self.assume(arm.when, facts, holds=True):
+                        self.has_found_wait = True
+            case s.For():
+                self._follow_cases(statement, partial(super().visit, statement, facts))
+                return facts
+            case s.Try(body) if any(map(_may_be_struck, s.walk(body))):
+                fault = s.Throw(statement.errors[0] if statement.errors else "")
+                statement = replace(statement, body=(s.Choose((body, (fault,))),))
+        return super().visit(statement, facts)
 
-    def _enter_loop(
-        self, loop: s.Loop | s.While | s.For, known: Known, cases: int
-    ) -> Iterator[_Outcome]:
-        if isinstance(loop, s.For):
-            rounds = self._list_cases(loop, known, cases)
-            for one in rounds:
-                yield from self.follow(loop.body, one, cases // len(rounds))
-            yield _Point.END
-            return
-        repeats = isinstance(loop, s.Loop) or decide(loop.condition, self._functions, known)
-        if repeats is not False:
-            outcomes = self.follow(loop.body, known, cases)
-            yield from (outcome for outcome in outcomes if outcome is not _Point.END)
-        if not repeats:
-            yield _Point.END
+    def assume(self, condition: x.Expr, facts: _Reached, *, holds: bool) -> _Reached:
+        value = decide(condition, self._functions, self._known)
+        return facts if value in (None, holds) else set()
 
-    def _allows(self, condition: x.Expr, known: Known) -> bool:
-        return decide(condition, self._functions, known) is not False
-
-    def _list_cases(self, binder: s.For | s.Pick, known: Known, cases: int) -> list[Known]:
-        """Return the constant locals for each value of a new name, or once without that name."""
+    def _follow_cases(self, binder: s.For | s.Pick, follow: Callable[[], _Reached]) -> _Reached:
+        """Call `follow` with each value of a new name, or once with that name unknown."""
+        known, cases = self._known, self._cases
         values = self._list_values(binder.domain, known, cases)
-        return [known] if values is None else [{**known, binder.name: one} for one in values]
+        if values is None:
+            return follow()
+
+        reached: _Reached = set()
+        for value in values:
+            self._known = {**known, binder.name: value}
+            self._cases = cases // len(values)
+            reached |= follow()
+        self._known, self._cases = known, cases
+        return reached
 
     def _list_values(self, domain: x.Expr, known: Known, most: int) -> Sequence[t.Value] | None:
         """Return the elements of a constant domain, unless there are too many. A range may be huge."""
