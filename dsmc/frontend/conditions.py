@@ -21,6 +21,7 @@ from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import Functions
+from dsmc.ir.traversal import map_blocks
 
 #: The values of the locals that are bound to constants.
 Known = Mapping[str, t.Value]
@@ -172,7 +173,7 @@ def fold_conditions(block: s.Block, functions: Functions, outer: Known) -> s.Blo
     known = dict(outer)
 
     def fold(statement: s.Statement) -> s.Statement:
-        made = s.map_parts(statement, lambda e: e, lambda b: fold_conditions(b, functions, known))
+        made = map_blocks(statement, lambda b: fold_conditions(b, functions, known))
         match made:
             case s.Let(name, value) if constant := fold_constant(value, functions, known):
                 known[name] = constant.value

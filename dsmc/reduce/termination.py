@@ -39,10 +39,11 @@ from dsmc.ir.build import apply, assign, conj, exists, implies, internal, read
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.delays.untimed import hide_ageing
 from dsmc.reduce.measures import Measure, list_measures, list_orders, list_progress, list_waits
-from dsmc.reduce.protocol.formulas import evaluated, map_blocks
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.slice import taking
 from dsmc.smt.abstraction import Prover

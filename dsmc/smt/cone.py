@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.traversal import map_blocks
 
 #: Returns the variables and local names that an expression may read.
 ListInputs: TypeAlias = Callable[[x.Expr], frozenset[str]]
@@ -30,7 +31,7 @@ def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInp
         if isinstance(st, s.For | s.While):
             return restrict_loop(st)
         if s.blocks_of(st):
-            st = s.map_parts(st, lambda e: e, restrict_block)
+            st = map_blocks(st, restrict_block)
         if not is_needed(st):
             return None
         needed.update(*map(list_inputs, s.exprs_of(st)))
@@ -38,7 +39,7 @@ def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInp
 
     def restrict_loop(loop: s.For | s.While) -> s.Statement | None:
         while True:
-            size, kept = len(needed), s.map_parts(loop, lambda e: e, restrict_block)
+            size, kept = len(needed), map_blocks(loop, restrict_block)
             if not is_needed(kept):
                 return None
             needed.update(*map(list_inputs, s.exprs_of(loop)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable
-from functools import partial
+from itertools import chain
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
@@ -11,6 +11,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.expr import FALSE
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.protocol import Proc, Program, RoleCode
+from dsmc.ir.traversal import rewrite_block, walk_with_calls
 
 
 class Timeout(Frozen):
@@ -28,7 +29,7 @@ def disable_timeouts(timeouts: Iterable[Timeout], program: Program) -> Program:
     procs = {proc.name: proc for proc in program.procs}
     for timeout in timeouts:
         code = codes[timeout.role]
-        statements = _list_statements(list_blocks(code), procs)
+        statements = walk_with_calls(tuple(chain.from_iterable(list_blocks(code))), procs)
         calls = [statement for statement in statements if isinstance(statement, s.CallProc)]
         places = {timeout.place}
         for call in calls:
@@ -41,21 +42,10 @@ def disable_timeouts(timeouts: Iterable[Timeout], program: Program) -> Program:
     return replace(program, codes=tuple(codes.values()), procs=tuple(procs.values()))
 
 
-def _list_statements(blocks: Iterable[s.Block], procs: dict[str, Proc]) -> list[s.Statement]:
-    """Return the statements of some blocks, and of all procedures that they call."""
-    statements = [statement for block in blocks for statement in s.walk(block)]
-    entered = set()
-    for statement in statements:
-        if isinstance(statement, s.CallProc) and statement.procedure not in entered:
-            entered.add(statement.procedure)
-            statements.extend(s.walk(procs[statement.procedure].body))
-    return statements
-
-
 def _list_exits_by_timeout(call: s.CallProc, procs: dict[str, Proc]) -> list[Span]:
     """Return the timeouts at which a call returns or throws. Its other timeouts retry."""
     places = []
-    for statement in _list_statements([(call,)], procs):
+    for statement in walk_with_calls((call,), procs):
         if isinstance(statement, s.Receive):
             for arm in statement.arms:
                 exits = any(isinstance(inner, s.Return | s.Throw) for inner in s.walk(arm.body))
@@ -77,14 +67,13 @@ def _disable_in_role(places: Container[Span], code: RoleCode) -> RoleCode:
 
 
 def _disable_in_block(places: Container[Span], block: s.Block) -> s.Block:
-    rewritten = []
-    for written in block:
-        statement = s.map_parts(written, lambda e: e, partial(_disable_in_block, places))
-        if isinstance(statement, s.Receive):
-            arms = [
-                replace(arm, when=FALSE) if arm.pattern is None and arm.span in places else arm
-                for arm in statement.arms
-            ]
-            statement = replace(statement, arms=tuple(arms))
-        rewritten.append(statement)
-    return tuple(rewritten)
+    def disable(statement: s.Statement) -> s.Block:
+        if not isinstance(statement, s.Receive):
+            return (statement,)
+        arms = [
+            replace(arm, when=FALSE) if arm.pattern is None and arm.span in places else arm
+            for arm in statement.arms
+        ]
+        return (replace(statement, arms=tuple(arms)),)
+
+    return rewrite_block(block, disable)

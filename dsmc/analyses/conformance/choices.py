@@ -28,6 +28,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.traversal import map_blocks
 
 _Choice = TypeVar("_Choice", y.Param, s.Pick)
 #: A type with more values than this is wide.
@@ -144,7 +145,7 @@ class Choices:
 
     def _narrow_block(self, block: s.Block) -> s.Block:
         narrowed = (self._narrow(st) if isinstance(st, s.Pick) else st for st in block)
-        return tuple(s.map_parts(st, lambda e: e, self._narrow_block) for st in narrowed)
+        return tuple(map_blocks(st, self._narrow_block) for st in narrowed)
 
     def _narrow(self, choice: _Choice) -> _Choice:
         match choice.domain:

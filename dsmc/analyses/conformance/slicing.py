@@ -31,6 +31,7 @@ from dsmc.ir.names import CUT, MESSAGE, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.system import Action, Purpose, Storage, System
+from dsmc.ir.traversal import map_blocks
 
 #: The mark of a send. Its text is the channel, and its argument is the message with its two ends.
 POST = "post"
@@ -212,7 +213,7 @@ class _Slicer:
                 self._need_private((), not any(isinstance(st, s.Mark | s.Leave) for st in kept))
                 return ()
             case _:
-                return (s.map_parts(statement, lambda e: e, self._slice_block),)
+                return (map_blocks(statement, self._slice_block),)
 
     def _slice_assignment(self, statement: s.Assign) -> s.Block:
         name, path = statement.place.base.name, statement.place.path

@@ -29,6 +29,7 @@ from dsmc.ir.build import conj
 from dsmc.ir.names import ON_START, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Handler, NetworkKind, Program, RoleAction, RoleCode
+from dsmc.ir.traversal import walk_with_calls
 
 #: The kinds of the shadows' marks, whose text is the name of the message or action. A message is
 #: refused if it `_ARRIVES`, and no handler `_ACCEPTS` it.
@@ -136,8 +137,9 @@ class Guards:
         heads = [arm for one in code.processes if one.is_handler for arm in _list_heads(one.body)]
         handlers += (Handler(one.pattern, one.when, one.body) for one in heads if one.pattern)
         others = (*code.quorum_handlers, *(one for one in _list_arms(code) if one not in heads))
-        called = self._list_called(tuple(st for one in code.processes for st in one.body))
-        others += tuple(arm for proc in called for arm in _list_heads(s.walk(proc)))
+        in_processes = s.walk(tuple(st for process in code.processes for st in process.body))
+        calls = tuple(st for st in in_processes if isinstance(st, s.CallProc))
+        others += tuple(_list_heads(walk_with_calls(calls, self._procs)))
         taken = {one.pattern.kind for one in others if one.pattern}
         for handler in handlers:
             pattern, kind = handler.pattern, handler.pattern.kind
@@ -200,7 +202,7 @@ class Guards:
 
     def _list_conditions(self, role: str, guard: x.Expr, body: s.Block) -> list[x.Expr]:
         """Return the conjuncts of a guard that the code can test, and that are no bounds."""
-        statements = (one for block in (body, *self._list_called(body)) for one in s.walk(block))
+        statements = walk_with_calls(body, self._procs)
         changed = {
             one.place.base.name
             for one in statements
@@ -238,13 +240,6 @@ class Guards:
                         if is_constant and changed & set(looked_at([number], self._functions)):
                             return True
         return False
-
-    def _list_called(self, block: s.Block) -> Iterator[s.Block]:
-        """Yield the bodies of the procedures that a block calls, also indirectly."""
-        for statement in s.walk(block):
-            if isinstance(statement, s.CallProc):
-                yield (body := self._procs[statement.procedure].body)
-                yield from self._list_called(body)
 
 
 def _build_machine(program: Program) -> PythonMachine:

@@ -20,6 +20,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.names import RESULT, numbered, split_qualified, written
 from dsmc.ir.protocol import Proc, Program, RoleCode
+from dsmc.ir.traversal import map_blocks, rewrite_block
 
 DATABASE = components.DATABASE.source_name
 QUEUE = components.QUEUE.source_name
@@ -123,7 +124,7 @@ class PortMarker:
                 self.cancelling.add(instance)
             return self._mark_block(role, statement.body)
         if not isinstance(statement, s.CallProc):
-            return (s.map_parts(statement, lambda e: e, partial(self._mark_block, role)),)
+            return (map_blocks(statement, partial(self._mark_block, role)),)
         proc = self._mark_procedure(role, self._original[statement.procedure])
         if _is_standard(proc) and is_written:
             name = numbered(proc.name, len(self._marked))
@@ -158,14 +159,13 @@ class PortMarker:
         return self._marked[proc.name]
 
     def _mark_throws(self, role: t.Role, port: Port, block: s.Block) -> s.Block:
-        marked: list[s.Statement] = []
-        for statement in block:
-            if isinstance(statement, s.Throw):
-                error = split_qualified(statement.error)[1] or CONNECTION_LOST
-                marked.append(self._make_mark(role, port._replace(error=error), ()))
-            inner = partial(self._mark_throws, role, port)
-            marked.append(s.map_parts(statement, lambda e: e, inner))
-        return tuple(marked)
+        def mark_throw(statement: s.Statement) -> s.Block:
+            if not isinstance(statement, s.Throw):
+                return (statement,)
+            error = split_qualified(statement.error)[1] or CONNECTION_LOST
+            return (self._make_mark(role, port._replace(error=error), ()), statement)
+
+        return rewrite_block(block, mark_throw)
 
     def _enclose(self, role: t.Role, proc: Proc, call: s.CallProc) -> Proc:
         """Return a copy of a procedure that marks the beginning and the return of one operation."""
@@ -190,10 +190,11 @@ class PortMarker:
 
 def mark_exits(block: s.Block, mark: s.Mark) -> s.Block:
     """Put a mark before each `return` and `stop`."""
-    inner = (s.map_parts(st, lambda e: e, lambda part: mark_exits(part, mark)) for st in block)
-    return tuple(
-        one for st in inner for one in ((mark, st) if isinstance(st, s.Return | s.Stop) else (st,))
-    )
+
+    def mark_exit(statement: s.Statement) -> s.Block:
+        return (mark, statement) if isinstance(statement, s.Return | s.Stop) else (statement,)
+
+    return rewrite_block(block, mark_exit)
 
 
 def list_queues(program: Program) -> set[str]:

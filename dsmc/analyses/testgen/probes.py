@@ -22,6 +22,7 @@ from dsmc.ir.build import me
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.names import RESULT, own, was_own, written
 from dsmc.ir.protocol import Proc, Process, Program, RoleCode
+from dsmc.ir.traversal import map_blocks
 
 BEGIN, RETURN, THROW, LABEL, BRANCH, PORT = "begin", "return", "throw", "label", "branch", "port"
 #: The name of the routine of a process without a name.
@@ -185,7 +186,7 @@ class Prober:
                     self._procs[proc.name] = replace(proc, body=self._probe_branches(proc.body))
                 elif proc.is_hidden:
                     self._probe_branches(proc.body)  # for the callbacks that it calls
-            probed = s.map_parts(statement, lambda e: e, self._probe_branches)
+            probed = map_blocks(statement, self._probe_branches)
             if not isinstance(probed, s.Choose):
                 return probed
             first = Probe(BRANCH, (), either=len(self.probes))
@@ -215,7 +216,7 @@ class Prober:
             return replace(statement, arms=tuple(arms))
         if isinstance(statement, s.For):
             scope += (x.Local(statement.name, statement.type),)
-        return s.map_parts(statement, lambda e: e, lambda block: self._probe_labels(block, scope))
+        return map_blocks(statement, lambda block: self._probe_labels(block, scope))
 
     def _list_declared(self, statement: s.Statement) -> tuple[x.Local, ...]:
         match statement:

@@ -27,6 +27,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import DUE, is_own, written
 from dsmc.ir.show import show
 from dsmc.ir.system import Action, System
+from dsmc.ir.traversal import rewrite_block
 from dsmc.ir.width import is_wide_domain
 
 #: The text of the mark of a choice between branches.
@@ -38,9 +39,6 @@ Encoder = Callable[[t.Type, t.Value], Any]
 
 def mark_choices(system: System) -> System:
     """Return the system with a mark for the outcome of each `pick` and `either` of the spec."""
-
-    def rewrite(block: s.Block) -> s.Block:
-        return tuple(new for old in block for new in mark(s.map_parts(old, lambda e: e, rewrite)))
 
     def mark(statement: s.Statement) -> s.Block:
         match statement:
@@ -54,8 +52,10 @@ def mark_choices(system: System) -> System:
                 return (replace(statement, branches=marked),)
         return (statement,)
 
-    actions = tuple(replace(action, body=rewrite(action.body)) for action in system.actions)
-    return replace(system, init=rewrite(system.init), actions=actions)
+    actions = tuple(
+        replace(action, body=rewrite_block(action.body, mark)) for action in system.actions
+    )
+    return replace(system, init=rewrite_block(system.init, mark), actions=actions)
 
 
 def list_acting(system: System, action: Action, labels: Sequence[t.Value]) -> Sequence[int]:

@@ -25,6 +25,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, get, internal, read
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.traversal import insert_after
 
 #: Whether a fault, such as `fail`, has struck inside the current step. It is false between steps.
 _STRUCK = internal(own("fault_struck"), t.BOOL)
@@ -137,9 +138,4 @@ def _is_inner_fault(statement: s.Statement) -> bool:
 
 
 def _flag_faults(block: s.Block) -> s.Block:
-    flagged: list[s.Statement] = []
-    for statement in block:
-        flagged.append(s.map_parts(statement, lambda e: e, _flag_faults))
-        if _is_inner_fault(statement):
-            flagged.append(assign(_STRUCK, x.TRUE))
-    return tuple(flagged)
+    return insert_after(block, _is_inner_fault, (assign(_STRUCK, x.TRUE),))

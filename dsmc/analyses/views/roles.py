@@ -26,6 +26,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import split_qualified
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, Storage, Variable
+from dsmc.ir.traversal import map_blocks
 
 #: The kind of the mark that stays in place of a call when its procedure is inlined.
 _CALL_MARK = "component call"
@@ -139,7 +140,7 @@ class _Components:
                 proc = self._procs[statement.procedure]
                 if proc.handles or self.is_own_code(statement.span):
                     marked.append(s.Mark(_CALL_MARK, (), proc.name))
-            marked.append(s.map_parts(statement, lambda e: e, self.mark_calls))
+            marked.append(map_blocks(statement, self.mark_calls))
         return tuple(marked)
 
     def list_calls(self, routine: Routine) -> Iterator[Link]:

@@ -21,6 +21,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
+from dsmc.ir.traversal import map_blocks
 from dsmc.ir.types import Type
 
 #: The variable for `Reported.values`.
@@ -74,7 +75,7 @@ class Tokeniser:
             case _:
                 if any(self._has_tokens(e) for root in s.exprs_of(statement) for e in x.walk(root)):
                     raise UnsupportedError("an event inside an expression", statement.span)
-                yield s.map_parts(statement, lambda e: e, self.rewrite)
+                yield map_blocks(statement, self.rewrite)
 
     def _refuse_sets(self, event: x.Observe, of: Type) -> None:
         tables = self._reported.tables

@@ -12,6 +12,7 @@ from dsmc.ir import system as y
 from dsmc.ir.faults import BYZANTINE, FROM_START, MUTATE, OMISSIONS
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Fault
+from dsmc.ir.traversal import rewrite_block
 
 
 def describe_fault(fault: Fault) -> str:
@@ -69,8 +70,7 @@ def instrument_faults(
         return tuple(s.Assert(x.FALSE, a.number) for f, a in pairs if any(f is g for g in faults))
 
     def rewrite(block: s.Block) -> s.Block:
-        mapped = (s.map_parts(statement, lambda e: e, rewrite) for statement in block)
-        return tuple(part for st in mapped for part in (st, *report(list_marked(st, chosen))))
+        return rewrite_block(block, lambda st: (st, *report(list_marked(st, chosen))))
 
     actions = tuple(
         replace(a, body=(*report(list_committed(a, declared)), *rewrite(a.body)))

@@ -24,6 +24,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import assign, conj, implies, internal, read
 from dsmc.ir.names import own
+from dsmc.ir.traversal import map_blocks
 
 BLAMED = own("blamed")
 Conditional: TypeAlias = y.Invariant | y.Transition | y.Quiescent
@@ -167,6 +168,6 @@ def _insert_after(block: s.Block, added: Callable[[s.Statement], s.Block]) -> s.
     """Return a block with further code after its statements, at any depth."""
     statements: list[s.Statement] = []
     for statement in block:
-        statements.append(s.map_parts(statement, lambda e: e, partial(_insert_after, added=added)))
+        statements.append(map_blocks(statement, partial(_insert_after, added=added)))
         statements += added(statement)
     return tuple(statements)

@@ -25,6 +25,7 @@ from dsmc.ir.elimination.quantifiers import restrict_system
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
 from dsmc.ir.system import Action, Param, System
+from dsmc.ir.traversal import map_blocks
 from dsmc.ir.width import (
     count_elements,
     count_widest_fold,
@@ -160,7 +161,7 @@ def _replace_domains(
             if isinstance(statement, s.Pick) and is_wide_domain(statement.domain):
                 statements += cut_pick(statement)
             else:
-                statements.append(s.map_parts(statement, lambda e: e, cut_block))
+                statements.append(map_blocks(statement, cut_block))
         return tuple(statements)
 
     def cut_action(action: Action) -> Action:

@@ -32,6 +32,7 @@ from dsmc.ir.simplify import simplify_block
 from dsmc.ir.stmt import marks_fault
 from dsmc.ir.system import Action, Origin, Param, Storage
 from dsmc.ir.total import NO_FACTS, facts_of, total
+from dsmc.ir.traversal import map_blocks
 from dsmc.ir.width import count_elements
 
 
@@ -154,7 +155,7 @@ def complete_guard(action: Action, numbers: Iterator[int]) -> Action:
 def _block_faults(block: s.Block) -> s.Block:
     if any(map(marks_fault, block)):
         return (s.Require(x.FALSE),)
-    return tuple(s.map_parts(statement, lambda e: e, _block_faults) for statement in block)
+    return tuple(map_blocks(statement, _block_faults) for statement in block)
 
 
 def _ignore_start(program: Program, action: Action) -> Action:

@@ -28,6 +28,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Action, Fires, Param, Property, Variant, map_property
+from dsmc.ir.traversal import map_blocks
 
 #: The most nodes in the condition of one action.
 _MAX_SIZE = 10_000
@@ -86,7 +87,7 @@ def block_faults(block: s.Block) -> s.Block:
     """The block without the paths on which a fault occurs."""
     if any(map(is_fault, block)):
         return (s.Require(x.FALSE),)
-    return tuple(s.map_parts(statement, lambda e: e, block_faults) for statement in block)
+    return tuple(map_blocks(statement, block_faults) for statement in block)
 
 
 def _is_part(action: Action, declared: Action, allowed: tuple[Variant, ...]) -> bool:

@@ -30,6 +30,7 @@ from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Purpose, Temporal, Variable, map_action
+from dsmc.ir.traversal import rewrite_block
 
 #: Set within a step once a certain thread has received a message; false between steps.
 _RECEIVED = internal(own("received"), t.BOOL, x.FALSE)
@@ -167,13 +168,13 @@ def _list_keys(place: s.Place) -> list[x.Expr]:
 def _record_receipts(
     block: s.Block, writes: list[s.Assign], thread: Mapping[str, x.Expr]
 ) -> s.Block:
-    recorded: list[s.Statement] = []
-    for st in block:
-        if isinstance(st, s.Assign) and st in writes:
-            is_same = conj(*map(x.equal, _list_keys(st.place), thread.values()))
-            recorded.append(s.If(is_same, (assign(_RECEIVED, x.TRUE),)))
-        recorded.append(s.map_parts(st, lambda e: e, lambda b: _record_receipts(b, writes, thread)))
-    return tuple(recorded)
+    def record(statement: s.Statement) -> s.Block:
+        if not isinstance(statement, s.Assign) or statement not in writes:
+            return (statement,)
+        is_same = conj(*map(x.equal, _list_keys(statement.place), thread.values()))
+        return (s.If(is_same, (assign(_RECEIVED, x.TRUE),)), statement)
+
+    return rewrite_block(block, record)
 
 
 def restrict_to_enabled(

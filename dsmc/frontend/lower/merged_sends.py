@@ -38,6 +38,7 @@ from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Kind, Purpose, System, Temporal
 from dsmc.ir.temporal import has_next
+from dsmc.ir.traversal import map_blocks
 
 _PARITY = internal(own("merges"), t.BOOL)
 _BEFORE = x.Local(own("merges_before"), t.BOOL)
@@ -116,7 +117,7 @@ def _add_fair_throws(program: Program, budgets: Container[str]) -> Iterator[Acti
 def _flip(block: s.Block, budgets: Container[str]) -> s.Block:
     flipped: list[s.Statement] = []
     for statement in block:
-        flipped.append(s.map_parts(statement, lambda e: e, lambda inner: _flip(inner, budgets)))
+        flipped.append(map_blocks(statement, lambda inner: _flip(inner, budgets)))
         if _is_unrecorded(statement, block, budgets):
             flipped.append(assign(_PARITY, x.negation(_BEFORE)))
     return tuple(flipped)

@@ -15,6 +15,7 @@ from dsmc.ir.names import ON_START
 from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleAction, RoleCode
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Fairness
+from dsmc.ir.traversal import map_blocks
 
 Sending = s.Send | s.Broadcast
 _ONE = x.number(1)
@@ -164,7 +165,7 @@ def _inline_messages(block: s.Block) -> s.Block:
         (statement,) = s.substitute_in((written,), messages)
         if isinstance(statement, s.Let) and is_message(statement.value):
             messages[statement.name] = statement.value
-        made.append(s.map_parts(statement, lambda e: e, _inline_messages))
+        made.append(map_blocks(statement, _inline_messages))
     return tuple(made)
 
 

@@ -15,6 +15,7 @@ from dsmc.ir.build import assign, default, is_node_of, narrowed
 from dsmc.ir.names import SIGNED, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Variable
+from dsmc.ir.traversal import rewrite_block
 
 
 def signatures(program: Program) -> Program:
@@ -44,18 +45,18 @@ def _record(program: Program, record: Variable, case: int) -> Program:
             signs = s.For(field.name, field.type, x.whole(field.type), (signs,))
         return s.If(is_node_of(node, decl.sender), (signs,))
 
-    def rewrite(block: s.Block) -> s.Block:
-        result: list[s.Statement] = []
-        for statement in block:
-            match statement:
-                case s.Send(message, sender):
-                    result += sign(message, sender)
-                case s.Broadcast(message, sender, to) if signs := sign(message, sender):
-                    result.append(s.If(x.negation(x.equal(to, default(to.type))), signs))
-                case s.Forget(node, True) | s.Mark(faults.BYZANTINE, (node,), faults.FROM_START):
-                    result.append(sign_everything(node))
-            result.append(s.map_parts(statement, lambda e: e, rewrite))
-        return tuple(result)
+    def sign_before(statement: s.Statement) -> s.Block:
+        match statement:
+            case s.Send(message, sender):
+                return (*sign(message, sender), statement)
+            case s.Broadcast(message, sender, to) if signs := sign(message, sender):
+                has_receiver = x.negation(x.equal(to, default(to.type)))
+                return (s.If(has_receiver, signs), statement)
+            case s.Forget(node, True) | s.Mark(faults.BYZANTINE, (node,), faults.FROM_START):
+                return (sign_everything(node), statement)
+        return (statement,)
 
-    steps = tuple(replace(step, body=rewrite(step.body)) for step in program.steps)
-    return replace(program, steps=steps, init=rewrite(program.init))
+    steps = tuple(
+        replace(step, body=rewrite_block(step.body, sign_before)) for step in program.steps
+    )
+    return replace(program, steps=steps, init=rewrite_block(program.init, sign_before))

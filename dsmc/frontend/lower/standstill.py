@@ -12,7 +12,6 @@ A message with a delay bound is in no such cycle, because it becomes due only af
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from functools import partial
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
@@ -36,6 +35,7 @@ from dsmc.ir.system import (
     Purpose,
     Variable,
 )
+from dsmc.ir.traversal import insert_after, rewrite_block
 
 
 def detect_standstill(program: Program) -> Program:
@@ -137,7 +137,7 @@ class _Dependencies:
         for statement in block:
             inside = [self._visit(inner) for inner in s.blocks_of(statement)]
             if any(inside) or self._matters(statement):
-                self._add(s.all_exprs((s.map_parts(statement, lambda e: e, lambda _: ()),)))
+                self._add(s.exprs_of(statement))
                 matters = True
         return matters
 
@@ -183,21 +183,17 @@ class _Memory:
 
     def forget_at_faults(self, block: s.Block) -> s.Block:
         """Time does not wait for a path on which a fault occurs."""
-        mapped: list[s.Statement] = []
-        for statement in block:
-            mapped.append(s.map_parts(statement, lambda e: e, self.forget_at_faults))
-            mapped += self.forget if s.marks_fault(statement) else ()
-        return tuple(mapped)
+        return insert_after(block, s.marks_fault, self.forget)
 
     def forget_if_still_enabled(self, block: s.Block, message: str) -> s.Block:
         """A deadline that leaves its guard true violates its own assertion, which has this message."""
-        in_inner_blocks = partial(self.forget_if_still_enabled, message=message)
-        mapped: list[s.Statement] = []
-        for statement in block:
-            mapped.append(s.map_parts(statement, lambda e: e, in_inner_blocks))
+
+        def forget_if_violated(statement: s.Statement) -> s.Block:
             if isinstance(statement, s.Assert) and statement.message == message:
-                mapped.append(s.If(x.negation(statement.condition), self.forget))
-        return tuple(mapped)
+                return (statement, s.If(x.negation(statement.condition), self.forget))
+            return (statement,)
+
+        return rewrite_block(block, forget_if_violated)
 
 
 def _declare(name: str, of: t.Type) -> Variable:

@@ -16,6 +16,7 @@ from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
+from dsmc.ir.traversal import rewrite_block
 
 #: Records within a step that it passed a certain mark; false between steps.
 PASSED = internal(own("passed_mark"), t.BOOL, x.FALSE)
@@ -44,8 +45,9 @@ def declare_passed(program: Program) -> Program:
 
 
 def _silence(block: s.Block) -> s.Block:
-    return tuple(
-        assign(PASSED, x.TRUE) if is_merge(st) else s.map_parts(st, lambda e: e, _silence)
-        for st in block
-        if is_merge(st) or not isinstance(st, s.Mark | s.Assert)
-    )
+    def silence(statement: s.Statement) -> s.Block:
+        if is_merge(statement):
+            return (assign(PASSED, x.TRUE),)
+        return () if isinstance(statement, s.Mark | s.Assert) else (statement,)
+
+    return rewrite_block(block, silence)

@@ -23,6 +23,7 @@ from dsmc.ir import types as t
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program, RoleCode
+from dsmc.ir.traversal import map_blocks
 
 
 class _Invocation(NamedTuple):
@@ -96,6 +97,6 @@ def _join_sessions(history: str, role: t.Role, program: Program) -> Program:
             case s.Event(name, client=x.Make(_, (node, _))) if (name, node.type) == (history, role):
                 first = x.number(0)
                 return replace(statement, client=x.Make(t.Tuple((role, first.type)), (node, first)))
-        return s.map_parts(statement, lambda e: e, join)
+        return map_blocks(statement, join)
 
     return map_all(program, join)

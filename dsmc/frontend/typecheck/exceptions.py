@@ -13,6 +13,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import own
 from dsmc.ir.show import show
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import walk_with_calls
 
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
@@ -60,25 +61,13 @@ def _check_names(
     """Warn of an unqualified name that may be meant for an error that no arm names."""
     if not arms:
         return
-    thrown = _list_thrown(scope, body, set())
+    statements = walk_with_calls(body, scope.procs)
+    thrown = {statement.error for statement in statements if isinstance(statement, s.Throw)}
     caught = {error for errors, _ in arms for error in errors}
     for arm, (errors, _) in zip(written.catches, arms, strict=True):
         for name, error in zip(arm.errors, errors, strict=True):
             if error and isinstance(name, ast.Name):
                 patterns.check_caught(scope, name.ident, error, thrown - (caught - {error}))
-
-
-def _list_thrown(scope: Scope, block: s.Block, entered: set[str]) -> set[str]:
-    """Return the errors that a block throws, also in procedures that are not yet `entered`."""
-    thrown: set[str] = set()
-    for statement in s.walk(block):
-        match statement:
-            case s.Throw(error):
-                thrown.add(error)
-            case s.CallProc(name) if name in scope.procs and name not in entered:
-                entered.add(name)
-                thrown |= _list_thrown(scope, scope.procs[name].body, entered)
-    return thrown
 
 
 def _name_error(scope: Scope, written: ast.Expr, frame: Frame) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Node, replace
@@ -12,6 +11,7 @@ from dsmc.frontend.typecheck import places, statements, traffic
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import stmt as s
 from dsmc.ir.stmt import Transact
+from dsmc.ir.traversal import walk_with_calls
 
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
@@ -41,7 +41,7 @@ def check_block(scope: Scope, written: ast.OnCommit, frame: Frame) -> s.Block:
         return ()
     inner = replace(frame.inside_atomic(), env=replace(frame.env, ghost=True))
     body = statements.block(scope, written.body, inner)
-    for statement in _walk(scope, body, set()):
+    for statement in walk_with_calls(body, scope.procs):
         if not _is_allowed(scope, statement):
             place = statement if statement.span.source.name else written
             _refuse_part(scope, place, waits=isinstance(statement, s.Require))
@@ -53,7 +53,7 @@ def check_instances(scope: Scope, thread: s.Block) -> None:
     """Check that each `on commit` block of a thread belongs to exactly one instance."""
     if scope.problems:  # a call with an error is missing from the code
         return
-    marks = [st for st in _walk(scope, thread, set()) if isinstance(st, s.Mark)]
+    marks = [st for st in walk_with_calls(thread, scope.procs) if isinstance(st, s.Mark)]
     begun = list(dict.fromkeys(mark.text for mark in marks if mark.kind == Transact.BEGIN))
     for mark in (mark for mark in marks if mark.kind == s.ON_COMMIT):
         if not begun:
@@ -64,16 +64,6 @@ def check_instances(scope: Scope, thread: s.Block) -> None:
                 message = f"this thread has no transaction of `{mark.text}`"
             forms = " or ".join(f"`on commit of {name} {{ … }}`" for name in begun)
             scope.problems.add("D545", mark.span, message, help=f"write {forms}")
-
-
-def _walk(scope: Scope, block: s.Block, entered: set[str]) -> Iterator[s.Statement]:
-    """Yield the statements of a block, and of the procedures that are not yet `entered`."""
-    for statement in s.walk(block):
-        yield statement
-        name = statement.procedure if isinstance(statement, s.CallProc) else ""
-        if name in scope.procs and name not in entered:
-            entered.add(name)
-            yield from _walk(scope, scope.procs[name].body, entered)
 
 
 def _is_allowed(scope: Scope, statement: s.Statement) -> bool:

@@ -36,6 +36,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
+from dsmc.ir.traversal import map_blocks
 from dsmc.ir.width import NARROW
 from dsmc.reduce.declined import Refusal, Remedy
 from dsmc.reduce.delays.steady import (
@@ -348,7 +349,7 @@ class _Delay:
                 return replace(statement, value=self._stretch_timers(value))
             case s.Assign():
                 return statement
-        return s.map_parts(statement, lambda e: e, self._stretch_block)
+        return map_blocks(statement, self._stretch_block)
 
     def _stretch_timers(self, value: x.Expr) -> x.Expr:
         """Replace each `max(timer - 1, 0)` by `max(timer - ticks, 0)`."""

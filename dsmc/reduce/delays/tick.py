@@ -14,6 +14,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import up_of
 from dsmc.ir.ops import Op
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.delays.steady import Counter
 
 
@@ -65,7 +66,7 @@ def skip_merges(block: s.Block) -> s.Block:
         if assignment := _match_refill(last_three):
             plain[-2:] = [assignment]
         else:
-            plain.append(s.map_parts(statement, lambda e: e, skip_merges))
+            plain.append(map_blocks(statement, skip_merges))
     return tuple(plain)
 
 

@@ -17,6 +17,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
 from dsmc.ir.faults import DELAY, DRIFT
+from dsmc.ir.traversal import map_blocks, remove_assignments
 from dsmc.reduce.protocol.formulas import has_mark
 from dsmc.reduce.protocol.instant import match_renumbering
 
@@ -43,17 +44,7 @@ def _ignore_channels(tick: y.Action, system: y.System) -> y.Action:
         for test in x.conjuncts(tick.guard)
         if channels.isdisjoint(looked_at((test,), system.functions_by_name))
     ]
-    return replace(tick, guard=conj(*other_tests), body=_drop_ageing(tick.body, channels))
-
-
-def _drop_ageing(block: s.Block, channels: frozenset[str]) -> s.Block:
-    """Remove the assignments to channels from the code of a tick."""
-    kept = []
-    for statement in block:
-        if isinstance(statement, s.Assign) and statement.place.base.name in channels:
-            continue
-        kept.append(s.map_parts(statement, lambda e: e, lambda body: _drop_ageing(body, channels)))
-    return tuple(kept)
+    return replace(tick, guard=conj(*other_tests), body=remove_assignments(tick.body, channels))
 
 
 def _only_lifts_bound(action: y.Action, system: y.System) -> bool:
@@ -77,5 +68,5 @@ def _drop_renumbering(block: s.Block) -> s.Block:
         if match_renumbering(last_three):
             del kept[-2:]
         else:
-            kept.append(s.map_parts(statement, lambda e: e, _drop_renumbering))
+            kept.append(map_blocks(statement, _drop_renumbering))
     return tuple(kept)

@@ -38,6 +38,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Observer, map_property
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.monitors.broadcast import BroadcastMonitor, list_destination_types
 from dsmc.reduce.monitors.commitment import CommitMonitor
@@ -358,7 +359,7 @@ class _Rewriter:
             if isinstance(statement, s.Assign) and statement.place.base.name in self._monitors:
                 code += self._replace_update(statement.value)
             else:
-                code.append(s.map_parts(statement, lambda expr: expr, self._rewrite_block))
+                code.append(map_blocks(statement, self._rewrite_block))
         return tuple(code)
 
     def _replace_update(self, new_state: x.Expr) -> s.Block:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf, prod
 
 from dsmc.base.aliases import forward
@@ -55,11 +55,6 @@ def has_mark(block: s.Block, *kinds: str) -> bool:
 def may_block(block: s.Block) -> bool:
     """Return whether the block can disable its step, by a `require` or a `pick` from an empty set."""
     return any(isinstance(statement, s.Require | s.Pick) for statement in s.walk(block))
-
-
-def map_blocks(statement: s.Statement, change: Callable[[s.Block], s.Block]) -> s.Statement:
-    """Apply a function to the blocks directly inside a statement, such as the branches of an `if`."""
-    return s.map_parts(statement, lambda expr: expr, change)
 
 
 def inline_aliases(block: s.Block) -> s.Block:

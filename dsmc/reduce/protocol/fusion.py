@@ -35,10 +35,10 @@ from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import total
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.control_flow import may_end_early
-from dsmc.reduce.protocol.formulas import map_blocks
 from dsmc.reduce.protocol.local import Process, find_condition, is_exclusive
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, without_drop
 

@@ -13,8 +13,8 @@ from typing import NamedTuple
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.protocol.echoes import hoist_receipts
-from dsmc.reduce.protocol.formulas import map_blocks
 from dsmc.reduce.protocol.network import Network, Step
 from dsmc.reduce.protocol.unrouted import expose_receiver
 

@@ -35,10 +35,10 @@ from dsmc.ir.joining import ends_of
 from dsmc.ir.names import FROM
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import map_blocks
 from dsmc.ir.width import count_elements
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.control_flow import ControlFlow, may_end_early
-from dsmc.reduce.protocol.formulas import map_blocks
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, without_drop
 from dsmc.reduce.protocol.operations import Operations
 from dsmc.reduce.protocol.privacy import Privacy

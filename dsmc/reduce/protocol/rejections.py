@@ -33,10 +33,11 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import FROM, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.dead import strengthen_until_stable
-from dsmc.reduce.protocol.formulas import count_combinations, evaluated, has_mark, map_blocks
+from dsmc.reduce.protocol.formulas import count_combinations, evaluated, has_mark
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks, without_drop
 from dsmc.reduce.protocol.quorums import list_collections, may_be_collection

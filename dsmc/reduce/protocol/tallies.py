@@ -45,6 +45,7 @@ from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.errors import RangeErrors
 from dsmc.reduce.protocol.formulas import (
@@ -54,7 +55,6 @@ from dsmc.reduce.protocol.formulas import (
     has_mark,
     inline_aliases,
     list_assignments,
-    map_blocks,
     unbound,
 )
 from dsmc.reduce.protocol.network import Network, Route, Step, without_drop

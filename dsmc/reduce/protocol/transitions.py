@@ -46,7 +46,8 @@ from dsmc.ir.build import (
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.reduce.protocol.formulas import evaluated, map_blocks
+from dsmc.ir.traversal import map_blocks
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step
 from dsmc.reduce.protocol.postponement import (
     drop_unused_votes,

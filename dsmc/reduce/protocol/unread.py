@@ -18,8 +18,8 @@ from itertools import chain
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir.access import head_of
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.errors import RangeErrors
-from dsmc.reduce.protocol.formulas import map_blocks
 from dsmc.reduce.protocol.network import Network
 from dsmc.reduce.protocol.quorums import may_be_collection
 from dsmc.smt.abstraction import Prover

@@ -40,11 +40,9 @@ from dsmc.ir.build import (
     read,
 )
 from dsmc.ir.names import SELF, own
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import (
-    map_blocks,
-    rewrite,
-)
+from dsmc.reduce.protocol.formulas import rewrite
 from dsmc.reduce.rounds.closure import Timing
 from dsmc.reduce.rounds.order import Order
 from dsmc.reduce.rounds.sharing import END

@@ -28,10 +28,8 @@ from dsmc.ir.build import (
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import (
-    map_blocks,
-)
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step
 from dsmc.reduce.rounds.clocks import list_end_constants, list_fields
 from dsmc.reduce.rounds.sharing import END, mark_end

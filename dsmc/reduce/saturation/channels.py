@@ -27,9 +27,7 @@ from dsmc.ir.build import (
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.reduce.protocol.formulas import (
-    map_blocks,
-)
+from dsmc.ir.traversal import map_blocks
 
 #: The result of these operations never shrinks, or turns false, when an operand grows or turns true.
 _INCREASING = (Op.AND, Op.OR, Op.ADD, Op.UNION, Op.COUNT, Op.SUBSETS)

@@ -38,9 +38,7 @@ from dsmc.ir.build import (
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.reduce.protocol.formulas import (
-    map_blocks,
-)
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.saturation.channels import Send, Sweep, Take, classify, flatten
 
 #: Marks the points of a block that `express_reaching` asks about.

@@ -47,13 +47,10 @@ from dsmc.ir.labels import label_variable
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.total import can_head_fail
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
-from dsmc.reduce.protocol.formulas import (
-    evaluated,
-    list_assignments,
-    map_blocks,
-)
+from dsmc.reduce.protocol.formulas import evaluated, list_assignments
 from dsmc.reduce.saturation.busy import express_busy
 from dsmc.reduce.saturation.channels import Send, Sweep, Use, classify, flatten, get_inbox, map_uses
 from dsmc.reduce.saturation.choice import choose_facts, count_entries

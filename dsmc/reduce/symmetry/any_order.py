@@ -31,6 +31,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.system import map_action, map_property
 from dsmc.ir.total import total
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.symmetry.permute import Named, names_in
 
 #: An interrupted loop tries every subset of its domain, so a larger one keeps its order.
@@ -119,7 +120,7 @@ class _Rewriter:
                 is_small_set = isinstance(domain.type, t.Set) and of.size <= _MAX_INTERRUPTED
                 if is_small_set and origin.kind is y.Kind.FAULT:
                     return self._interrupt_anywhere(statement, origin)
-        return s.map_parts(statement, lambda e: e, lambda inner: self._unorder_block(inner, origin))
+        return map_blocks(statement, lambda inner: self._unorder_block(inner, origin))
 
     def _is_worth_unordering(self, element_type: t.Type, origin: y.Origin) -> bool:
         """Estimate whether symmetry saves more states than a process's loop in any order adds.
@@ -185,7 +186,7 @@ def _drop_exits(block: s.Block, inner_labels: set[str]) -> s.Block:
                 continue
             if staying:
                 statement = replace(statement, branches=staying)
-        result.append(s.map_parts(statement, lambda e: e, drop_inside))
+        result.append(map_blocks(statement, drop_inside))
     return tuple(result)
 
 

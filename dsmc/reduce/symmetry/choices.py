@@ -29,6 +29,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import apply, default, disj
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.symmetry.permute import Named, names_in
 
 #: Additional steps can only make it easier to violate or reach one of these.
@@ -72,7 +73,7 @@ class _Rewriter:
             self._hoisted = []
             statement = self._hoist_from_statement(statement)
             result += self._hoisted
-            result.append(s.map_parts(statement, lambda e: e, self._rewrite_block))
+            result.append(map_blocks(statement, self._rewrite_block))
         return tuple(result)
 
     def _hoist_from_statement(self, statement: s.Statement) -> s.Statement:

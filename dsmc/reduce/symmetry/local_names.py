@@ -21,6 +21,7 @@ from dsmc.ir.build import default
 from dsmc.ir.names import OPTIONAL
 from dsmc.ir.ops import Op
 from dsmc.ir.system import map_action, map_property
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.symmetry.permute import is_fixed, names_in
 from dsmc.reduce.symmetry.resets import Resets
 
@@ -108,7 +109,7 @@ class _OptionalLocal:
             if isinstance(statement, s.Assign) and statement.place.base.name == self._name:
                 result.append(self._rewrite_assignment(statement, is_reset=position in resets))
             else:
-                result.append(s.map_parts(statement, lambda e: e, rewrite_inner))
+                result.append(map_blocks(statement, rewrite_inner))
         return tuple(result)
 
     def _rewrite_assignment(self, assignment: s.Assign, *, is_reset: bool) -> s.Statement:

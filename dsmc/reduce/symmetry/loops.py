@@ -24,6 +24,7 @@ from dsmc.ir.build import apply, conj, default, disj
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions
+from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.symmetry.commute import clash
 from dsmc.reduce.symmetry.permute import Named, names_in
 
@@ -45,7 +46,7 @@ def pick_orders(system: y.System, types: Collection[Named]) -> y.System:
             elif isinstance(statement, s.While):
                 result.append(statement)  # the orders of an inner loop would multiply
             else:
-                result.append(s.map_parts(statement, lambda e: e, rewrite))
+                result.append(map_blocks(statement, rewrite))
         return tuple(result)
 
     actions = tuple(replace(action, body=rewrite(action.body)) for action in system.actions)

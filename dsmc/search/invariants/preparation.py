@@ -21,6 +21,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, of_property, variables_in
+from dsmc.ir.traversal import remove_assignments
 from dsmc.ir.width import has_wide_integer, most_choices
 from dsmc.reduce.interface import Goal, Reduced, list_names, list_switches
 from dsmc.reduce.passes import add_permutations, reduce_system
@@ -165,19 +166,11 @@ def _remove_observers(system: y.System) -> y.System:
     if not removed:
         return system
 
-    def strip_assignments(block: s.Block) -> s.Block:
-        kept = []
-        for statement in block:
-            if isinstance(statement, s.Assign) and statement.place.base.name in removed:
-                continue
-            kept.append(s.map_parts(statement, lambda expr: expr, strip_assignments))
-        return tuple(kept)
-
     actions = tuple(
-        replace(action, body=strip_assignments(action.body)) for action in system.actions
+        replace(action, body=remove_assignments(action.body, removed)) for action in system.actions
     )
     variables = tuple(variable for variable in system.variables if variable.name not in removed)
-    init = strip_assignments(system.init)
+    init = remove_assignments(system.init, removed)
     system = replace(system, variables=variables, init=init, actions=actions, observers=())
     _require_unread(system, removed)
     return system

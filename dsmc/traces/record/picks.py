@@ -21,6 +21,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.names import written
 from dsmc.ir.system import Action
+from dsmc.ir.traversal import map_blocks
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
 from dsmc.traces.record.code import is_written
@@ -82,7 +83,7 @@ def _mark_picks(action: Action) -> Action:
 
     def mark(block: s.Block) -> Iterator[s.Statement]:
         for one in block:
-            yield s.map_parts(one, lambda e: e, lambda inner: tuple(mark(inner)))
+            yield map_blocks(one, lambda inner: tuple(mark(inner)))
             if isinstance(one, s.Pick) and id(one) in positions:
                 loops = (x.Local(loop.name, loop.type) for loop in _list_loops_around(one, action))
                 values = (x.Local(one.name, one.type), *loops)

@@ -26,6 +26,7 @@ from dsmc.ir.flow import count_on_longest_path
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.selections import build_fit
+from dsmc.ir.traversal import filter_block, remove_assignments, rewrite_block
 from dsmc.ir.types import Value
 from dsmc.reduce.delays.step import add_long_delays, measure_longest_wait
 from dsmc.search.api import search
@@ -195,16 +196,15 @@ class _Script:
             if n > number and isinstance(line, y.Expectation)
         )
 
-        def rewrite(block: s.Block) -> Iterator[s.Statement]:
-            for one in block:
-                if isinstance(one, s.Mark) and (ways := tuple(list_ways(one))):
-                    yield s.Choose((*ways, ()))
-                if one == s.Leave():
-                    yield from end
-                yield s.map_parts(one, lambda e: e, lambda inner: tuple(rewrite(inner)))
+        def match_lines(statement: s.Statement) -> s.Block:
+            if isinstance(statement, s.Mark) and (ways := tuple(list_ways(statement))):
+                return (s.Choose((*ways, ())), statement)
+            if statement == s.Leave():
+                return (*end, statement)
+            return (statement,)
 
         start = () if fits else (self._move_to(number + 1),)
-        return replace(action, body=(*start, *rewrite(action.body), *end))
+        return replace(action, body=(*start, *rewrite_block(action.body, match_lines), *end))
 
     def _list_later_lines(self, action: y.Action, number: int) -> list[int]:
         """Return the numbers of the lines after one that further parts of its step may take."""
@@ -217,12 +217,8 @@ class _Script:
 
     def _strip(self, block: s.Block) -> s.Block:
         """Remove the assertions and the updates of observers. Neither blocks a step."""
-        return tuple(
-            s.map_parts(one, lambda e: e, self._strip)
-            for one in block
-            if not isinstance(one, s.Assert)
-            and not (isinstance(one, s.Assign) and one.place.base.name in self._observers)
-        )
+        unchecked = filter_block(block, lambda statement: not isinstance(statement, s.Assert))
+        return remove_assignments(unchecked, self._observers)
 
 
 def _is_part(line: y.Take) -> bool:

@@ -19,6 +19,7 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import is_own, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.retype import retype
+from dsmc.ir.traversal import filter_block
 from dsmc.traces.explanation.why import Binding, Fact, Why, decide, make_world
 from dsmc.traces.record.changes import HIDDEN, Values, changes
 from dsmc.traces.record.code import write_title
@@ -315,12 +316,10 @@ class _Explainer:
 
 
 def _without_conditions(action: y.Action) -> y.Action:
-    def strip(block: s.Block) -> s.Block:
-        kept = (st for st in block if not isinstance(st, s.Require))
-        return tuple(s.map_parts(st, lambda e: e, strip) for st in kept)
+    body = filter_block(action.body, lambda statement: not isinstance(statement, s.Require))
 
     params = tuple(replace(p, where=p.where if is_own(p.name) else x.TRUE) for p in action.params)
-    return replace(action, params=params, guard=x.TRUE, body=strip(action.body))
+    return replace(action, params=params, guard=x.TRUE, body=body)
 
 
 def _list_names(step: TracedStep) -> Values:

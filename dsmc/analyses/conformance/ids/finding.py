@@ -24,6 +24,7 @@ from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import Purpose, Storage, System
+from dsmc.ir.traversal import filter_block
 
 
 class Refusal(NamedTuple):
@@ -118,8 +119,7 @@ def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, 
 
 def _update_at_once(block: s.Block) -> s.Block:
     """Return the code with `atomic` in place of each `on commit`."""
-    kept = (st for st in block if not (isinstance(st, s.Mark) and st.kind == s.ON_COMMIT))
-    return tuple(s.map_parts(st, lambda e: e, _update_at_once) for st in kept)
+    return filter_block(block, lambda st: not (isinstance(st, s.Mark) and st.kind == s.ON_COMMIT))
 
 
 def _lower(

@@ -33,6 +33,7 @@ from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op
+from dsmc.ir.traversal import remove_assignments
 
 _LOOKUPS = (Op.GET, Op.IN, Op.BAG_HAS)
 _UPDATES = (Op.PUT, Op.BAG_ADD, Op.BAG_REMOVE)
@@ -195,11 +196,7 @@ class Sharing:
 
     def _remove_resets(self, block: s.Block) -> s.Block:
         """A start or a crash makes the threads of its node idle, whichever ids they work for."""
-        return tuple(
-            s.map_parts(st, lambda e: e, self._remove_resets)
-            for st in block
-            if not (isinstance(st, s.Assign) and st.place.base.name in self._private)
-        )
+        return remove_assignments(block, self._private)
 
     def _check_block(self, block: s.Block, *, is_common: bool, is_start: bool = False) -> None:
         for statement in s.walk(block):

@@ -17,6 +17,7 @@ from dsmc.ir.faults import FAULTS, THROWING, Trait
 from dsmc.ir.history import FAULT, Occasion
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Origin, Variant
+from dsmc.ir.traversal import insert_after
 
 
 def excuses(program: Program) -> Program:
@@ -55,9 +56,4 @@ def _is_excuse(origin: Origin) -> bool:
 
 
 def _report_throws(block: s.Block, event: s.Block) -> s.Block:
-    statements: list[s.Statement] = []
-    for statement in block:
-        statements.append(s.map_parts(statement, lambda e: e, lambda b: _report_throws(b, event)))
-        if isinstance(statement, s.Mark) and statement.kind in THROWING:
-            statements += event
-    return tuple(statements)
+    return insert_after(block, lambda st: isinstance(st, s.Mark) and st.kind in THROWING, event)

@@ -18,6 +18,7 @@ from dsmc.ir.names import CUT_BY, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Variant
+from dsmc.ir.traversal import map_blocks
 
 _OUTAGE = "outage"
 
@@ -76,4 +77,4 @@ def _without_outage(block: s.Block, role: t.Role) -> s.Block:
         if mark == (_OUTAGE, me(role)):
             end = next(n for n in range(place, len(block)) if isinstance(block[n], s.For))
             return (*block[: place - 1], statement, *block[end + 1 :])
-    return tuple(s.map_parts(st, lambda e: e, lambda b: _without_outage(b, role)) for st in block)
+    return tuple(map_blocks(st, lambda b: _without_outage(b, role)) for st in block)

@@ -42,6 +42,7 @@ from dsmc.ir.system import (
     System,
     Temporal,
 )
+from dsmc.ir.traversal import map_blocks, rewrite_block
 
 
 def unforce_faults(program: Program) -> Program:
@@ -98,8 +99,7 @@ def _counts_up(write: s.Assign) -> bool:
 
 def _map_emits(block: s.Block, rewrite: Callable[[s.Statement], s.Block]) -> s.Block:
     """Return the block with the mark of each `emit fault` replaced."""
-    inner = (s.map_parts(st, lambda e: e, lambda b: _map_emits(b, rewrite)) for st in block)
-    return tuple(p for st in inner for p in (rewrite(st) if s.find_faulty_instance(st) else (st,)))
+    return rewrite_block(block, lambda st: rewrite(st) if s.find_faulty_instance(st) else (st,))
 
 
 def _remove_reliable_faults(action: Action, instances: frozenset[str]) -> Action:
@@ -228,5 +228,5 @@ def _has_unlimited_fault(block: s.Block, budgets: Container[str]) -> bool:
 
 
 def _record_faults(block: s.Block) -> s.Block:
-    mapped = tuple(s.map_parts(statement, lambda e: e, _record_faults) for statement in block)
+    mapped = tuple(map_blocks(statement, _record_faults) for statement in block)
     return (assign(PASSED, x.TRUE), *mapped) if any(map(is_fault, block)) else mapped

@@ -10,6 +10,7 @@ from dsmc.frontend.lower.procs import map_all
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Program
+from dsmc.ir.traversal import map_blocks
 
 
 def remove_fault_guards(program: Program) -> Program:
@@ -31,7 +32,7 @@ def remove_fault_guards(program: Program) -> Program:
         return any(map(is_fault, block))
 
     def remove_test(statement: s.Statement) -> s.Statement:
-        match s.map_parts(statement, lambda e: e, remove_guards):
+        match map_blocks(statement, remove_guards):
             case s.If(_, then, orelse) if has_fault(then) or has_fault(orelse):
                 return s.Choose((then, orelse))
             case s.While(body=body) | s.For(body=body) if has_fault(body):

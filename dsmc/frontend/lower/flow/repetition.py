@@ -15,6 +15,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import default
 from dsmc.ir.history import DATABASE
 from dsmc.ir.names import own
+from dsmc.ir.traversal import map_blocks
 
 _RECORDED = x.Global(own("recorded"), t.BOOL)
 
@@ -43,7 +44,7 @@ def build_recording_test(body: s.Block) -> x.Expr:
                 return (s.Assign(s.Place(stand_ins[name]), value),)
             case s.Send() | s.Broadcast():
                 return (s.Require(x.FALSE),)
-        return (s.map_parts(statement, lambda e: e, translate),)
+        return (map_blocks(statement, translate),)
 
     def initialise(e: x.Expr) -> x.Expr:
         is_added = e == _RECORDED or e in stand_ins.values()

@@ -26,6 +26,7 @@ from dsmc.ir.names import FROM, PLACE, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, NetworkKind, Program
 from dsmc.ir.system import Action, Construct, Fairness, Variable
+from dsmc.ir.traversal import map_blocks
 
 _POSITION = t.Int(-(1 << 20), (1 << 31) - 1)
 #: Flips in a step that merges a message, so that the step changes the state as it does without a cap.
@@ -121,7 +122,7 @@ class _Capper:
             elif isinstance(statement, s.Assign) and statement.place.base.name in self.channels:
                 capped += self._cap_write(statement, step)
             else:
-                inner = s.map_parts(statement, lambda e: e, lambda b: self.cap_block(b, step))
+                inner = map_blocks(statement, lambda b: self.cap_block(b, step))
                 capped.append(inner)
         return tuple(capped)
 

@@ -27,6 +27,7 @@ from dsmc.ir.build import disj
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import Handler, Hook, Process, Program, QuorumHandler, RoleAction, RoleCode
 from dsmc.ir.system import Action, Fairness
+from dsmc.ir.traversal import map_blocks, rewrite_block
 
 _Handler = TypeVar("_Handler", Handler, QuorumHandler)
 _Action = TypeVar("_Action", Action, RoleAction, Hook)
@@ -49,9 +50,11 @@ def is_abort(statement: s.Statement, history: str) -> TypeGuard[s.Event]:
 def mark_aborts(program: Program, history: str) -> Program:
     """Mark the aborts of a history that count as responses during a partition."""
 
+    def mark(statement: s.Statement) -> s.Block:
+        return (_make_voluntary(statement) if is_abort(statement, history) else statement,)
+
     def mark_all(block: s.Block) -> s.Block:
-        inner = (s.map_parts(statement, lambda e: e, mark_all) for statement in block)
-        return tuple(_make_voluntary(one) if is_abort(one, history) else one for one in inner)
+        return rewrite_block(block, mark)
 
     def mark_local(routine: _Routine) -> _Routine:
         if not is_local(routine, program, history):
@@ -149,9 +152,7 @@ class _Choices:
             if not any(is_abort(one, self._history) for one in s.walk((statement,))):
                 return statement
             here = context.enter_statement(block, position)
-            made = s.map_parts(
-                statement, lambda e: e, lambda b: self._mark(b, here.enter_block(statement, b))
-            )
+            made = map_blocks(statement, lambda b: self._mark(b, here.enter_block(statement, b)))
             if isinstance(made, s.Choose) and not any(map(is_injected, made.branches)):
                 return replace(made, branches=tuple(self._mark_branches(made, here)))
             return made

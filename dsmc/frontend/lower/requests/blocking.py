@@ -21,6 +21,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import map_blocks, rewrite_block
 
 #: Ends the code at a point where the branch has got under way.
 _PROCEEDS = s.Leave()
@@ -62,11 +63,10 @@ class Readiness:
     def _build_step(self, block: s.Block, *, is_atomic: bool) -> s.Block:
         """Return the first step of a block. A synchronous send waits for a handler that accepts it."""
 
-        def block_sends(inner: s.Block) -> s.Block:
-            mapped = (s.map_parts(one, lambda e: e, block_sends) for one in inner)
-            return tuple(s.Require(x.FALSE) if self._is_synchronous(one) else one for one in mapped)
+        def block_send(statement: s.Statement) -> s.Block:
+            return (s.Require(x.FALSE) if self._is_synchronous(statement) else statement,)
 
-        return atomic(_cut(block_sends(block), is_atomic), lambda _: "")
+        return atomic(_cut(rewrite_block(block, block_send), is_atomic), lambda _: "")
 
     def _is_synchronous(self, statement: s.Statement) -> bool:
         kinds = list_kinds(statement.message) if isinstance(statement, Sending) else ()
@@ -102,7 +102,7 @@ class Readiness:
         def record(block: s.Block) -> s.Block:
             made: list[s.Statement] = []
             for statement in block:
-                made.append(s.map_parts(statement, lambda e: e, record))
+                made.append(map_blocks(statement, record))
                 if (change := self._find_change(statement, context)) != x.FALSE:
                     made.append(s.SetLocal(_CHANGED.name, t.BOOL, disj(change, _CHANGED)))
             return tuple(made)
@@ -183,7 +183,7 @@ def _cut(branch: s.Block, is_atomic: bool) -> s.Block:
             case s.Break() | s.Stop() | s.Return():
                 yield _PROCEEDS
             case _ if is_atomic or isinstance(statement, _WITHOUT_EFFECT):
-                yield s.map_parts(statement, lambda e: e, lambda b: cut_block(b, is_atomic))
+                yield map_blocks(statement, lambda b: cut_block(b, is_atomic))
             case _:
                 yield _PROCEEDS
 

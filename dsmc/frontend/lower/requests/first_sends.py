@@ -12,6 +12,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, read
 from dsmc.ir.system import Variable
+from dsmc.ir.traversal import map_blocks
 
 
 class LocalFlag(Frozen):
@@ -61,7 +62,7 @@ def restrict_requests(
     def rewrite_statement(one: s.Statement, is_atomic: bool) -> Iterator[s.Statement]:
         note = flag.set(x.TRUE, is_atomic=is_atomic)
         is_inside = is_atomic or isinstance(one, s.Atomic)
-        one = s.map_parts(one, lambda e: e, lambda block: rewrite(block, is_inside))
+        one = map_blocks(one, lambda block: rewrite(block, is_inside))
         if isinstance(one, s.Receive):
             yield replace(one, arms=tuple(replace(a, body=(note, *a.body)) for a in one.arms))
         elif isinstance(one, Sending) and history in one.requests:

@@ -27,6 +27,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Hook, Process, Program
 from dsmc.ir.stmt import Transact
 from dsmc.ir.system import Purpose, Storage, Variable
+from dsmc.ir.traversal import map_blocks
 
 
 def transactions(program: Program) -> Program:
@@ -163,7 +164,7 @@ class _Lowering:
             case s.Assign() | s.Event() | s.Atomic():
                 if deferring := [one for one in threads.values() if id(st) in one.effects]:
                     return (self._defer(st, deferring),)
-        return (s.map_parts(st, lambda e: e, lambda inner: self._rewrite(inner, threads)),)
+        return (map_blocks(st, lambda inner: self._rewrite(inner, threads)),)
 
     def _lower_mark(self, mark: s.Mark, thread: _Thread | None) -> Iterator[s.Statement]:
         log = self._logs.get(mark.text)
