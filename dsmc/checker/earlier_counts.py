@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
@@ -26,7 +27,7 @@ from dsmc.engine.stop import catch_stop
 from dsmc.frontend.earlier_release import revert_to_0_8
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import Rewrite, derive
-from dsmc.ir.protocol import Program
+from dsmc.ir.protocol import Program, Release
 
 
 class Comparison(NamedTuple):
@@ -45,9 +46,9 @@ class _Release(NamedTuple):
     rewrite: Rewrite
 
 
-def _omit_later_checks(program: Program) -> Program:
-    """Leave out the checks whose state no release up to 0.7.0 had."""
-    return replace(revert_to_0_8(program), watches_deadlines=False, matches_responses=False)
+def _revert_to(release: Release, program: Program) -> Program:
+    """Return the program that is lowered as a release before 0.8.0 did."""
+    return replace(revert_to_0_8(program), lowered_as=release)
 
 
 #: The newest first.
@@ -60,19 +61,17 @@ _RELEASES = (
     _Release(
         "0.7.0",
         "missed some `shared` steps, cycles of deadlines and unanswered requests",
-        lambda program: replace(_omit_later_checks(program), misses_shared_steps=True),
+        partial(_revert_to, Release.V0_7),
     ),
     _Release(
         "0.6.0",
         "missed some behaviours of this spec",
-        lambda program: replace(_omit_later_checks(program), keeps_earlier_states=True),
+        partial(_revert_to, Release.V0_6),
     ),
     _Release(
         "0.4.0",
         "took a step to test a constant condition",
-        lambda program: replace(
-            _omit_later_checks(program), keeps_earlier_states=True, folds_conditions=False
-        ),
+        partial(_revert_to, Release.V0_4),
     ),
 )
 

@@ -355,6 +355,15 @@ class Unselected(Frozen):
     keeps_errors: bool = False
 
 
+class Release(enum.IntEnum):
+    """A release whose lowering can be reproduced, for its counts in `expect` lines and its saved runs."""
+
+    V0_4 = enum.auto()
+    V0_6 = enum.auto()
+    V0_7 = enum.auto()
+    CURRENT = enum.auto()
+
+
 class Program(Frozen):
     """A spec on its way from the type checker to a system.
 
@@ -422,23 +431,37 @@ class Program(Frozen):
     majorities: tuple[Majority, ...] = ()
     unselected: Unselected = Unselected()
     handled_messages: tuple[HandledMessage, ...] = ()
-    #: False to treat conditions over constants as release 0.4.0 did, whose counts `expect` lines may state.
-    folds_conditions: bool = True
-    #: True to leave out the behaviours that release 0.6.0 missed, for the same reason.
-    keeps_earlier_states: bool = False
+    lowered_as: Release = Release.CURRENT
     recorders: frozenset[Recorder] = frozenset()
-    #: False to look for no cycles of deadlines, which gives the states and steps of release 0.7.0.
+    #: False for an analysis that has no use for the check of cycles of deadlines.
     watches_deadlines: bool = True
-    #: False to let `available` take the end of any operation as a response, as release 0.7.0 did.
-    matches_responses: bool = True
     #: The nodes that `partition servers` separates, once they have been inferred.
     server_split: ServerSplit | None = None
-    #: True to keep a `shared` step with its node if it refers to that in any way, even by an `emit`.
-    #: Release 0.7.0 counted states in this way, and tests of code need it.
-    misses_shared_steps: bool = False
+    #: Whether the runs drive an implementation, whose code can be called only through a running node.
+    drives_code: bool = False
     #: False to keep the unused code of components: for checkpoints up to release 0.7.0, and for analyses
     #: that run the code from states that this program cannot reach.
     specialises: bool = True
+
+    @property
+    def folds_conditions(self) -> bool:
+        """Whether every condition over constants is decided without a step."""
+        return self.lowered_as > Release.V0_4
+
+    @property
+    def keeps_earlier_states(self) -> bool:
+        """Whether to leave out the behaviours that release 0.6.0 missed."""
+        return self.lowered_as <= Release.V0_6
+
+    @property
+    def matches_responses(self) -> bool:
+        """Whether `available` takes only the end of the requested operation as a response."""
+        return self.lowered_as > Release.V0_7
+
+    @property
+    def misses_shared_steps(self) -> bool:
+        """Whether a `shared` step stays with its node if it refers to that at all, even by an `emit`."""
+        return self.drives_code or self.lowered_as <= Release.V0_7
 
     @property
     def error_name(self) -> str:

@@ -30,7 +30,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import derive, make_reliable
 from dsmc.ir.faults import FAULTS, MISCONFIGURE, MUTATE, OMIT_SEND, THROWING
-from dsmc.ir.protocol import Program
+from dsmc.ir.protocol import Program, Release
 from dsmc.ir.system import Scenario
 from dsmc.traces.model import Trace
 from dsmc.traces.replay import trace_path
@@ -131,8 +131,8 @@ class Tester:
                 self._saved = find_run(self._walker.cued, saved)
             except Mistakes as error:
                 # Earlier releases made fewer choices, as in a crash. Their runs are still valid.
-                program = replace(program, keeps_earlier_states=True)
-                self._walker = Walker(replace(prober.program, keeps_earlier_states=True), plan)
+                program = replace(program, lowered_as=Release.V0_6)
+                self._walker = Walker(replace(prober.program, lowered_as=Release.V0_6), plan)
                 try:
                     self._saved = find_run(self._walker.cued, saved)
                 except Mistakes:
@@ -342,4 +342,4 @@ def _keep_faults(job: Job, lines: Sequence[FaultLine]) -> Program:
         faults.append(replace(line.clause, parts=(*line.clause.parts, *words)))
     program = derive(job, faults=faults, rewrite=make_reliable).program
     # The code of a `shared` step that emits an event can be called only through a running node.
-    return replace(program, misses_shared_steps=True)
+    return replace(program, drives_code=True)

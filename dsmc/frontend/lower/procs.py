@@ -237,7 +237,7 @@ def _extract_code(program: Program) -> Program:
         init=program.init,
         steps=program.steps,
         instances=program.instances,
-        folds_conditions=program.folds_conditions,
+        lowered_as=program.lowered_as,
     )
 
 
