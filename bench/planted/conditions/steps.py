@@ -228,7 +228,7 @@ FAULTS = {
     ),
     "any order: only the last jump of a branch counts": Fault(
         f"{_NEAR_MISS}relaxed_orders[early return]",
-        Edit("reduce.symmetry.any_order", "_find_jumps_out(branch)", "[branch[-1].name]"),
+        Edit("reduce.symmetry.any_order", "list_jumps_out(branch)", "branch[-1:]"),
     ),
     "symmetry: no observer holds a name": Fault(
         "reduce/test_symmetry.py::test_lowering_keeps_symmetry[primary]",

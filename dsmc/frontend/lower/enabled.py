@@ -184,7 +184,7 @@ class Precondition:
             case s.Scoped(name, body):
                 return self._of_block(body, then, {**exits, name: then})
             case s.For(name, of, domain, body):
-                if then == x.TRUE and not _jumps_out(list(s.walk(body))):
+                if then == x.TRUE and not list_jumps_out(body):
                     each = self._of_block(body, then, exits)
                     if is_partitioned(statement, variables_in([each]) & s.assigned(body)):
                         return quantify(x.Quantifier.FORALL, [Param(name, of, domain)], each)
