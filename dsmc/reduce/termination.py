@@ -36,6 +36,12 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import find_renumbered_channels
 from dsmc.ir.build import apply, assign, conj, exists, implies, internal, read
+from dsmc.ir.channels import (
+    Clear,
+    Sweep,
+    Take,
+    classify_write,
+)
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
@@ -471,15 +477,10 @@ def _consumes(step: Step, traffic: _Traffic) -> bool:
 
 def _only_removes(statement: s.Assign) -> bool:
     """Return whether an assignment empties a channel, removes one message from it, or filters it."""
-    channel = statement.place.value
-    match statement.value:
-        case x.Lit(()):
-            return True
-        case x.Apply(Op.BAG_REMOVE | Op.REMOVE, (source, _)):
-            return source == channel
-        case x.Fold(x.Quantifier.BAG | x.Quantifier.SEQ, (binder,), x.Local(element)):
-            return binder.domain == channel and binder.name == element
-    return False
+    write = classify_write(statement, {statement.place.base.name})
+    if isinstance(write, Sweep):
+        return write.only_discards
+    return isinstance(write, Clear | Take)
 
 
 def _to_number(expr: x.Expr) -> x.Expr:

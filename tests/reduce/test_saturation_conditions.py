@@ -7,9 +7,17 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, default, exists, read
+from dsmc.ir.channels import (
+    Sweep,
+)
 from dsmc.ir.ops import Op
 from dsmc.reduce.saturation.busy import _always_consumes, express_busy
-from dsmc.reduce.saturation.channels import Send, Sweep, get_inbox, list_monotone
+from dsmc.reduce.saturation.channels import (
+    build_set_send,
+    build_set_sweep,
+    get_inbox,
+    list_monotone,
+)
 from dsmc.reduce.saturation.choice import list_unobserved
 from dsmc.reduce.saturation.facts import Facts
 from dsmc.reduce.saturation.members import split_sets
@@ -122,9 +130,9 @@ role A { var seen: bool; start { send M(true) to self }; on M(b) { seen := b } }
         element = x.Local("m", self.channel.type.of)
         message = default(element.type)
         self.has_message = exists(element, self.channel, x.TRUE)
-        self.send = Send(self.channel, message).statement
-        self.discard = Sweep(self.channel, element, kept=x.FALSE, image=element).statement
-        self.overwrite = Sweep(self.channel, element, kept=x.TRUE, image=message).statement
+        self.send = build_set_send(self.channel, message)
+        self.discard = build_set_sweep(Sweep(self.channel, element, kept=x.FALSE, image=element))
+        self.overwrite = build_set_sweep(Sweep(self.channel, element, kept=x.TRUE, image=message))
 
     def is_monotone(self, **changes):
         return self.channel.name in list_monotone(replace(self.system, **changes))

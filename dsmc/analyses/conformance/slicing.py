@@ -20,6 +20,11 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj, internal, narrowed, read
+from dsmc.ir.channels import (
+    Send,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.faults import (
     BYZANTINE,
     STOPPING,
@@ -218,9 +223,10 @@ class _Slicer:
     def _slice_assignment(self, statement: s.Assign) -> s.Block:
         name, path = statement.place.base.name, statement.place.path
         if name in self._system.channels:
-            if not (isinstance(statement.value, x.Apply) and statement.value.op is Op.BAG_ADD):
+            send = classify_write(statement, self._system.channels)
+            if not isinstance(send, Send) or is_queued(send):
                 return ()
-            message = statement.value.args[1]
+            message = send.message
             self._need_private((message,), isinstance(message, x.Make | x.Lit))
             return (s.Mark(POST, (message,), name),)
         is_own = bool(path) and isinstance(path[0], s.Key) and path[0].key in self._selves

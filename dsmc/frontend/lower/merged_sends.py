@@ -25,13 +25,14 @@ from dsmc.frontend.lower.faults.unforced import (
     may_strike_forever,
     spends_budget,
 )
-from dsmc.frontend.lower.stuttering import always_writes, consumes, is_merge
+from dsmc.frontend.lower.stuttering import always_writes, consumes
 from dsmc.frontend.lower.trial import declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.build import assign, internal, read
+from dsmc.ir.channels import is_merge
 from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import redirect_exits
-from dsmc.frontend.lower.stuttering import is_merge
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, disj, internal
+from dsmc.ir.channels import is_merge
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op

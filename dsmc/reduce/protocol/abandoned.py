@@ -27,8 +27,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import conj, fields_of, implies, narrowed, quantify, ranging
+from dsmc.ir.channels import (
+    Send,
+    build_sweep,
+    classify_write,
+)
 from dsmc.ir.names import own
-from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy
@@ -195,10 +199,10 @@ def merge_abandoned(system: y.System, found: Sequence[Abandoned]) -> tuple[y.Sys
 
 def _may_abandon(abandoned: Abandoned, body: s.Block) -> bool:
     """Return whether code can abandon a number, or put an abandoned one in a request or in the store."""
+    requests = {abandoned.echo.request.channel.name}
     for assignment in list_assignments(body):
-        match assignment.value:
-            case x.Apply(Op.BAG_ADD, (bag, _)) if bag == abandoned.echo.request.channel:
-                return True
+        if isinstance(classify_write(assignment, requests), Send):
+            return True
     return not abandoned.variables.isdisjoint(s.assigned(body))
 
 
@@ -227,8 +231,8 @@ def _renumber_requests(abandoned: Abandoned) -> s.Statement:
     each_request = (x.Binder(request.name, request.type, channel, x.TRUE),)
     changes = x.negation(x.equal(old_number, new_number))
     any_changes = x.Fold(x.Quantifier.EXISTS, each_request, changes, t.BOOL)
-    new_bag = x.Fold(x.Quantifier.BAG, each_request, renumbered, channel.type)
-    return s.If(any_changes, (s.Assign(s.Place(channel), new_bag),))
+    sweep = build_sweep(s.Place(channel), request, kept=x.TRUE, image=renumbered)
+    return s.If(any_changes, (sweep,))
 
 
 def _renumber_store(abandoned: Abandoned, store: Store) -> s.Statement:

@@ -31,6 +31,9 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import of_property
 from dsmc.ir.build import any_of, conj, fields_of, implies, narrowed, quantify
+from dsmc.ir.channels import (
+    build_sweep,
+)
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
@@ -449,10 +452,8 @@ def _sweep_queues(system: y.System, number: int, dead: Mapping[Route, x.Expr]) -
 def _remove_where(place: s.Place, element: x.Local, condition: x.Expr) -> s.Statement:
     """Return code that removes from a bag or a queue each element that satisfies a condition."""
     all_elements = x.Binder(element.name, element.type, place.value, x.TRUE)
-    survivors = replace(all_elements, where=x.negation(condition))
-    collect = x.Quantifier.BAG if isinstance(place.type, t.Bag) else x.Quantifier.SEQ
-    filtered = x.Fold(collect, (survivors,), element, place.type)
+    removal = build_sweep(place, element, kept=x.negation(condition), image=element)
 
     # Testing first saves rebuilding a collection that does not change.
     has_match = x.Fold(x.Quantifier.EXISTS, (all_elements,), condition, t.BOOL)
-    return s.If(has_match, (s.Assign(place, filtered),))
+    return s.If(has_match, (removal,))

@@ -28,6 +28,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import list_conditions, reads_state
+from dsmc.ir.channels import (
+    MERGE_MARKS,
+    Take,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.ops import Op
 from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.protocol.formulas import (
@@ -129,9 +135,10 @@ def hoist_receipts(system: y.System, channels: Collection[str]) -> y.System:
             return body
         scope = body[0]
         match hoist(scope.body):
-            case (s.Assign(place, x.Apply(Op.BAG_REMOVE)) as removal, *rest_of_scope):
-                if place.base.name in channels:
-                    return (removal, replace(scope, body=tuple(rest_of_scope)), *body[1:])
+            case (first, *rest_of_scope):
+                write = classify_write(first, channels)
+                if isinstance(write, Take) and not is_queued(write):
+                    return (first, replace(scope, body=tuple(rest_of_scope)), *body[1:])
         return body
 
     actions = tuple(replace(action, body=hoist(action.body)) for action in system.actions)
@@ -253,7 +260,7 @@ class _Flow:
     def _check_transport_fault(self, fault: Step) -> None:
         """Object if a fault that loses or copies requests depends on their numbers."""
         self._check_unused(*evaluated(fault.head))  # its body never changes a message
-        if has_mark(fault.body, "merge", "join"):
+        if has_mark(fault.body, *MERGE_MARKS):
             self._object("decides whether a fault merges two requests")
 
     def _follow_block(

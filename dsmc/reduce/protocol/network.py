@@ -36,6 +36,13 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, of_property, reads_state
 from dsmc.ir.build import conj, fields_of, is_node_of, narrowed, picks, ranging
+from dsmc.ir.channels import (
+    Clear,
+    Send,
+    Sweep,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.faults import STOPPING, TRANSPORT, list_faults
 from dsmc.ir.names import FROM, PLACE, SELF, UP, own
 from dsmc.ir.ops import Op
@@ -251,21 +258,14 @@ class Network:
 
     def sent_by(self, statement: s.Statement) -> Envelope | None:
         """Return the message that a statement sends, if that is all it does."""
-        match statement:
-            # A send that is skipped if an equal message is in the bag.
-            case s.If(_, (s.Mark("merge" | "join"),), (send,)):
-                message = self.sent_by(send)
-                if message and message.case is None:
-                    return message
-            # `channel := channel + message`
-            case s.Assign(place, x.Apply(op, (old, added))):
-                if place.base.name not in self.system.channels or old != place.value:
-                    return None
-                if op is Op.BAG_ADD and not place.path:
-                    return Envelope.in_bag(place.base, added)
-                if op is Op.CONCAT:
-                    return _match_appended_message(place, added)
-        return None
+        send = classify_write(statement, self.system.channels)
+        if not isinstance(send, Send):
+            return None
+        if not is_queued(send):
+            return Envelope.in_bag(send.channel, send.message)
+        if isinstance(statement, s.Assign):
+            return _match_appended_message(statement.place, send.message)
+        return None  # a send that may merge also reads the end of its queue
 
     def list_sent(self, block: s.Block) -> list[Envelope]:
         """Return the messages that a block may send."""
@@ -404,15 +404,11 @@ class Network:
         return used
 
     def _only_drops(self, statement: s.Statement) -> bool:
-        """Return whether a statement empties a collection, or filters it without reading the state."""
-        match statement:
-            case s.Assign(_, x.Lit(())):
-                return True
-            # `bag := {message for message in bag if test}`
-            case s.Assign(place, x.Fold(x.Quantifier.BAG, (binder,), x.Local(name))):
-                is_filter = binder.domain == place.value and binder.name == name
-                return is_filter and not self.reads(binder.where)
-        return False
+        """Return whether a statement empties a channel, or filters a bag without reading the state."""
+        write = classify_write(statement, self.system.channels)
+        if isinstance(write, Sweep) and not is_queued(write):
+            return write.only_discards and not self.reads(write.kept)
+        return isinstance(write, Clear)
 
 
 class _RouteIndex:
@@ -463,14 +459,14 @@ def without_drop(statement: s.Statement) -> s.Statement:
 
 
 def _match_appended_message(queue: s.Place, added: x.Expr) -> Envelope | None:
-    """Return the message of `channel[sender][receiver] += [message]`, or None for other appends."""
+    """Return the message of `channel[sender][receiver] += [added]`, or None if its kind is unknown."""
     match added:
-        case x.Make(_, (x.Make(t.Message(), fields, kind),)):
+        case x.Make(t.Message(), fields, kind):
             pass
         # A message with constant fields is a single literal, which begins with its kind.
-        case x.Lit((constant,), t.Seq(t.Message() as message_type)):
+        case x.Lit(constant, t.Message()):
             kind = constant[0]
-            fields = fields_of(x.Lit(constant, message_type), kind)
+            fields = fields_of(added, kind)
         case _:
             return None
 

@@ -40,9 +40,13 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import reads
 from dsmc.ir.build import any_of, assign, conj, default, internal, me, picks, read
+from dsmc.ir.channels import (
+    Take,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import FROM, SELF, own
-from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.ir.traversal import map_blocks
@@ -430,9 +434,9 @@ class Tally:
 
     def _is_part_of_recording(self, store: s.Assign) -> bool:
         """Return whether an assignment writes the tally, or removes the received message."""
-        name = store.place.base.name
-        is_removal = isinstance(store.value, x.Apply) and store.value.op is Op.BAG_REMOVE
-        return name in self.variables or (is_removal and name in self._network.system.channels)
+        write = classify_write(store, self._network.system.channels)
+        is_removal = isinstance(write, Take) and not is_queued(write)
+        return store.place.base.name in self.variables or is_removal
 
     def use_lock(self, action: y.Action) -> y.Action:
         """Make a recorder wait until a reader may follow and take the lock. Make a reader release it."""

@@ -43,6 +43,9 @@ from dsmc.ir.build import (
     picks,
     ranging,
 )
+from dsmc.ir.channels import (
+    build_take,
+)
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
@@ -175,8 +178,7 @@ def _find_vote(quorum: Quorum, collector: Step, name: str) -> _VoteInFlight:
         # A queue holds all kinds of message, and its votes are never removed.
         is_addressed = conj(x.IsCase(vote, route.case), is_addressed)
     elif collector.consumes:
-        bag = route.channel
-        take = (s.Assign(s.Place(bag), x.Apply(Op.BAG_REMOVE, (bag, vote), bag.type)),)
+        take = (build_take(s.Place(route.channel), vote),)
     return _VoteInFlight(params, is_addressed, parts, take)
 
 

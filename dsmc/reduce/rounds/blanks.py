@@ -28,6 +28,9 @@ from dsmc.ir.build import (
     exists,
     implies,
 )
+from dsmc.ir.channels import (
+    build_sweep,
+)
 from dsmc.ir.names import own
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.formulas import (
@@ -165,10 +168,9 @@ def _build_sweep(blank: Blank, local_name: str) -> s.Statement:
     blanked = x.Make(route.element, (message.sender, message.receiver, *fields))
     is_old = conj(route.carries(message), x.substitute(blank.is_old, bindings))
 
-    each_element = x.Binder(element.name, element.type, channel, x.TRUE)
     replacement = x.Cond(is_old, blanked, element, element.type)
-    new_bag = x.Fold(x.Quantifier.BAG, (each_element,), replacement, channel.type)
+    sweep = build_sweep(s.Place(channel), element, kept=x.TRUE, image=replacement)
 
     # Rebuilding a bag is costly, so the code first tests whether a message would change.
     would_change = conj(is_old, x.negation(x.equal(element, blanked)))
-    return s.If(exists(element, channel, would_change), (s.Assign(s.Place(channel), new_bag),))
+    return s.If(exists(element, channel, would_change), (sweep,))

@@ -30,6 +30,10 @@ from dsmc.ir.build import (
     any_of,
     build_head,
 )
+from dsmc.ir.channels import (
+    Send,
+    Take,
+)
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.reduce.postponed import always_completes
@@ -37,8 +41,6 @@ from dsmc.reduce.protocol.formulas import (
     evaluated,
 )
 from dsmc.reduce.saturation.channels import (
-    Send,
-    Take,
     Use,
     classify,
     flatten,
@@ -117,5 +119,5 @@ class _Conditions:
 
 def _always_consumes(body: s.Block, channel: x.Global) -> bool:
     """Return whether a handler's body removes its message, cannot block, and sends none like it."""
-    takes_first = bool(body) and classify(body[0], {channel.name}) == Take(channel)
+    takes_first = bool(body) and isinstance(classify(body[0], {channel.name}), Take)
     return takes_first and always_completes(body) and not list_sends(body, {channel.name})

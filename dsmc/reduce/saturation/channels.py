@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -24,6 +24,16 @@ from dsmc.ir.build import (
     exists,
     implies,
 )
+from dsmc.ir.channels import (
+    Clear,
+    Send,
+    Sweep,
+    Take,
+    build_send,
+    build_sweep,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
@@ -33,92 +43,43 @@ from dsmc.ir.traversal import map_blocks
 _INCREASING = (Op.AND, Op.OR, Op.ADD, Op.UNION, Op.COUNT, Op.SUBSETS)
 
 
-class Send(Frozen):
-    """Adds a message. If it `merges`, it does nothing where enough equal ones are in flight."""
-
-    channel: x.Global
-    message: x.Expr
-    merges: bool = False
-
-    @property
-    def statement(self) -> s.Statement:
-        """Code that adds the message unless it is there already, so that the bag stays a set."""
-        is_there = x.Apply(Op.BAG_HAS, (self.message, self.channel), t.BOOL)
-        extended = x.Apply(Op.BAG_ADD, (self.channel, self.message), self.channel.type)
-        return s.If(is_there, (s.Mark("join", ()),), (s.Assign(s.Place(self.channel), extended),))
-
-
-class Take(Frozen):
-    """Removes a message that the step has picked from the channel."""
-
-    channel: x.Global
-
-
-class Sweep(Frozen):
-    """Replaces each `element` that is `kept` by its `image`, and drops the others.
-
-    Lowering and reductions use sweeps to discard dead messages, and to reset fields that nothing reads.
-    """
-
-    channel: x.Global
-    element: x.Local
-    kept: x.Expr
-    image: x.Expr
-
-    @property
-    def only_discards(self) -> bool:
-        """Whether the messages that are kept stay as they are."""
-        return self.image == self.element
-
-    @property
-    def statement(self) -> s.Statement:
-        """Code that sweeps the bag, if that would change it, so that it stays a set."""
-        bag_type = self.channel.type
-        each_kept = x.Binder(self.element.name, self.element.type, self.channel, self.kept)
-        swept: x.Expr = x.Fold(x.Quantifier.BAG, (each_kept,), self.image, bag_type)
-        if not self.only_discards:
-            swept = x.Apply(Op.BAG_DISTINCT, (swept,), bag_type)  # two images may be equal
-
-        is_unchanged = conj(self.kept, x.equal(self.element, self.image))
-        has_effect = exists(self.element, self.channel, x.negation(is_unchanged))
-        return s.If(has_effect, (s.Assign(s.Place(self.channel), swept),))
-
-
 Use = Send | Take | Sweep
 
 
+def build_set_send(channel: x.Global, message: x.Expr) -> s.Statement:
+    """Return code that adds a message unless it is there already, so that the bag stays a set."""
+    is_there = x.Apply(Op.BAG_HAS, (message, channel), t.BOOL)
+    return s.If(is_there, (s.Mark("join", ()),), (build_send(s.Place(channel), message),))
+
+
+def build_set_sweep(sweep: Sweep) -> s.Statement:
+    """Return code that sweeps a bag, if that would change it, so that it stays a set."""
+    write = build_sweep(s.Place(sweep.channel), sweep.element, kept=sweep.kept, image=sweep.image)
+    if not sweep.only_discards:  # two images may be equal
+        write = replace(write, value=x.Apply(Op.BAG_DISTINCT, (write.value,), sweep.channel.type))
+
+    is_unchanged = conj(sweep.kept, x.equal(sweep.element, sweep.image))
+    has_effect = exists(sweep.element, sweep.channel, x.negation(is_unchanged))
+    return s.If(has_effect, (write,))
+
+
 def classify(statement: s.Statement, channels: Collection[str]) -> Use | None:
-    """Return what a statement does to one of some bags, or None unless that is all it does."""
-    match statement:
-        case s.Assign(s.Place(bag, ()), value) if bag.name in channels:
-            return _classify_assignment(bag, value)
-        # A send that is skipped if enough equal messages are in flight.
-        case s.If(_, (s.Mark("merge" | "join"),), (inner,)):
-            use = classify(inner, channels)
-            if isinstance(use, Send):
-                return replace(use, merges=True)
-        case s.If(condition, (inner,), ()):
-            use = classify(inner, channels)
-            if isinstance(use, Sweep):
-                return _absorb_condition(condition, use)
-    return None
+    """Return how a statement uses one of some bags, or None unless that is all it does.
 
-
-def _classify_assignment(bag: x.Global, value: x.Expr) -> Use | None:
-    """Return what `bag := value` does, or None if it has no known form."""
-    assert isinstance(bag.type, t.Bag)
-    match value:
-        case x.Apply(Op.BAG_ADD, (old, message)) if old == bag:
-            return Send(bag, message)
-        case x.Apply(Op.BAG_REMOVE, (old, x.Local())) if old == bag:
-            return Take(bag)
-        case x.Apply(Op.BAG_DISTINCT, (with_copies,)):
-            return _classify_assignment(bag, with_copies)
-        case x.Fold(x.Quantifier.BAG, (binder,), image) if binder.domain == bag:
-            return Sweep(bag, x.Local(binder.name, binder.type), kept=binder.where, image=image)
-        case x.Lit(()):  # the empty bag
-            element = x.Local(own("dropped"), bag.type.of)
+    Unlike `classify_write`, it ignores the number of copies, and accepts a sweep under a condition.
+    """
+    match classify_write(statement, channels) or statement:
+        case Send() | Sweep() | Take(chosen=x.Local()) as use if not is_queued(use):
+            return use
+        case Clear(x.Global(type=t.Bag(of)) as bag):
+            element = x.Local(own("dropped"), of)
             return Sweep(bag, element, kept=x.FALSE, image=element)
+        case s.Assign(place, x.Apply(Op.BAG_DISTINCT, (with_copies,))):
+            return classify(s.Assign(place, with_copies), channels)
+        case s.If(condition, (inner,), ()):
+            inner_use = classify(inner, channels)
+            if isinstance(inner_use, Sweep):
+                return _absorb_condition(condition, inner_use)
     return None
 
 
@@ -249,7 +210,6 @@ class _Monotonicity:
         match expr:
             case x.Global() | x.Local():
                 # If a `let` gave the name a value that may shrink, its bags are listed as inspected already.
-                # inspected.
                 return True
             case x.Apply(op, operands) if op in _INCREASING:
                 return all(map(self._grows, operands))

@@ -35,11 +35,16 @@ from dsmc.ir.build import (
     quantify,
     replace_part,
 )
+from dsmc.ir.channels import (
+    Send,
+    Sweep,
+    Take,
+)
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
 from dsmc.ir.traversal import map_blocks
-from dsmc.reduce.saturation.channels import Send, Sweep, Take, classify, flatten
+from dsmc.reduce.saturation.channels import build_set_send, build_set_sweep, classify, flatten
 
 #: Marks the points of a block that `express_reaching` asks about.
 REACHED: s.Block = (s.Mark(own("reached"), ()),)
@@ -210,8 +215,8 @@ class Relaxer:
 
         match classify(statement, self._facts.channels) or statement:
             case Send(channel, message):
-                send = Send(channel, self._replace_reads(message, output))
-                output.code.append(send.statement)
+                send = build_set_send(channel, self._replace_reads(message, output))
+                output.code.append(send)
             case Take():
                 pass  # the message stays in flight
             case Sweep() as sweep:
@@ -249,7 +254,7 @@ class Relaxer:
         if self._reads_record(kept):
             mark_if_dropped = self.rewrite((s.If(kept, (), REACHED),))
             kept = x.negation(express_reaching(mark_if_dropped))
-        output.code.append(replace(sweep, kept=kept, image=image).statement)
+        output.code.append(build_set_sweep(replace(sweep, kept=kept, image=image)))
 
     def _rewrite_store(self, store: s.Assign, output: _Output) -> None:
         """Append code that makes the value that is assigned to a record one of its possible values."""

@@ -42,6 +42,10 @@ from dsmc.ir.build import (
     internal,
     read,
 )
+from dsmc.ir.channels import (
+    Send,
+    Sweep,
+)
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import own
@@ -52,7 +56,13 @@ from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.formulas import evaluated, list_assignments
 from dsmc.reduce.saturation.busy import express_busy
-from dsmc.reduce.saturation.channels import Send, Sweep, Use, classify, flatten, get_inbox, map_uses
+from dsmc.reduce.saturation.channels import (
+    Use,
+    classify,
+    flatten,
+    get_inbox,
+    map_uses,
+)
 from dsmc.reduce.saturation.choice import choose_facts, count_entries
 from dsmc.reduce.saturation.facts import Facts, Relaxer, make_set_type, name_values
 from dsmc.smt.interrupts import heeded

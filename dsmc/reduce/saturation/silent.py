@@ -30,6 +30,11 @@ from dsmc.ir.build import (
     conj,
     replace_part,
 )
+from dsmc.ir.channels import (
+    Send,
+    Sweep,
+    Take,
+)
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -38,7 +43,7 @@ from dsmc.reduce.protocol.formulas import (
     list_assignments,
     rewrite,
 )
-from dsmc.reduce.saturation.channels import Send, Sweep, Take, Use, classify, map_uses
+from dsmc.reduce.saturation.channels import Use, build_set_send, classify, map_uses
 from dsmc.reduce.saturation.facts import (
     REACHED,
     Facts,
@@ -254,7 +259,7 @@ class _Extractor:
     def _keep_send(self, statement: Use | s.Statement, path: _Path) -> s.Block:
         """Return the send of a fact in terms of the state before the path, and nothing for other code."""
         if isinstance(statement, Send) and statement.channel.name in self._facts.channels:
-            return (Send(statement.channel, path.evaluate(statement.message)).statement,)
+            return (build_set_send(statement.channel, path.evaluate(statement.message)),)
         return ()
 
     def _mark_change(self, statement: Use | s.Statement, path: _Path) -> s.Block:
@@ -285,7 +290,7 @@ def _sweep_sends(sweep: Sweep, path: _Path) -> _Path:
         binding = {sweep.element.name: send.message}
         is_kept = x.substitute(path.evaluate(sweep.kept), binding)
         image = x.substitute(path.evaluate(sweep.image), binding)
-        return (s.If(is_kept, (Send(sweep.channel, image).statement,)),)
+        return (s.If(is_kept, (build_set_send(sweep.channel, image),)),)
 
     return replace(path, sends=map_uses(path.sends, {sweep.channel.name}, sweep_message))
 

@@ -23,6 +23,13 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import inline_names, looked_at, reads
 from dsmc.ir.build import fields_of
+from dsmc.ir.channels import (
+    Send,
+    Sweep,
+    Take,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 
@@ -90,7 +97,7 @@ class Ownership:
 
         for statement in s.walk(action.body):
             if isinstance(statement, s.Assign):
-                yield from self._list_assignment(statement.place.value, statement.value)
+                yield from self._list_assignment(statement)
             elif not isinstance(statement, s.Mark):
                 yield from self.list_reads(*s.exprs_of(statement))
 
@@ -131,47 +138,46 @@ class Ownership:
             arguments = dict(zip(parameters, call.args, strict=True))
             yield from self.list_reads(x.substitute(function.body, arguments))
 
-    def _list_assignment(self, place: x.Expr, value: x.Expr) -> Iterator[Access]:
-        """Yield the accesses of `place := value`.
+    def _list_assignment(self, assignment: s.Assign) -> Iterator[Access]:
+        """Yield the accesses of an assignment.
 
         An update such as `waiting := waiting + {c}` mentions the whole collection. But it does not depend
         on the other elements, and so accesses only one.
         """
-        name = next(reads(place)).variable
-        is_channel = name in self._channels
+        name = assignment.place.base.name
+        place = assignment.place.value
         is_divided_bag = name in self._owner_fields
-        match value:
-            case x.Apply(Op.BAG_ADD, (old, message)) if old == place and is_divided_bag:
+        match classify_write(assignment, self._channels) or assignment.value:
+            case Send(_, message) if is_divided_bag:
                 yield self._access_message(name, message, Use.SEND)
                 yield from self.list_reads(message)
-            case x.Apply(Op.BAG_REMOVE, (old, message)) if old == place and is_divided_bag:
+            case Take(_, message) if is_divided_bag:
                 yield self._access_message(name, message, Use.READ)
                 yield self._access_message(name, message, Use.WRITE)
                 yield from self.list_reads(message)
-            case x.Apply(Op.CONCAT, (old, x.Make() | x.Lit() as sent)) if (
-                old == place and is_channel
-            ):
+            case Send(_, message) as send if is_queued(send):
                 yield from self._list_place(place, Use.SEND)
-                yield from self.list_reads(sent)
+                yield from self.list_reads(message)
+            case Sweep() as sweep if sweep.only_discards and not is_queued(sweep):
+                yield from self._list_filter(sweep)
             case x.Apply(Op.UNION | Op.MINUS, (old, x.Make(_, (element,)))) if old == place:
                 yield from self._list_place(place, Use.WRITE, element)
                 yield from self.list_reads(element)
             case x.Apply(Op.PUT, (old, key, new)) if old == place:
                 yield from self._list_place(place, Use.WRITE, key)
                 yield from self.list_reads(key, new)
-            case x.Fold(binders=(message_binder,)) if is_channel and _is_filter_of(value, place):
-                yield from self._list_filter(name, message_binder)
             case _:
                 yield from self._list_place(place, Use.WRITE)
-                yield from self.list_reads(value)
+                yield from self.list_reads(assignment.value)
 
-    def _list_filter(self, bag: str, message: x.Binder) -> Iterator[Access]:
-        """Yield the accesses of an assignment that keeps the messages which satisfy `message.where`.
+    def _list_filter(self, sweep: Sweep) -> Iterator[Access]:
+        """Yield the accesses of a sweep that only discards messages from a bag.
 
         A crash keeps those with `message.to != node` or `message.from != node`. If that field names the
         owner, only the node's own subsystem changes.
         """
-        is_kept = message.where
+        bag = sweep.channel.name
+        is_kept = sweep.kept
         owner: Owner = Extent.SEVERAL if bag in self._owner_fields else Extent.SHARED
         if isinstance(is_kept, x.Apply) and is_kept.op is Op.NE:
             field, node = map(_strip_widening, is_kept.args)
@@ -179,7 +185,7 @@ class Ownership:
             if len(roles) == 2:
                 return  # nodes of different roles always differ, so every message is kept
             names_owner = isinstance(field, x.Field) and field.index == self._owner_fields.get(bag)
-            if names_owner and x.free_names(field) == {message.name}:
+            if names_owner and x.free_names(field) == {sweep.element.name}:
                 owner = self._find_owner(node)
         yield Access(bag, owner, Use.WRITE)
         yield from self.list_reads(is_kept)
@@ -259,14 +265,6 @@ def _is_place(expression: x.Expr) -> bool:
         return False
     first_read = next(reads(expression), None)
     return first_read is not None and first_read.e is expression
-
-
-def _is_filter_of(value: x.Expr, bag: x.Expr) -> bool:
-    """Return whether a value is the bag of `m for m in bag if …`."""
-    match value:
-        case x.Fold(x.Quantifier.BAG, (binder,), x.Local(name)):
-            return binder.domain == bag and binder.name == name
-    return False
 
 
 def _strip_widening(expression: x.Expr) -> x.Expr:

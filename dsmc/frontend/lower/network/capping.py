@@ -21,6 +21,16 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, disj, exists, internal, read
+from dsmc.ir.channels import (
+    Clear,
+    Restore,
+    Send,
+    Sweep,
+    Take,
+    build_send,
+    classify_write,
+    is_queued,
+)
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.names import FROM, PLACE, TO, own
 from dsmc.ir.ops import Op
@@ -133,21 +143,25 @@ class _Capper:
             match statement:
                 case s.Scoped():
                     scope = position
-                case s.Assign(place, x.Local()) if place.base.name in self.channels:
+                case s.Assign() if isinstance(classify_write(statement, self.channels), Restore):
                     found |= {scope, position}
         return found
 
     def _cap_write(self, write: s.Assign, step: _Step) -> s.Block:
-        match write.value:
-            case x.Apply(Op.BAG_ADD, (_, message)) | x.Apply(Op.CONCAT, (_, x.Make(_, (message,)))):
+        messages = write.place.value
+        match classify_write(write, self.channels):
+            case Send(_, message):
                 return (self._add(write.place, message, step),)
-            case x.Apply(Op.BAG_REMOVE, (bag, message)):
-                return (_take(write, x.negation(has_fewer_copies(message, bag, self._most)), step),)
-            case x.Apply(Op.REMOVE, (queue, x.Lit(0))):
-                return (_take(write, self._is_full_from(queue, x.number(0)), step),)
-            case x.Lit() | x.Fold(x.Quantifier.BAG, _, x.Local()):  # drops whole entries
+            case Take(_, message) as take if not is_queued(take):
+                is_full = x.negation(has_fewer_copies(message, messages, self._most))
+                return (_take(write, is_full, step),)
+            case Take(_, x.Lit(0)):
+                return (_take(write, self._is_full_from(messages, x.number(0)), step),)
+            case Clear():
                 return (write,)
-            case x.Fold():  # a tick, after which messages of different ages may be identical
+            case Sweep() as sweep if sweep.only_discards and not is_queued(sweep):
+                return (write,)  # it drops whole entries
+            case Sweep():  # a tick, after which messages of different ages may be identical
                 return self._refill(write.place, write.value, step)
         raise AssertionError(f"cannot cap this write to {write.place.base.name}")
 
@@ -156,15 +170,13 @@ class _Capper:
         channel, old = self.channels[place.base.name], place.value
         if channel.network is NetworkKind.FIFO:
             is_full = ends_with_copies(message, old, self._most)
-            more = x.Apply(Op.CONCAT, (old, x.Make(old.type, (message,))), old.type)
         else:
             is_full = x.negation(has_fewer_copies(message, old, self._most))
-            more = x.Apply(Op.BAG_ADD, (old, message), old.type)
         merged = [assign(_PARITY, x.negation(_BEFORE))] if step.flips else []
         for case, decl in enumerate(channel.kinds if self._credits else ()):
             is_kind = x.IsCase(message, case) if channel.network is NetworkKind.FIFO else x.TRUE
             merged.append(s.If(is_kind, (assign(self._credits[decl.kind.name], x.TRUE),)))
-        return s.If(is_full, tuple(merged), (s.Assign(place, more),))
+        return s.If(is_full, tuple(merged), (build_send(place, message),))
 
     def _refill(self, place: s.Place, messages: x.Expr, step: _Step) -> s.Block:
         """Return code that empties a bag or queue, and adds the messages one by one."""

@@ -11,9 +11,11 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, default, read
+from dsmc.ir.channels import (
+    build_send,
+)
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
-from dsmc.ir.ops import Op
 from dsmc.ir.protocol import HandledMessage, Program
 from dsmc.ir.system import Variable
 
@@ -63,7 +65,7 @@ def _renumber_bag(
         mark(s.RENUMBER, decl, program, old[_SENDER], old[_RECEIVER], parts[fields])
         for parts in (old, new)
     )
-    add = assign(bag, x.Apply(Op.BAG_ADD, (read(bag), x.Make(record, new)), bag.type))
+    add = build_send(s.Place(x.Global(bag.name, bag.type)), x.Make(record, new))
     changed = replace(before, args=(*before.args, after.args[-1]))
     removed = x.Local(own(f"removed{fresh.suffix()}"), bag.type)
     return (
