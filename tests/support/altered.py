@@ -5,7 +5,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.build import read
-from dsmc.reduce.protocol.formulas import map_blocks
+from dsmc.ir.traversal import map_blocks
 
 
 def add_property(system, prop):
