@@ -60,6 +60,14 @@ def test_the_readme_quotes_the_class_that_cap_prints():
     assert readme.output(command).splitlines()[-1] == answer
 
 
+@pytest.mark.slow
+def test_the_readme_quotes_what_z3_prunes():
+    (block,) = re.findall(r"(?ms)^```text\n(.*?)^```$", README.read_text(encoding="utf-8"))
+    command, *shown = block.splitlines()
+    printed = readme.output(command.removeprefix("$ dsmc ")).splitlines()
+    assert set(shown) - set(printed) == {"..."}
+
+
 def test_the_readme_is_short():
     assert len(README.read_text(encoding="utf-8").split()) <= 1300
 

@@ -33,7 +33,7 @@ WIDE_MODELS = {
     f"{spec}-{model}"
     for spec in ("approval_threshold", "commit_wait_ms", "refund_rounding")
     for model in ("bug", "fixed")
-}
+} | {"sharded_transfer-real_amounts"}
 
 
 def is_evening() -> bool:
