@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
-#: The figures that users compare, which are measured again for each release.
+#: The figures that users compare.
 MAIN_PAGE = Path(__file__).parents[1] / "RESULTS.md"
 
 
