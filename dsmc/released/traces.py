@@ -1,9 +1,11 @@
-"""Functions on traces that earlier releases offered, and that pictures no longer use."""
+"""The parts of traces that earlier releases offered, and that pictures no longer use."""
 
 from __future__ import annotations
 
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import Frozen, replace
+from dsmc.ir.stmt import Assign
 from dsmc.traces.record.data import AnyTrace
+from dsmc.traces.record.findings import Alternative
 from dsmc.traces.story.texts import DiagramTexts
 
 
@@ -16,3 +18,12 @@ def hide_internals(trace: AnyTrace) -> AnyTrace:
         steps.append(replace(step, title=texts.relabel(step.title), stated=stated))
     causes = tuple(map(texts.relabel, trace.causes))
     return replace(trace, steps=tuple(steps), messages=texts.messages, causes=causes)
+
+
+class StaleWrite(Frozen):
+    """A finding in pickled traces of earlier releases: an assignment that is first read much later."""
+
+    step: int
+    assignment: Assign
+    reader: int
+    alternative: Alternative

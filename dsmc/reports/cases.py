@@ -40,7 +40,7 @@ class Status(enum.Enum):
 
 
 class Cause(NamedTuple):
-    """The code behind a violation, and a sentence about its part in it."""
+    """Code that takes part in a violation, and a sentence about that part."""
 
     span: Span
     text: str

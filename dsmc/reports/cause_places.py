@@ -1,4 +1,4 @@
-"""Chooses the line of the spec that a reviewer should read first when a property is violated."""
+"""Chooses a line of the spec that takes part in a violation, for an annotation. It need not be wrong."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from dsmc.ir.system import Assertion, Construct, Kind
 from dsmc.reports.cases import Cause
 from dsmc.reports.library_places import find_use
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.findings import Obstacle, Outdated, Reversal, StaleWrite
+from dsmc.traces.record.findings import Obstacle, Outdated, Reversal
 from dsmc.traces.record.graph import NEAR
 from dsmc.traces.selection.absences import select_absences
 
@@ -36,8 +36,8 @@ def _list_candidates(result: Result) -> Iterator[Cause]:
     """Yield places, the best first. Without a run, only the property itself is left."""
     if trace := result.shown:
         yield from _list_tested_causes(trace)
-        yield from _list_crash_losses(trace)
         yield from _list_culprits(trace)
+        yield from _list_crash_losses(trace)
         if not isinstance(result.prop, Assertion):  # its own line is more exact than its step's
             yield from _list_deciding_steps(trace)
     yield Cause(result.prop.span, f"`{result.name}` is stated here.")
@@ -49,9 +49,6 @@ def _list_tested_causes(trace: TraceData) -> Iterator[Cause]:
         if isinstance(finding, Reversal):
             text = "A replay in which this condition has the opposite value avoids the violation."
             yield Cause(finding.switch.operand.span, text)
-        elif isinstance(finding, StaleWrite):
-            text = f"A replay without this assignment in step {finding.step} avoids the violation."
-            yield Cause(finding.assignment.span, text)
         elif isinstance(finding, Outdated):
             yield Cause(finding.code, f"Step {finding.step} runs this on an outdated message.")
 
@@ -59,7 +56,7 @@ def _list_tested_causes(trace: TraceData) -> Iterator[Cause]:
 def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
     """Yield the writes that crashes prevent or erase. An unsent message has no place to mark."""
     for absence in select_absences(trace):
-        if absence.obstacle is Obstacle.CRASH and not absence.unsent:
+        if absence.obstacle is Obstacle.CRASH and absence.code.text:
             node = trace.lanes[absence.lane].name
             text = f"{node} crashes in step {absence.step}, before it runs this."
             yield Cause(absence.code, text)

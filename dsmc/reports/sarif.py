@@ -36,9 +36,9 @@ _RULES = CODES | {
         " shows the counterexample, and `dsmc test --update` accepts new counts.",
     ),
     CAUSE: Page(
-        "cause of a violation",
-        "This code is behind an unmet expectation in another file, whose result has the whole"
-        " counterexample.",
+        "code in a counterexample",
+        "This code takes part in a violation, although the error may lie elsewhere. The unmet"
+        " expectation is in another file, and its result has the whole counterexample.",
     ),
     EXCUSED: Page(
         "excused run",

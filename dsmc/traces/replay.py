@@ -58,6 +58,7 @@ from dsmc.traces.record.torn import list_unsynced
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
 from dsmc.traces.runs.ticks import count_leaped, is_plain_tick
+from dsmc.traces.wording.down_nodes import describe_down_nodes
 from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
 from dsmc.traces.wording.formulas import describe_claims
 from dsmc.traces.wording.reasons import headline, reasons
@@ -205,6 +206,8 @@ class _Teller:
             from dsmc.traces.wording.witness import find_witness
 
             trace = replace(trace, witness=find_witness(trace, self._system, self._prop, claims))
+        if down := tuple(describe_down_nodes(trace, self._system, self._prop)):
+            trace = replace(trace, reasons=(*trace.reasons, *down))
         return _explain_steps(trace, self._prop)
 
     def _record_execution(

@@ -9,7 +9,7 @@ from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.record import findings
 from tests.support.generator import load_text
 from tests.support.laws.causes import confirm_causes
-from tests.traces.test_decisions import GUARD, STALE, THREAD
+from tests.traces.test_decisions import GUARD, THREAD
 from tests.traces.test_races import LOST_UPDATE
 
 CALLER = """import "std/rpc.dsm"
@@ -63,7 +63,6 @@ EXAMPLES = [
     (findings.Unfinished, BUSY),
     (findings.Reversal, GUARD),
     (findings.Reversal, THREAD),
-    (findings.StaleWrite, STALE),
     (findings.Stall, LATE),
 ]
 

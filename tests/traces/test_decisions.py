@@ -64,20 +64,8 @@ def test_a_reversal_that_does_not_avert_the_violation_is_no_cause(tmp_path):
     assert list_decisions(find_trace(tmp_path, text)) == []
 
 
-def test_a_stale_write_needs_no_constant(tmp_path):
-    found = list_decisions(find_trace(tmp_path, STALE))
-    assert found == ["runs `cache := 1`, whose value affects nothing else until step 8"]
-
-
-def test_an_update_does_not_read_a_stale_write(tmp_path):
-    text = STALE.replace("0..1", "0..9").replace("{ phase += 1 }", "{ phase += 1; cache += 1 }")
-    found = list_decisions(find_trace(tmp_path, text.replace("served == 0", "served < 7")))
-    assert found == ["runs `cache := 1`, whose value affects nothing else until step 8"]
-
-
-def test_a_write_that_its_own_step_reads_is_not_stale(tmp_path):
-    text = "var copy: 0..1" + STALE.replace("cache := 1;", "cache := 1; copy := cache;")
-    assert list_decisions(find_trace(tmp_path, text)) == []
+def test_a_write_is_not_blamed_for_being_read_late(tmp_path):
+    assert find_trace(tmp_path, STALE).culprits == ()
 
 
 def test_a_reversal_that_only_blocks_its_thread_is_no_cause(tmp_path):

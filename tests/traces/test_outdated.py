@@ -62,7 +62,7 @@ quiescent p { true in disk.values and disk.values[true] == 2 }"""
 def test_the_write_is_marked_and_the_law_needs_its_evidence(text, code):
     job, trace = explain(text)
     (finding,) = [one for one in trace.findings if isinstance(one, Outdated)]
-    assert f"cause: runs `{code}` on a" in "".join(draw(text)[1].values())
+    assert f"race: runs `{code}` on a" in "".join(draw(text)[1].values())
     assert list_differences(job, trace) == []
     assert len(list_differences(job, falsify(trace, finding))) == 1
 

@@ -15,6 +15,7 @@ from dsmc.traces.explanation.counterfactual import (
 )
 from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
+from dsmc.traces.explanation.later_crashes import add_confirmed_losses
 from dsmc.traces.explanation.outdated import find_outdated
 from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.resends import add_skipped_resends
@@ -67,6 +68,7 @@ def add_causes(
     if can_test and not replays.is_livelock:
         trace = _add(trace, find_outdated(trace, replays))
         is_spent |= replays.continuation.budget.is_spent
+        add_confirmed_losses(trace, replays)
     trace = _rank(trace, ties)
     add_skipped_resends(trace)
     return replace(trace, has_untested_causes=is_spent)

@@ -7,7 +7,9 @@ from itertools import product
 from typing import NamedTuple
 
 from dsmc.ir import types as t
-from dsmc.ir.system import Purpose, Storage
+from dsmc.ir.names import split_qualified
+from dsmc.ir.system import Purpose, Storage, System
+from dsmc.traces.explanation.steps import is_sync
 from dsmc.traces.record.accesses import Access, Location
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import Step, TraceData
@@ -79,16 +81,18 @@ class Footprints:
         return variable is not None and (variable.owner is None or bool(location.keys))
 
     def _list_reads(self, number: int) -> list[Location]:
-        """An update such as `x += 1` is only a write."""
-        found: set[Location] = set()
+        """Return what a step reads before it writes there. An update such as `x += 1` is only a write."""
+        assert self._trace.execution is not None
+        reads: set[Location] = set()
         replaced: list[Location] = []
-        for sources, target, replaces, *_ in self._accesses[number]:
-            for one in filter(self._is_visible, sources):
-                if one != target and not any(other.contains(one) for other in replaced):
-                    found.add(one)
-            if target and replaces:
-                replaced.append(target)
-        return sorted(found, key=repr)
+        for access in _drop_disk_bookkeeping(self._trace.execution.system, self._accesses[number]):
+            for source in filter(self._is_visible, access.sources):
+                is_own_value = any(written.contains(source) for written in replaced)
+                if source != access.target and not is_own_value:
+                    reads.add(source)
+            if access.target and access.replaces:
+                replaced.append(access.target)
+        return sorted(reads, key=repr)
 
     def _list_writes(self, step: Step) -> list[Location]:
         """The changes that bear on the property come first, and writes of an equal value last."""
@@ -98,3 +102,24 @@ class Footprints:
             if target and replaces and not any(map(target.overlaps, found)):
                 found.append(target)
         return list(filter(self._is_visible, found))
+
+
+def _drop_disk_bookkeeping(system: System, accesses: list[Access]) -> list[Access]:
+    """Return the accesses of a step, except those that only work out what has reached the disk.
+
+    Lowering makes `log := []` read a `buffered` log, since some of its entries may have been written.
+    """
+    buffered = {v.name for v in system.variables if v.storage is Storage.BUFFERED}
+
+    def is_on_disk(location: Location | None) -> bool:
+        return location is not None and split_qualified(location.variable)[0] in buffered
+
+    kept = []
+    helper_names: set[Location] = set()
+    for access in reversed(accesses):
+        uses_disk = any(map(is_on_disk, (*access.sources, access.target))) and not is_sync(access)
+        if uses_disk or access.target in helper_names:
+            helper_names.update(source for source in access.sources if not source.variable)
+        else:
+            kept.append(access)
+    return kept[::-1]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 
 from dsmc.backends.python.machine import TracedStep
@@ -12,6 +13,7 @@ from dsmc.frontend.syntax.spans import find_expression, find_statement
 from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
 from dsmc.traces.explanation.replays import Replays
+from dsmc.traces.explanation.steps import Test
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.code import write_span, write_statement, write_title
 from dsmc.traces.record.components import describe_operations, list_operations
@@ -20,27 +22,34 @@ from dsmc.traces.record.threads import find_thread, name_node
 
 
 def mark_interrupted(trace: AnyTrace, replays: Replays) -> AnyTrace:
-    """Return the trace with the statements that the threads of a crashing node were about to run, and
-    the writes that a crash inside a step erases.
+    """Return the trace with what each crash cuts short.
+
+    A crash inside a step erases that step's volatile writes. Any other crash prevents the statements
+    that the threads of its node were about to run.
     """
+    steps = []
+    for step in trace.recorded[1:]:
+        if step.is_interrupted:
+            steps.append(replace(step, erases=_list_erased(trace, step)))
+        elif step.crashed:
+            with suppress(Spent):
+                prevented = list_prevented_steps(trace, replays, step)
+                titles = [describe_pending(trace, pending, step.number) for pending in prevented]
+                distinct = dict.fromkeys(title for title in titles if title)
+                steps.append(replace(step, prevents=tuple(distinct)))
+    return trace.with_steps(steps) if steps else trace
+
+
+def list_prevented_steps(trace: TraceData, replays: Replays, crash: Step) -> Iterator[TracedStep]:
+    """Yield the steps that the running threads of a node could take in place of its crash."""
     assert trace.execution is not None
-    steps = [
-        replace(s, erases=_list_erased(trace, s)) if s.is_interrupted else s for s in trace.steps
-    ]
-    with suppress(Spent):
-        for step in (one for one in trace.steps[1:] if one.crashed and not one.is_interrupted):
-            begun = {one.thread for one in steps[: step.number] if one.lane in step.crashed}
-            statements = (
-                _describe_pending(trace, one, step.number)
-                for one in replays.list_pending(step.number)
-                if find_thread(trace.execution.system, one) in begun - {None}
-                if name_node(one) == trace.lanes[step.crashed[0]].name
-                and not one.action.origin.starts
-            )
-            steps[step.number] = replace(
-                step, prevents=tuple(dict.fromkeys(filter(None, statements)))
-            )
-    return replace(trace, steps=tuple(steps))
+    earlier = trace.steps[: crash.number]
+    running = {step.thread for step in earlier if step.thread and step.lane in crash.crashed}
+    node = trace.lanes[crash.crashed[0]].name
+    for pending in replays.list_pending(crash.number):
+        is_running = find_thread(trace.execution.system, pending) in running
+        if is_running and name_node(pending) == node and not pending.action.origin.starts:
+            yield pending
 
 
 def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
@@ -63,21 +72,23 @@ def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
-def _describe_pending(trace: TraceData, pending: TracedStep, number: int) -> str:
-    """Return the statement that a thread could run in place of a step, with its body if that is on the
-    same line. A component's own step has no statement, and is described by its operations, if any.
+def describe_pending(trace: TraceData, pending: TracedStep, number: int) -> str:
+    """Return the statement that a thread could run in place of a step.
+
+    A branch or loop includes its body if that is on the same line. A component's own step has no
+    statement, and is described by its operations, if any.
     """
     assert trace.execution is not None
-    origin, span = pending.action.origin, pending.action.origin.span
+    origin = pending.action.origin
+    span = origin.span
     if is_prelude(span.source) or isinstance(find_expression(span), ast.Ident | ast.Pattern):
         before = trace.states[number - 1]
         operations = list_operations(trace.execution.system, pending, before, None)
-        return describe_operations(one for one in operations if not one.is_bookkeeping)
+        return describe_operations(op for op in operations if not op.is_bookkeeping)
     if origin.construct is y.Construct.LOOP_END:
         return ""
-    is_test = isinstance(
-        find_statement(span), ast.IfStatement | ast.WhileStatement | ast.ForStatement
-    )
-    if is_test and span.source.position(span.end)[0] == span.line:
+
+    last_line, _ = span.source.position(span.end)
+    if isinstance(find_statement(span), Test) and last_line == span.line:
         return write_title(origin, write_span(span))
     return write_statement(origin)

@@ -1,7 +1,7 @@
 """Instruments a program, so that a replay can reverse one decision of the user's code at a time.
 
-A decision is a condition on constants, or whether to execute an assignment. Each becomes a
-call of the function `DECIDE`, which returns its last argument unless a replay redefines it.
+A decision, or *switch*, is a condition on constants. Each becomes a call of the function `DECIDE`,
+which returns its last argument unless a replay redefines it.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import operator
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import compress, permutations
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
@@ -38,8 +38,6 @@ _PARAMETERS = (("number", _NUMBER), ("copy", _NUMBER), ("value", t.BOOL))
 _VALUE = x.Local("value", t.BOOL)
 _CONNECTIVES = (Op.NOT, Op.AND, Op.OR)
 _EXPRESSIONS = (x.Lit, x.Apply, x.Let, x.Cond, x.Fold, x.Call, x.Local, x.Global, x.Field, x.IsCase)
-
-Decision: TypeAlias = Switch | s.Assign
 
 
 class _Operand(NamedTuple):
@@ -70,8 +68,8 @@ class Decisions:
         self._constants = defaultdict[Span, dict[str, x.Lit]](dict)
         for span, name in checked.constant_uses:
             self._constants[span][name] = values[name]
-        self.all: list[Decision] = []
-        self._copies: list[Decision] = []
+        self.all: list[Switch] = []
+        self._copies: list[Switch] = []
         self._numbers: dict[tuple[Node, Span], int] = {}
         parts = {
             name: self._visit(getattr(program, name))
@@ -97,11 +95,7 @@ class Decisions:
                 parts[name] = self._visit(part, node)
             else:
                 parts[name] = self._visit(part, loop if name == "binders" else None)
-        if isinstance(node, s.Assign) and is_written(node.span):
-            place = node.place
-            if node.value.type == place.type or isinstance(place.type, t.Int):
-                runs = self._mark(x.TRUE, node)
-                parts["value"] = x.Cond(runs, parts["value"], place.value, place.type)
+
         if all(part is getattr(node, name) for name, part in parts.items()):
             return node  # a copy would lack what lowering has cached on it
         return replace(node, **parts)
@@ -127,7 +121,7 @@ class Decisions:
             switch = Switch(e, bool(known.value), constants, whole, owner, holds, overruled)
             # A component's code has the place of its `use` or its handler, so it cannot be quoted.
             is_in_component = isinstance(find_expression(e.span), ast.Ident | ast.Pattern)
-            return self._mark(e, switch) if constants and not is_in_component else e
+            return self._mark(switch) if constants and not is_in_component else e
         if not (used and isinstance(e, x.Apply) and e.op in _CONNECTIVES):
             return self._visit(e)  # type: ignore[no-any-return]
         is_positive ^= e.op is Op.NOT
@@ -151,44 +145,48 @@ class Decisions:
             return name if len(found) == 1 else literal.span.text, show(one.type, one.value)
         return None
 
-    def _mark(self, condition: x.Expr, decision: Decision) -> x.Expr:
-        code = decision.operand if isinstance(decision, Switch) else decision
-        number = self._numbers.setdefault((code, code.span), len(self.all))
+    def _mark(self, switch: Switch) -> x.Expr:
+        """Number a copy of a switch, and return its operand inside a call of `DECIDE`."""
+        operand = switch.operand
+        number = self._numbers.setdefault((operand, operand.span), len(self.all))
         if number == len(self.all):
-            self.all.append(decision)
-        self._copies.append(decision)
-        numbers = x.Lit(number, _NUMBER), x.Lit(len(self._copies) - 1, _NUMBER)
-        return x.Call(DECIDE, (*numbers, condition), t.BOOL).at(condition.span)
+            self.all.append(switch)
+        copy = len(self._copies)
+        self._copies.append(switch)
+
+        arguments = x.Lit(number, _NUMBER), x.Lit(copy, _NUMBER), operand
+        return x.Call(DECIDE, arguments, t.BOOL).at(operand.span)
 
     def add_evaluation(
         self, reversal: Reversal, number: int, computations: Iterable[Computation]
     ) -> Reversal:
         """Return a reversal with the operands that its switch overrules where it first decides.
 
-        If it decides in none of the computations, no operand is stated. Nor is a statement, if the copies
-        of the switch belong to several.
+        If it decides in none of the computations, no operand is stated.
         """
-        sites = (site for one in computations for site in _list_sites(one, number))
-        if (site := next(sites, None)) is None:
-            first, own = reversal.switch, reversal.switch.operand
-            copies = (one for one in self._copies if isinstance(one, Switch))
-            if all(
-                one.owner.span == first.owner.span for one in copies if one.operand.span == own.span
-            ):
-                return reversal
-            return replace(
-                reversal, switch=replace(first, condition=own, owner=own, holds=first.value)
-            )
+        sites = (site for computation in computations for site in _list_sites(computation, number))
+        site = next(sites, None)
+        if site is None:
+            return replace(reversal, switch=self._drop_ambiguous_owner(reversal.switch))
+
         switch = self._copies[site.copy]
-        assert isinstance(switch, Switch)
         parts = [part for other in site.others for part in _split_connectives(other)]
-        parts = [part for part in parts if not _states_value(part)]
         overruled = []
-        for e, value in switch.overruled:
-            inside = (part for part in parts if is_inside(part.span, e.span))
-            inputs = tuple(pair for part in inside for pair in part.list_inputs())
-            overruled.append(Overruled(e.span, value, inputs))
+        for operand, value in switch.overruled:
+            inputs = []
+            for part in parts:
+                if is_inside(part.span, operand.span) and not _states_value(part):
+                    inputs += part.list_inputs()
+            overruled.append(Overruled(operand.span, value, tuple(inputs)))
         return replace(reversal, switch=switch, overruled=tuple(overruled), elements=site.elements)
+
+    def _drop_ambiguous_owner(self, switch: Switch) -> Switch:
+        """Return a switch without its statement, if its copies belong to several statements."""
+        operand = switch.operand
+        copies = [copy for copy in self._copies if copy.operand.span == operand.span]
+        if all(copy.owner.span == switch.owner.span for copy in copies):
+            return switch
+        return replace(switch, condition=operand, owner=operand, holds=switch.value)
 
 
 def _list_deciding(e: x.Expr) -> Iterator[x.Lit]:

@@ -93,6 +93,18 @@ def list_leading(trace: TraceData, replays: Replays, number: int, start: int) ->
     return found[::-1]
 
 
+def _reorders_operations(trace: TraceData, moved: list[int], start: int) -> bool:
+    """Would moving some steps before step `start` begin an operation before one that preceded it ends?
+
+    That only gives a guarantee another history to judge. It would excuse any stale read.
+    """
+    if trace.diagnosis is None:
+        return False
+    last_begun = max((bar.begun for bar in trace.operations if bar.begun in moved), default=start)
+    passed = set(range(start, last_begun)).difference(moved)
+    return any(bar.ended in passed for bar in trace.operations)
+
+
 def _rank(pair: _Pair) -> tuple[int, int]:
     return pair.since - pair.late.number, pair.late.number - pair.early.number
 
@@ -263,6 +275,8 @@ class _Search:
         trace, replays, start = self._trace, self._replays, pair.early.number
         moved = self._list_leading(pair.late.number, start)
         if start in moved or not replays.is_enabled(moved[0], start):
+            return None
+        if _reorders_operations(trace, moved, start):
             return None
         if not self._triggers.isdisjoint(moved):
             return None  # that a failure should have come sooner explains nothing

@@ -6,7 +6,7 @@ as they can, and the remaining work is done without the violation.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import islice
 from typing import NamedTuple, TypeAlias
@@ -189,6 +189,15 @@ class Replays:
         outcome = self._change(start, change)
         return outcome and self._align(outcome, range(start + 1, self._trace.length + 1))
 
+    def replace_step_by_any(self, start: int, choices: list[TracedStep]) -> Confirmation | None:
+        """Like `replace_step`, for one enabled step with several outcomes. Each of them must help."""
+        violated = set[int]()
+        paths = self._extend([Path(self.states[start - 1])], lambda _: choices, violated)
+        if self._number in violated:
+            return None
+        outcome = Outcome(start, paths, skipped=[], is_harmless=violated <= self._violated)
+        return self._align(outcome, range(start + 1, self._trace.length + 1))
+
     def _align(self, changed: Outcome, rest: range) -> Confirmation | None:
         """Other code takes other steps, so it must avert the violation however they are aligned with
         the rest of the run. Otherwise it may only have changed the interleaving.
@@ -254,7 +263,7 @@ class Replays:
         return ahead if alignment and alignment.keeps_work else paths, False
 
     def _extend(
-        self, paths: list[Path], list_steps: partial[list[TracedStep]], violated: set[int]
+        self, paths: list[Path], list_steps: Callable[[State], list[TracedStep]], violated: set[int]
     ) -> list[Path]:
         """Extend runs by some steps, and add the properties that these violate."""
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -19,10 +18,8 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
-from dsmc.ir.access import looked_at
 from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import RangeError
-from dsmc.ir.stmt import Assign
 from dsmc.traces.explanation.certainty import (
     Certainty,
     Runs,
@@ -32,8 +29,7 @@ from dsmc.traces.explanation.certainty import (
 )
 from dsmc.traces.explanation.computations import Computation, Recorder
 from dsmc.traces.explanation.continuation import identify_code, list_failed
-from dsmc.traces.explanation.decisions import Decision, Decisions, reverse_in
-from dsmc.traces.explanation.relevance import list_conditions
+from dsmc.traces.explanation.decisions import Decisions, reverse_in
 from dsmc.traces.explanation.replays import (
     AT_ONCE,
     Confirmation,
@@ -44,17 +40,12 @@ from dsmc.traces.explanation.replays import (
     list_routes,
 )
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.accesses import Location, Tracer
+from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.findings import Alternative, Reversal, StaleWrite, Switch, TurningPoint
+from dsmc.traces.record.findings import Alternative, Reversal, Switch
 from dsmc.traces.record.following import Path, count_differences
 from dsmc.traces.record.timers import is_tick
-
-#: A value is stale if it stays unread for so many steps.
-_STALE = 6
-#: Omitting a stale write may disable so many later steps.
-_DERAILED = 2
 
 
 class _Machine(PythonMachine):
@@ -63,15 +54,14 @@ class _Machine(PythonMachine):
     It makes the same choices as the `plain` machine of that system.
     """
 
-    def __init__(self, plain: PythonMachine, decisions: list[Decision]) -> None:
+    def __init__(self, plain: PythonMachine, decisions: list[Switch]) -> None:
         super().__init__(plain.system, plain.sample)
         self.is_sampled = plain.is_sampled
         self.decisions, self.reversed, self.met = decisions, -1, set[int]()
         self.redefine(DECIDE, self._decide)
 
     def _decide(self, number: int, _copy: int, value: bool) -> bool:
-        decision = self.decisions[number]
-        if isinstance(decision, Switch) and value != decision.value:
+        if value != self.decisions[number].value:
             return value
         self.met.add(number)
         return value != (number == self.reversed)
@@ -146,7 +136,7 @@ class _Reversals(Replays):
         return [n for n, met in enumerate(self._met) if number in met][::-1]
 
     def reverse(self, number: int, start: int) -> Confirmation | None:
-        """Omit an assignment in one step, or reverse a switch from that step on.
+        """Reverse a switch from step `start` on.
 
         Return the run if that changes the step and averts the violation.
         """
@@ -156,14 +146,11 @@ class _Reversals(Replays):
         first = self._resume(changed, rest[:1], AT_ONCE)
         if first is None or (rest and first.paths[0].state == self.states[start]):
             return None
-        if isinstance(self._mutable.decisions[number], Switch):
-            return self._align(changed, rest)
-        self._use(-1)
-        return None if first.skipped else self._align(first, rest[1:])
+        return self._align(changed, rest)
 
     def judge(self, number: int, confirmed: Confirmation) -> Certainty:
         """Return whether every run avoids the violation, once a decision is reversed."""
-        self._use(number if isinstance(self._mutable.decisions[number], Switch) else -1)
+        self._use(number)
         return Search(self._mutable, self._number).judge(Runs(confirmed.changed))
 
     def list_computations(self, number: int, alternative: Alternative) -> Iterator[Computation]:
@@ -255,47 +242,44 @@ class _Candidate(NamedTuple):
         return self.certainty, self.is_default, derailment
 
 
-def find_decisions(trace: TraceData, job: Job, prop: y.Property) -> Sequence[Reversal | StaleWrite]:
-    """Return the steps in which constants decide wrongly or, if no cause is known, a stale write.
-
-    Raises `Spent`.
-    """
+def find_decisions(trace: TraceData, job: Job, prop: y.Property) -> list[Reversal]:
+    """Return the conditions on constants whose reversal averts the violation. Raises `Spent`."""
     assert trace.execution is not None
-    checked = trace.execution.system.properties
-    names = tuple(one.name for one in checked if one == prop or not isinstance(one, y.NoError))
-    known = _get_instrumented(trace.execution.system)
-    if names not in known:
-        known[names] = _Instrumented(job, names, trace.execution.system)
-    decisions = known[names].decisions
-    switches = {k: one for k, one in enumerate(decisions.all) if isinstance(one, Switch)}
-    has_cause = any(not isinstance(one, TurningPoint) for one in trace.findings)
-    old_writes = [] if has_cause else _list_old_writes(trace, prop, decisions.all)
-    if not switches and not old_writes:
+    instrumented = _instrument(job, trace.execution.system, prop)
+    decisions = instrumented.decisions
+    if not decisions.all:
         return []  # nothing to reverse, so the program need not be lowered again
 
     with suppress(Mistakes, RangeError):
-        plain = rebuild_machine(trace.execution).for_system(known[names].system)
+        plain = rebuild_machine(trace.execution).for_system(instrumented.system)
         machine = _Machine(plain, decisions.all)
-        numbers = {one.name: n for n, one in enumerate(machine.system.properties)}
-        if prop.name not in numbers or not can_replay(trace, machine):
+        names = [checked.name for checked in machine.system.properties]
+        if prop.name not in names or not can_replay(trace, machine):
             return []
-        replays = _Reversals(trace, machine, numbers[prop.name])
+        replays = _Reversals(trace, machine, names.index(prop.name))
         if not replays.has_violation():
             return []
 
         reversals = []
-        for best in _find_best_switches(trace, job, replays, switches):
+        for best in _find_best_switches(trace, job, replays, decisions.all):
             computations = replays.list_computations(best.number, best.reversal.alternative)
             reversals.append(decisions.add_evaluation(best.reversal, best.number, computations))
-        if reversals:
-            return reversals
-        if write := _find_stale_write(replays, old_writes):
-            return [write]
+        return reversals
     return []
 
 
+def _instrument(job: Job, system: y.System, prop: y.Property) -> _Instrumented:
+    """Return the instrumented program for the counterexamples of a property. It is built once."""
+    checked = [p for p in system.properties if p == prop or not isinstance(p, y.NoError)]
+    names = tuple(p.name for p in checked)
+    cache = _get_instrumented(system)
+    if names not in cache:
+        cache[names] = _Instrumented(job, names, system)
+    return cache[names]
+
+
 def _find_best_switches(
-    trace: TraceData, job: Job, replays: _Reversals, switches: dict[int, Switch]
+    trace: TraceData, job: Job, replays: _Reversals, switches: list[Switch]
 ) -> list[_Candidate]:
     """Return the candidates of the best rank.
 
@@ -303,8 +287,13 @@ def _find_best_switches(
     they may be the correct half of a fix, and so the other constants are tried too.
     """
     set_by_model = {name.text for name, _ in job.instance.constants}
-    likely = [k for k, one in switches.items() if not set_by_model.isdisjoint(dict(one.constants))]
-    others = [k for k in switches if k not in likely]
+    likely = []
+    others = []
+    for number, switch in enumerate(switches):
+        if any(name in set_by_model for name, _ in switch.constants):
+            likely.append(number)
+        else:
+            others.append(number)
 
     def list_candidates(numbers: list[int]) -> Iterator[_Candidate]:
         found = {}
@@ -351,80 +340,3 @@ def _reverse_latest(trace: TraceData, replays: _Reversals, switch: int) -> Confi
 def _ends_with_tick(trace: TraceData) -> bool:
     assert trace.execution is not None
     return any(map(is_tick, trace.execution.steps[-1:]))
-
-
-class _OldWrite(NamedTuple):
-    """An assignment, and a step whose write to the same variable stays unread for long."""
-
-    decision: int
-    assignment: Assign
-    writer: int
-    reader: int
-
-
-def _list_old_writes(
-    trace: TraceData, prop: y.Property, decisions: list[Decision]
-) -> list[_OldWrite]:
-    """Return the candidates for a stale write, beginning with the one that stays unread for longest.
-
-    Omitting a write that the property reads would only erase the evidence, so those are left out.
-    """
-    assert trace.execution is not None
-    system = trace.execution.system
-    evidence = looked_at(list_conditions(system, prop), system.functions_by_name)
-    excluded = {*evidence, *(v.name for v in system.variables if v.storage is y.Storage.GHOST)}
-
-    writers = defaultdict[str, set[int]](set)
-    for step in trace.recorded:
-        if 0 < step.number < len(trace.execution.accesses):
-            for access in trace.execution.accesses[step.number]:
-                if access.target and access.target.variable not in excluded:
-                    writers[access.target.variable].add(step.number)
-
-    writes = []
-    for number, decision in enumerate(decisions):
-        if not isinstance(decision, Assign):
-            continue
-        variable = decision.place.base.name
-        for writer in sorted(writers[variable]):
-            reader = next(_list_readers(trace, writer, variable), writer)
-            if reader - writer >= _STALE:
-                writes.append(_OldWrite(number, decision, writer, reader))
-    return sorted(writes, key=lambda write: write.reader - write.writer, reverse=True)
-
-
-def _find_stale_write(replays: _Reversals, candidates: list[_OldWrite]) -> StaleWrite | None:
-    """Return the first of the candidates whose omission averts the violation."""
-    for write in candidates:
-        if write.writer not in replays.list_deciding(write.decision):
-            continue  # that step ran another assignment to the variable
-        confirmed = replays.reverse(write.decision, write.writer)
-        if confirmed and len(confirmed.skipped) <= _DERAILED:
-            stale = StaleWrite(write.writer, write.assignment, write.reader, confirmed.alternative)
-            is_certain = replays.judge(write.decision, confirmed) is Certainty.CERTAIN
-            return mark_certain(stale) if is_certain else stale
-    return None
-
-
-def _list_readers(trace: TraceData, number: int, variable: str) -> Iterator[int]:
-    """Yield the steps that read what a step writes to a variable, itself included.
-
-    An update such as `x += 1` only carries the value on.
-    """
-    assert trace.execution is not None
-    accesses, written = trace.execution.accesses, set[Location]()
-    first = bisect_left(trace.recorded, number, key=lambda step: step.number)
-    end = bisect_left(trace.recorded, len(accesses), key=lambda step: step.number)
-    for position in range(first, end):
-        n = trace.recorded[position].number
-        for access in accesses[n]:
-            target = access.target
-            read = (source for source in access.sources if source != target)
-            if any(source.overlaps(one) for source in read for one in written):
-                yield n
-            if n == number and target and target.variable == variable:
-                written.add(target)
-            elif target and access.replaces and target not in access.sources:
-                written = {one for one in written if not target.contains(one)}
-        if not written or trace.steps[n].is_routine:  # its reads are not known
-            return

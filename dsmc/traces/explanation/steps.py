@@ -6,6 +6,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_statement
 from dsmc.ir import system as y
 from dsmc.traces.record.accesses import Access, Location, Tracer
+from dsmc.traces.record.code import find_written
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.threads import Node
@@ -45,6 +46,11 @@ def has_effects(step: Step) -> bool:
     status = (step.crashed, step.restarted, step.cut)
     calls = not all(one.is_bookkeeping for one in step.operations)
     return any((*messages, *status, calls, step.said, step.emits, step.fault, step.error))
+
+
+def is_sync(access: Access) -> bool:
+    """Is it a write to the disk by a `sync` of the spec?"""
+    return isinstance(find_written(access.span), ast.Sync)
 
 
 def locate_own_part(variable: y.Variable, node: Node | None) -> Location:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from dsmc.traces.record.data import Message, TraceData
 
 #: A step and a lane.
@@ -9,36 +11,53 @@ Moment = tuple[int, int]
 
 
 def find_future(trace: TraceData, start: Moment) -> list[Message]:
-    """The messages whose sending happens at or after a moment, causally."""
-    reached, found = {start[1]: start[0]}, []
-    for m in trace.messages:
-        if reached.get(m.source, m.sent + 1) <= m.sent:
-            found.append(m)
-            if m.ended is not None and m.fate == "received":
-                reached[m.receiver] = min(m.ended, reached.get(m.receiver, m.ended))
-    return found
+    """Return the messages that are sent at a moment, or causally after it."""
+    first_step, first_lane = start
+    informed_since = {first_lane: first_step}
+    future = []
+    for message in trace.messages:
+        if message.source not in informed_since or message.sent < informed_since[message.source]:
+            continue
+        future.append(message)
+        if message.ended is not None and message.fate == "received":
+            since = informed_since.get(message.receiver, message.ended)
+            informed_since[message.receiver] = min(since, message.ended)
+    return future
 
 
 def find_between(trace: TraceData, start: Moment, end: Moment) -> list[Message]:
-    """The messages on all causal paths from one moment to another."""
-    informs, found = {end[1]: end[0]}, []
-    for m in reversed(find_future(trace, start)):
-        if m.fate == "received" and (m.ended or 0) <= informs.get(m.receiver, -1):
-            found.append(m)
-            informs[m.source] = max(m.sent, informs.get(m.source, m.sent))
-    return found[::-1]
+    """Return the messages on all causal paths from one moment to another."""
+    last_step, last_lane = end
+    # For each lane, the last step from which news can still reach the end.
+    deadlines = {last_lane: last_step}
+    between = []
+    for message in reversed(find_future(trace, start)):
+        if message.fate != "received" or message.receiver not in deadlines:
+            continue
+        if (message.ended or 0) <= deadlines[message.receiver]:
+            between.append(message)
+            deadlines[message.source] = max(message.sent, deadlines.get(message.source, 0))
+    return between[::-1]
 
 
-def find_chain(trace: TraceData, start: Moment, end: Moment) -> list[Message]:
-    """One causal path between two moments: backwards, always along the latest receipt."""
-    candidates, chain = find_between(trace, start, end), list[Message]()
+def find_chain(
+    trace: TraceData, start: Moment, end: Moment, weigh: Callable[[Message], int] = lambda _: 1
+) -> list[Message]:
+    """Return one causal path between two moments.
+
+    It is found backwards, always along the receipt with the greatest weight, and of those the latest.
+    A message with the weight 0 is never on it, so the path may fall short of the start.
+    """
+    _, first_lane = start
     step, lane = end
-    while lane != start[1] or not chain:
+    candidates = list(filter(weigh, find_between(trace, start, end)))
+    chain: list[Message] = []
+    while lane != first_lane or not chain:
         received = [m for m in candidates if m.receiver == lane and (m.ended or 0) <= step]
-        if not received or (lane == start[1] and step == start[0]):
+        if not received or (step, lane) == start:
             break
-        last = max(received, key=lambda m: (m.ended, m.number))
-        chain.append(last)
-        candidates = [m for m in candidates if m.number < last.number]
-        step, lane = last.sent, last.source
+        best = max(received, key=lambda m: (weigh(m), m.ended, m.number))
+        chain.append(best)
+        candidates = [m for m in candidates if m.number < best.number]
+        step, lane = best.sent, best.source
     return chain[::-1]

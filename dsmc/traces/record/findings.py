@@ -5,10 +5,10 @@ from __future__ import annotations
 import enum
 from typing import TYPE_CHECKING, TypeAlias
 
+from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, Node
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir.expr import Expr
-from dsmc.ir.stmt import Assign
 from dsmc.ir.system import Origin, System
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.phrases import Argument
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from dsmc.backends.python.events import Sent
     from dsmc.backends.python.machine import TracedStep
     from dsmc.engine.machine import State
+
+__getattr__ = forward(__name__, "dsmc.released.traces", "StaleWrite")
 
 
 class Alternative(Frozen):
@@ -129,15 +131,6 @@ class Reversal(Frozen):
         return self.alternative.start > self.step
 
 
-class StaleWrite(Frozen):
-    """An assignment whose first `reader` comes much later. Without it, there is no violation."""
-
-    step: int
-    assignment: Assign
-    reader: int
-    alternative: Alternative
-
-
 class Outdated(Frozen):
     """A step that runs some `code` on a message which has been out of date `since` an earlier step.
 
@@ -206,7 +199,11 @@ class Absence(Frozen):
     code: Span = NOWHERE
     message: int | None = None
     unsent: Sent | None = None
+    #: For a crash: a run in which the node crashes just after the write, and which avoids the violation.
+    alternative: Alternative | None = None
+    #: The title of the step that a crash prevents, if that step has no write to name.
+    step_title: str = ""
 
 
-Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | StaleWrite | Outdated | Stall
+Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Outdated | Stall
 Finding: TypeAlias = Cause | TurningPoint

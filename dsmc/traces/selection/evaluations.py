@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.spans import find_enclosing, list_syntax
+from dsmc.frontend.syntax.spans import find_enclosing, find_head, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -22,16 +22,19 @@ from dsmc.ir.system import System
 from dsmc.traces.explanation import branches
 from dsmc.traces.explanation.arithmetic import Arithmetic, find_arithmetic
 from dsmc.traces.explanation.computations import Computation
+from dsmc.traces.explanation.steps import is_sync
 from dsmc.traces.record.accesses import Access
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import find_written, is_quotable
-from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.data import CULPRIT, Step, TraceData
 from dsmc.traces.record.graph import NEAR, UNRELATED
 
 #: The expressions that only pass a value on.
 COPIES = ast.Name | ast.Member | ast.Opened | ast.Index
 #: A line at this distance gets only the room that all others leave.
 _SPARE_ROOM = UNRELATED - 1
+#: A line at this distance is stated wherever it occurs, because the run is misleading without it.
+ESSENTIAL = -1
 
 
 class Condition(NamedTuple):
@@ -75,6 +78,11 @@ def select_evaluations(trace: TraceData) -> Evaluations:
 
         computed = outcomes.computed[number] if trace.verdict == "violated" else []
         sources[number] = list(_list_sources(trace.execution.system, computed))
+        essential = [
+            *_list_syncs(trace, number, computed),
+            *_list_answer_code(trace, number, computed),
+        ]
+        sources[number] += [SourceValue(statement, None, ESSENTIAL) for statement in essential]
     return Evaluations(conditions, sources, list(find_arithmetic(trace)), outcomes)
 
 
@@ -161,6 +169,38 @@ def _list_sources(
             has_arithmetic = part.strip_conversion().operation is not None
             distance = access.distance if has_arithmetic else access.distance + NEAR
             yield SourceValue(find_enclosing(part.span), part, distance)
+
+
+def _list_syncs(
+    trace: TraceData, number: int, computed: Iterable[tuple[Access, Computation]]
+) -> Iterator[Span]:
+    """Yield each `sync` of a step whose node crashes later, if the slice reads the synced variable."""
+    assert trace.execution is not None
+    graph = trace.execution.get_graph()
+    lane = trace.steps[number].lane
+    for access, value in computed:
+        if value.receiver or not is_sync(access):
+            continue
+        crashes_later = any(lane in step.crashed for step in trace.steps[number:])
+        if crashes_later and any(map(graph.is_read, access.sources)):
+            yield access.span
+
+
+def _list_answer_code(
+    trace: TraceData, number: int, computed: Iterable[tuple[Access, Computation]]
+) -> Iterator[Span]:
+    """Yield the statements by which a step computes the result of the operation that is wrong."""
+    wrong = [bar for bar in trace.operations if bar.emphasis == CULPRIT]
+    if not any(bar.ended is not None and bar.begun <= number <= bar.ended for bar in wrong):
+        return
+    for access, value in computed:
+        if access.distance > 0 or value.receiver:
+            continue
+        for part in _list_written(value):
+            statement = find_enclosing(part.span)
+            is_simple = statement != part.span and find_head(statement) == statement
+            if is_simple and not isinstance(part.syntax, COPIES | ast.OwnNode):
+                yield statement
 
 
 def _writes_state(system: System, access: Access) -> bool:

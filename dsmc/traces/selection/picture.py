@@ -17,6 +17,7 @@ from dsmc.traces.record.graph import NEAR, UNRELATED
 from dsmc.traces.record.phrases import Equation, list_parts
 from dsmc.traces.record.terms import Shown, Term
 from dsmc.traces.selection.bystanders import find_bystanders
+from dsmc.traces.selection.evaluations import ESSENTIAL
 
 #: A picture explains what is not near the violation only until it has this many lines.
 _ROOM = 10
@@ -149,6 +150,8 @@ def _rank_lines(trace: TraceData) -> dict[tuple[int, str], Reason]:
 
     def find_reason(line: _Line) -> Reason:
         is_source = line.text in trace.steps[line.step].sources
+        if line.distance == ESSENTIAL:
+            return Keep.NEAR
         if line.distance >= horizon:
             return Omit.UNRELATED
         if is_fault_known and is_source and line.distance >= NEAR:

@@ -190,7 +190,7 @@ def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
         outcome = "this kind of violation would not occur"
     for need in list_required(trace):
         if step.number in need.steps[:1]:
-            yield f"cause: {need.restriction}, {outcome}" if need.restriction else need.text
+            yield f"trigger: {need.restriction}, {outcome}" if need.restriction else need.text
 
 
 def _find_suspended(trace: TraceData, step: Step) -> Step | None:

@@ -1,4 +1,4 @@
-"""Words the writes that did not happen. Each line begins alike, whatever was in the way."""
+"""Words the writes that did not happen. A line begins with `missing:` if a replay has tested it."""
 
 from __future__ import annotations
 
@@ -10,27 +10,21 @@ from dsmc.traces.record.code import quote_code
 from dsmc.traces.record.data import AnyTrace, TraceData
 from dsmc.traces.record.findings import Absence, Obstacle
 from dsmc.traces.record.phrases import Name, Phrase, fill, join, quote
-from dsmc.traces.selection.absences import select_absences
+from dsmc.traces.selection.absences import is_confirmed, select_absences
 from dsmc.traces.wording.titles import place
 from dsmc.traces.wording.words import who
 
 
 def state_absences(trace: AnyTrace) -> AnyTrace:
     """Return the trace with a line for each selected absence, at the step that it belongs to."""
-    sentences = defaultdict[int, list[str]](list)
+    lines = defaultdict[int, list[str]](list)
     for absence in select_absences(trace):
-        sentences[absence.step].append(_describe(trace, absence))
-    for step in trace.recorded:
-        if step.prevents and step.number not in sentences:
-            # No write of the crashed threads matters, but a reader still wants to know where they were.
-            statements = join(" or ", map(quote, step.prevents[:2]))
-            node = who(trace, step.crashed[0])
-            sentences[step.number].append(fill("{} crashes before {}", node, statements))
+        opening = "missing: " if is_confirmed(trace, absence) else ""
+        line = Phrase(opening, _describe(trace, absence))
+        if line not in lines[absence.step]:
+            lines[absence.step].append(line)
 
-    steps = []
-    for number, own in sentences.items():
-        lines = tuple(Phrase("missing: ", sentence) for sentence in dict.fromkeys(own))
-        steps.append(replace(trace.steps[number], absences=lines))
+    steps = [replace(trace.steps[number], absences=tuple(own)) for number, own in lines.items()]
     return trace.with_steps(steps) if steps else trace
 
 
@@ -46,7 +40,7 @@ def _describe(trace: TraceData, absence: Absence) -> str:
     if write:
         write = fill("{} ({})", write, place(absence.code, trace.execution.system.file))
     if absence.obstacle is Obstacle.CRASH:
-        return fill("{} crashes before {}", node, write)
+        return fill("{} crashes before {}", node, write or quote(absence.step_title))
     if absence.obstacle is Obstacle.UNREACHED:
         return fill("{} has not reached {}", node, write)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
-from dsmc.traces.record.code import is_inside, quote_code, quote_statements, write_statement
+from dsmc.traces.record.code import is_inside, quote_code, write_statement
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
 from dsmc.traces.record.findings import (
     Cause,
@@ -15,7 +15,6 @@ from dsmc.traces.record.findings import (
     Outdated,
     Race,
     Reversal,
-    StaleWrite,
     Stall,
     TurningPoint,
     Unfinished,
@@ -33,6 +32,7 @@ from dsmc.traces.record.phrases import (
     quote,
     select,
 )
+from dsmc.traces.selection.picture import list_required
 from dsmc.traces.wording.absences import state_absences
 from dsmc.traces.wording.evaluations import describe_reversal
 from dsmc.traces.wording.values import abbreviate
@@ -62,7 +62,7 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
                 culprits.append(Culprit(one.late, sentence, one.step))
             case Unfinished():
                 culprits.append(Culprit(one.step, sentence, pending=_name_work(trace, one)))
-            case Reversal() | StaleWrite():
+            case Reversal():
                 culprits.append(Culprit(one.step, sentence, decision=_describe_effect(one)))
             case Outdated():
                 decision = _describe_outdated(trace, one)
@@ -105,11 +105,10 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             change = fill("race on {}: if {} had come before {}{}", place, *steps, _list_moved(one))
         case Unfinished():
             change = fill("if {} had come before {}", _name_work(trace, one), StepRef(one.step))
-        case Reversal() | StaleWrite():
-            is_write = isinstance(one, StaleWrite)
-            without = "without it" if is_write else "with that decision reversed from there on"
-            opening = "after {}, {}; {}" if _is_after_end(one) else "{} {}; {}"
-            change = fill(opening, StepRef(one.step), _describe_effect(one), without)
+        case Reversal():
+            template = "after {}, {}" if one.is_after_end else "{} {}"
+            decision = fill(template, StepRef(one.step), _describe_effect(one))
+            change = Phrase(decision, "; with that decision reversed from there on")
         case Outdated():
             receipts = join_with_and([Phrase(StepRef(number)) for number in one.receipts])
             if one.is_abandoned:
@@ -135,7 +134,7 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
 def write_caption(trace: TraceData, one: Finding, number: int) -> str:
     """Return what a diagram says about a finding beside a step, if anything."""
     match one:
-        case Failure(step) if step == number:
+        case Failure(step) if step == number and not _is_required_fault(trace, number):
             verb = "avoids" if one.alternative.is_certain else "could avoid"
             return f"trigger: without this failure, the run {verb} the violation"
         case Race(step) if step == number and trace.execution is None:
@@ -146,11 +145,11 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
             return fill("race: {} before {} {} it", access, StepRef(one.late), verb)
         case Unfinished(step) if step == number and not _is_stated_as_absence(trace, one):
             return Phrase("race: comes before ", _name_work(trace, one))
-        case Reversal(step) | StaleWrite(step) if step == number:
-            opening = "cause: after this step, " if _is_after_end(one) else "cause: "
+        case Reversal(step) if step == number:
+            opening = "after this step, " if one.is_after_end else ""
             return Phrase(opening, _describe_effect(one))
         case Outdated(step) if step == number:
-            return Phrase("cause: ", _describe_outdated(trace, one))
+            return Phrase("race: ", _describe_outdated(trace, one))
     return ""
 
 
@@ -203,12 +202,11 @@ def _describe_stall(one: Stall) -> str:
     )
 
 
-def _is_after_end(one: Reversal | StaleWrite) -> bool:
-    return isinstance(one, Reversal) and one.is_after_end
+def _is_required_fault(trace: TraceData, number: int) -> bool:
+    """Has a search shown that the violation needs a step's fault? That has a caption of its own."""
+    return any(number in need.steps[:1] for need in list_required(trace))
 
 
-def _describe_effect(one: Reversal | StaleWrite) -> str:
-    if isinstance(one, Reversal):
-        return Phrase("the code " * one.is_after_end, describe_reversal(one))
-    code = quote_statements((one.assignment,))
-    return fill("runs {}, whose value affects nothing else until {}", code, StepRef(one.reader))
+def _describe_effect(reversal: Reversal) -> str:
+    subject = "the code " if reversal.is_after_end else ""
+    return Phrase(subject, describe_reversal(reversal))

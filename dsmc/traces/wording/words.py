@@ -26,7 +26,7 @@ from dsmc.traces.record.threads import name_holders
 from dsmc.traces.wording.values import describe_difference
 
 ARROW = "→"
-UNTESTED = "the search for causes used up its budget, so a cause may be unmarked"
+UNTESTED = "the replays used up their budget, so a race or trigger may be unmarked"
 CYCLE_STARTS = "the cycle starts here and repeats forever"
 
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from contextlib import suppress
+from itertools import permutations
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -30,10 +31,12 @@ from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.record import findings as f
+from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.locations import read_entry
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.ticks import Wait
 from dsmc.traces.runs.validate import decides
+from dsmc.traces.selection.absences import select_absences
 from tests.support.laws.certainty import confirm_certainty
 from tests.support.laws.conditions import confirm_conditions
 from tests.support.laws.evidence import (
@@ -142,6 +145,27 @@ class Claim:
         moves = self.replay_moved([late], early, along)
         self.check_place(moves[-1], self.original[late - 1])
 
+        moved = {*self.finding.leading, late}
+        for first, second in permutations(self.trace.operations if self.trace.diagnosis else (), 2):
+            is_passed = first.ended in range(early, second.begun) and first.ended not in moved
+            require(not (is_passed and second.begun in moved), "it only reorders two operations")
+
+    def confirm_loss(self):
+        """The node does what is missing, then crashes all the same, and the violation is gone."""
+        loss = self.finding
+        before_crash = []
+        for _, step in self.replay(loss.step):
+            before_crash.append(step)
+            if not read_status(self.system, self.machine.decode(step.target), "up")[loss.lane]:
+                break
+        else:
+            raise Refuted("the node does not crash")
+
+        events = [event for step in before_crash for event in step.events]
+        code = {one.span for step in before_crash for one in s.walk(step.action.body)}
+        require(not loss.unsent or loss.unsent in events, "the message is not sent")
+        require(not loss.code.text or loss.code in code, "the code does not run")
+
     def confirm_abandoned(self):
         pattern = r"; with the message of step (\d+) delivered before step (\d+)"
         receipt, early = self.read(pattern)
@@ -248,29 +272,6 @@ class Claim:
         flagged = [machine.encode(machine.decode(state) | {_FLAG: True}) for state in paths]
         self.follow_alternative(guide, flagged, self.decode_alternative()[1:])
 
-    def confirm_stale_write(self):
-        """The step has another effect only on the variable, and so have all steps before the reader."""
-        number, reader = self.read(
-            r"^step (\d+) runs .* affects nothing else until step (\d+); without it,"
-        )
-        require(number == self.finding.alternative.start, "the run changes in another step")
-        name, values = self.finding.assignment.place.base.name, self.decode_alternative()
-        guide, after = Guide(self.machine, self.system), self.trace.states[number]
-        changed = {
-            n: self.machine.encode(after | {name: one[name]})
-            for n, one in enumerate(values)
-            if n and one[name] != after[name]
-        }
-        # The changed spec may take steps of its own that change no variable.
-        position = next((n for n, state in changed.items() if guide.agrees(state, values[n])), 0)
-        require(position, "more than the write is omitted")
-        state = changed[position]
-        paths = {state: []}
-        for recorded in self.trace.states[number + 1 : reader]:
-            paths = guide.follow(paths, [recorded], ignored=name)
-            require(paths, "the value is read earlier")
-        self.follow_alternative(guide, [state], values[position + 1 :])
-
     def confirm_turning_point(self):
         """No run without faults leads from the state after the step to a good end."""
         machine, first = self.machine, self.states[self.trace.decisive]
@@ -349,7 +350,9 @@ class Claim:
         added = Counter(
             name_code(m.step) for m in moves if m.step.action.origin.kind is y.Kind.FAULT
         )
-        require(not added - Counter(map(name_code, later)), "a fault is added")
+        is_delayed = isinstance(self.finding, f.Absence)  # its crash may become a step of its own
+        added -= Counter(map(name_code, later[is_delayed:]))
+        require(added.total() <= is_delayed, "a fault is added")
         if self.goal:
             require(self.is_goal(machine, end), "the goal is not reached")
         elif machine.is_within is None or machine.is_within(end):
@@ -359,7 +362,7 @@ class Claim:
 
     def check_end(self, machine, end, moves, later):
         """The run is at rest or in a cycle that does all enabled work, and has not put off a fault."""
-        omitted = Counter(map(name_code, later[isinstance(self.finding, f.Failure) :]))
+        omitted = Counter(map(name_code, later[isinstance(self.finding, f.Failure | f.Absence) :]))
         omitted -= Counter(name_code(move.step) for move in moves)
         wanted = {step.key for step in later if is_failing(step) and name_code(step) in omitted}
         enabled = {s.key for s in machine.steps_from(end) if is_failing(s) and s.target != end}
@@ -455,21 +458,19 @@ class Guide:
         numbered = {one.variable for one in system.observers}  # each system has its own numbers
         self._names = {v.name for v in shared if v.storage is not y.Storage.LOCAL} - numbered
 
-    def agrees(self, state, values, ignored=""):
+    def agrees(self, state, values):
         own = self.machine.decode(state)
-        return all(own[name] == values[name] for name in self._names if name != ignored)
+        return all(own[name] == values[name] for name in self._names)
 
-    def follow(self, paths, valuations, ignored=""):
+    def follow(self, paths, valuations):
         """Extend runs, given by their last states, through each valuation in turn."""
         paths = self._close(paths)
         for values in valuations:
-            found = {
-                one: moves for one, moves in paths.items() if self.agrees(one, values, ignored)
-            }
+            found = {one: moves for one, moves in paths.items() if self.agrees(one, values)}
             for state, moves in paths.items():
                 self.machine.aim(state, values)
                 for step in self._list_steps(state):
-                    if step.target not in found and self.agrees(step.target, values, ignored):
+                    if step.target not in found and self.agrees(step.target, values):
                         found[step.target] = [*moves, Move(state, step)]
             paths = self._close(found)
         return paths
@@ -499,7 +500,7 @@ _TESTS = {
     f.Race: Claim.confirm_race,
     f.Unfinished: Claim.confirm_unfinished,
     f.Reversal: Claim.confirm_reversal,
-    f.StaleWrite: Claim.confirm_stale_write,
+    f.Absence: Claim.confirm_loss,
     f.Outdated: Claim.confirm_outdated,
     f.Stall: Claim.confirm_stall,
     f.TurningPoint: Claim.confirm_turning_point,
@@ -516,6 +517,9 @@ def confirm_causes(job, trace):
         yield differ("a sentence without evidence", trace.name)
         return
     pairs = [*zip(causes, sentences, strict=True), *((p, trace.turning_point) for p in points)]
+    for loss in select_absences(trace):
+        if loss.alternative:
+            pairs.append((loss, f"missing at step {loss.step}"))
     for finding, sentence in pairs:
         try:
             claim = Claim(job, trace, finding, sentence)

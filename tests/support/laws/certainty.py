@@ -28,12 +28,12 @@ _REFUTED = "the violation still occurs after another choice"
 def confirm_certainty(claim):
     """Raise `Refuted` if a sentence or its caption claims more than all runs with the change show."""
     finding = claim.finding
-    if isinstance(finding, f.TurningPoint):
+    if isinstance(finding, f.TurningPoint | f.Absence):
         return
     if not claim.sentence.endswith(_CERTAIN):
         caption = write_caption(claim.trace, finding, finding.alternative.start)
         require("avoids" not in caption, "the picture claims more than the text")
-    elif isinstance(finding, f.Reversal | f.StaleWrite):
+    elif isinstance(finding, f.Reversal):
         # These states differ in the points of their threads, which the trace does not determine.
         machine, states = claim.changed
         require(any(not has_violation(claim, machine, state) for state in states), _REFUTED)

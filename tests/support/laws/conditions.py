@@ -9,10 +9,11 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from dsmc.ir import stmt
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.record.findings import Reversal
-from dsmc.traces.record.phrases import Code, Equation, Name, list_parts
+from dsmc.traces.record.phrases import Code, Equation, Name, list_parts, select
 from dsmc.traces.record.terms import Shown, Term
 from tests.reference import Unsupported
 from tests.reference.dispatch import walk
@@ -177,6 +178,12 @@ def _has_values(sentence, evaluated):
     return True
 
 
+def _has_sync(trace, step, span):
+    """A `sync` evaluates nothing in the interpreter, so look for it in the code of the step."""
+    body = trace.execution.steps[step.number - 1].action.body
+    return any(statement.span == span for statement in stmt.walk(body))
+
+
 def _list_evaluated(trace, logs, step, line):
     """Return what the node of a line evaluates in a step: the acting node, unless it names another."""
     named = (n for n, lane in enumerate(trace.lanes) if line.startswith(f"at {lane.name}: "))
@@ -201,7 +208,10 @@ def _list_refuted(trace, logs):
                 yield f"step {step.number}: {line}"
     for step in trace.recorded:
         for line in step.sources:
-            if not _has_values(Sentence(line), _list_evaluated(trace, logs, step, line)):
+            if re.fullmatch(r"`sync( \w+)?`", line):
+                if not _has_sync(trace, step, select(line, Code)[0].span):
+                    yield f"step {step.number}: {line}"
+            elif not _has_values(Sentence(line), _list_evaluated(trace, logs, step, line)):
                 yield f"step {step.number}: {line}"
     starts = (one.alternative.start for one in trace.findings if isinstance(one, Reversal))
     decisions = (one.decision for one in trace.culprits if one.decision)

@@ -103,10 +103,16 @@ def _describe_effect(trace: TraceData, entry: Entry) -> str:
 
 
 def _find_timeout(trace: TraceData, late: Entry) -> tuple[str, ...]:
-    """The orchestrator's first timeout while the request for a step was in flight."""
-    sent = min((trace.message(n).sent for n in trace.steps[late.step].received), default=late.step)
-    for step in trace.steps[sent : late.step]:
-        if step.lane == late.lane and step.sort == "timeout":
+    """Return a sentence on the timeout by which the orchestrator gave up on a late step, if any.
+
+    A timeout that sends the request for that step, or repeats it, does not give up.
+    """
+    requests = [trace.message(number) for number in trace.steps[late.step].received]
+    texts = {request.text for request in requests}
+    first_sent = min((request.sent for request in requests), default=late.step)
+    for step in trace.steps[first_sent : late.step]:
+        sends_request = any(trace.message(number).text in texts for number in step.sent)
+        if step.lane == late.lane and step.sort == "timeout" and not sends_request:
             return (fill("{} had timed out in {}.", str(late.node), StepRef(step.number)),)
     return ()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from itertools import pairwise
 
-from dsmc.backends.observing import specification
+from dsmc.backends.observing import plain, specification
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.budget import Budget
@@ -14,13 +14,14 @@ from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Operations
 from dsmc.histories.naming.operations import name_anomaly
 from dsmc.histories.verdict import Violated
-from dsmc.ir.history import RECOVERED
+from dsmc.ir import types as t
+from dsmc.ir.history import RECOVERED, History
 from dsmc.ir.system import Observer, Purpose, Storage
 from dsmc.traces.record.causality import find_between, find_chain, find_future
 from dsmc.traces.record.data import AnyTrace, Bar, Diagnosis, Message, TraceData
 from dsmc.traces.record.events import Story
 from dsmc.traces.record.operations import Recording
-from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and
+from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, list_terms
 
 
 def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> AnyTrace:
@@ -43,7 +44,9 @@ def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> An
         details = verdict.sentences
     elif cited and recording.operations[cited[0]].f != "read":
         details, missed = _explain_gap(trace, recording.bars[cited[0]], read)
-    chain = [m for pair in pairwise((*cited, culprit)) for m in _find_link(trace, recording, *pair)]
+    chain = []
+    for earlier, later in pairwise((*cited, culprit)):
+        chain += _find_link(trace, observer.history, recording, earlier, later)
     if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and cited[1:]:
         path = join(", then ", map(recording.describe_call, (*cited, culprit)))
         details += (fill("The causal path: {}.", path),)
@@ -63,34 +66,55 @@ def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> An
     )
 
 
-def _find_link(trace: TraceData, recording: Recording, earlier: int, later: int) -> list[Message]:
-    """The causal path from a write to the read of its value, or to its client's next operation."""
-    first, second = recording.bars[earlier], recording.bars[later]
-    end = first if first.lane == second.lane else second
-    if first.lane is None or end.lane is None or end.ended is None:
+def _find_link(
+    trace: TraceData, history: History, recording: Recording, earlier: int, later: int
+) -> list[Message]:
+    """Return the messages that link two cited operations, which are given by their numbers.
+
+    Between two clients, these carry a written value to its read. Within one client, they explain the
+    earlier operation: they bring a read its value, or else lead from the invocation to the response.
+    """
+    operation = recording.operations[earlier]
+    bar = recording.bars[earlier]
+    if bar.lane != recording.bars[later].lane:
+        return _find_value_path(trace, history, recording, earlier, later)
+    if operation.f == "read":
+        for write in recording.operations:
+            is_candidate = write.f == "write" and write.object == operation.object
+            if is_candidate and (
+                path := _find_value_path(trace, history, recording, write.id, earlier)
+            ):
+                return path
         return []
-    if end is first and (path := _find_value_path(trace, recording, earlier)):
-        return path
-    is_linked = (
-        end is first or recording.operations[earlier].arg == recording.operations[later].result
-    )
-    return find_chain(trace, (first.begun, first.lane), (end.ended, end.lane)) if is_linked else []
+    if bar.lane is None or bar.ended is None:
+        return []
+    return find_chain(trace, (bar.begun, bar.lane), (bar.ended, bar.lane))
 
 
-def _find_value_path(trace: TraceData, recording: Recording, number: int) -> list[Message]:
-    """The causal path by which a read has got its value from another client's write, if there is one.
+def _find_value_path(
+    trace: TraceData, history: History, recording: Recording, write: int, read: int
+) -> list[Message]:
+    """Return the messages that carry the value of a write to a read, if the read returns that value.
 
     The last reply of a quorum completes the read, but another one may have carried the value.
     """
-    read = recording.operations[number]
-    end = recording.bars[number]
-    if read.f != "read" or end.lane is None or end.ended is None:
+    value = recording.operations[write].arg
+    start = recording.bars[write]
+    end = recording.bars[read]
+    if value != recording.operations[read].result:
         return []
-    for write, start in zip(recording.operations, recording.bars, strict=True):
-        is_source = write.f == "write" and write.object == read.object and write.arg == read.result
-        if is_source and start.lane is not None and start.lane != end.lane:
-            return find_chain(trace, (start.begun, start.lane), (end.ended, end.lane))
-    return []
+    if start.lane is None or end.lane is None or end.ended is None:
+        return []
+    method = next(method for method in history.methods if method.name == recording.methods[write])
+    value_types = {part for argument in method.asks[-1:] for part in t.inside(argument)}
+
+    def count_copies(message: Message) -> int:
+        """A request number may equal the value by chance, so the type must agree too."""
+        parts = [term.source for term in list_terms(message.text) if term.source]
+        typed = [part for part in parts if part.type in value_types]
+        return sum(plain(part.type, part.value) == value for part in typed)
+
+    return find_chain(trace, (start.begun, start.lane), (end.ended, end.lane), count_copies)
 
 
 def _find_round_trips(trace: TraceData, bar: Bar) -> list[Message]:

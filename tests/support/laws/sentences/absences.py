@@ -12,6 +12,7 @@ from dsmc.backends.python.events import Recorded, Sent
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.traces.record import findings as f
+from dsmc.traces.selection.absences import select_absences
 from tests.support.laws.evidence import find_node
 from tests.support.laws.sentences.counterfactuals import list_findings
 from tests.support.laws.sentences.grammar import Category
@@ -32,6 +33,12 @@ def _list_statements(action, code, place):
 def _goes_down(scene, node):
     up = scene.run.find_history("up", node)
     return up and up[scene.number - 1].head == "true" and up[scene.number].head == "false"
+
+
+def _is_tested(scene):
+    """Does the crash have an alternative run? `causes.Claim` confirms that run."""
+    absences = select_absences(scene.run.trace)
+    return any(absence.alternative and absence.step == scene.number for absence in absences)
 
 
 def _list_whole_steps(scene):
@@ -71,7 +78,7 @@ def _is_ahead(run, number, node, code, place):
 def prevents_write(scene, node, code, place):
     run = scene.run
     number = scene.number
-    if not _goes_down(scene, node):
+    if not (_goes_down(scene, node) and _is_tested(scene)):
         return False
     if not run.steps[number].action.origin.is_interrupted:
         return _is_ahead(run, number - 1, node, code, place)
@@ -87,8 +94,10 @@ def prevents_write(scene, node, code, place):
     return False
 
 
-@ABSENCE("missing: {node} crashes before it sends {name} to {node}")
-def prevents_message(scene, node, kind, receiver):
+@ABSENCE("<missing: |>{node} crashes before it sends {name} to {node}")
+def prevents_message(scene, is_missing, node, kind, receiver):
+    if is_missing and not _is_tested(scene):
+        return False
     done = Counter(scene.run.events[scene.number])
     for whole in _list_whole_steps(scene):
         for unsent in Counter(Sent.among(whole.events)) - done:
@@ -98,21 +107,21 @@ def prevents_message(scene, node, kind, receiver):
     return False
 
 
-@ABSENCE("missing: {node} crashes before {code+}")
-def prevents_step(scene, node, titles):
+@ABSENCE("missing: {node} crashes before {code}")
+def prevents_step(scene, node, title):
     """A component's step is named by its instance."""
     run = scene.run
     steps = [step for step in run.list_moves(scene.number - 1) if find_node(step) == node]
-    for title in titles:
-        is_operation = title.partition(": ")[0] in run.instances
-        if not any(is_operation or is_titled(step.action.origin, title) for step in steps):
-            return False
-    return _goes_down(scene, node)
+    is_operation = title.partition(": ")[0] in run.instances
+    is_enabled = any(is_operation or is_titled(step.action.origin, title) for step in steps)
+    return is_enabled and _goes_down(scene, node) and _is_tested(scene)
 
 
 @ABSENCE("missing: {node} has not reached {code} ({place})")
 def is_unreached(scene, node, code, place):
-    return _is_ahead(scene.run, scene.number, node, code, place)
+    tested = (work.alternative.steps[0].action for work in list_findings(scene, f.Unfinished))
+    is_tested = any(_list_statements(action, code, place) for action in tested)
+    return is_tested and _is_ahead(scene.run, scene.number, node, code, place)
 
 
 def _is_message(run, message, label, sender):
@@ -153,7 +162,7 @@ def is_too_late(scene, label, sender, code, place):
     return False
 
 
-@ABSENCE("missing: {node} does not send {name} again, because of the test {code} ({place})")
+@ABSENCE("{node} does not send {name} again, because of the test {code} ({place})")
 def is_not_repeated(scene, node, kind, code, place):
     """The node has sent it on an equal receipt before, and the test controls a send or a jump."""
     run = scene.run

@@ -32,13 +32,19 @@ def overtakes(scene, title, name, since):
     return is_unfinished(scene, title, name, since, scene.number)
 
 
-@CAPTION("cause: <|after this step, >{rest}")
-def repeats_cause(scene, is_after, text):
-    trace, number = scene.run.trace, scene.number
-    opening = f"after step {number}, " if is_after else f"step {number} "
-    needs = (one for one in trace.needs if one.verdict == "holds" and number in one.steps)
-    is_needed = any(text == f"{one.restriction}, {trace.name} would hold" for one in needs)
-    return is_needed or any(one.startswith(f"{opening}{text}; with") for one in trace.causes)
+@CAPTION("trigger: {rest}")
+def is_required(scene, text):
+    trace = scene.run.trace
+    needs = (one for one in trace.needs if one.verdict == "holds" and scene.number in one.steps)
+    return any(text == f"{one.restriction}, {trace.name} would hold" for one in needs)
+
+
+@CAPTION("<|race: |after this step, >{rest}")
+def repeats_sentence(scene, prefix, text):
+    """A reversed constant or an outdated message has the words of its sentence in the text."""
+    number = scene.number
+    opening = f"after step {number}, " if prefix.startswith("after") else f"step {number} "
+    return any(one.startswith(f"{opening}{text}; with") for one in scene.run.trace.causes)
 
 
 @CAPTION("{value} from {thread} to {node} is <cut off|still in flight>")

@@ -81,13 +81,6 @@ def is_unfinished(scene, title, name, since, before):
     return all(_is_ready(scene.run, name, title, number) for number in (since, before - 1))
 
 
-@CHANGE("step {n} runs {code}, whose value affects nothing else until step {n}; without it")
-def is_stale_write(scene, number, code, _):
-    writes = (one for one in list_findings(scene, f.StaleWrite) if one.step == number)
-    texts = (squeeze(one.assignment.span.text) for one in writes)
-    return any(text in squeeze(code) or squeeze(code) in text for text in texts)
-
-
 # ---------------------------------------------------------------- outdated messages
 
 
@@ -314,6 +307,6 @@ def has_failures(scene, text):
     return all(is_failing(scene.run.steps[int(n)]) for n in re.findall(r"\(step (\d+)\)", text))
 
 
-@CAUSE("the search for causes used up its budget, so a cause may be unmarked")
+@CAUSE("the replays used up their budget, so a race or trigger may be unmarked")
 def is_untested(scene):
     return scene.run.trace.has_untested_causes and not scene.run.trace.culprits

@@ -271,8 +271,14 @@ def ends_saga(scene, actor, saga):
 
 @REASON("{node} had timed out in step {n}.")
 def has_timed_out(scene, name, number):
-    kind = scene.run.steps[number].action.origin.kind
-    return kind.value == "timeout" and scene.run.find_actor(number) == name
+    """A timeout that sends the request which the last step receives has not given up."""
+    run = scene.run
+    requests = [one._replace(kind="send") for one in run.list_transfers(run.length, "receive")]
+    if any(sent in requests for sent in run.list_transfers(number, "send")):
+        return False
+    return (
+        run.steps[number].action.origin.kind.value == "timeout" and run.find_actor(number) == name
+    )
 
 
 @ANOMALY("{client} performed step {value} after it had <begun to compensate|ended the saga>")

@@ -8,8 +8,9 @@ from itertools import product
 from unittest import mock
 
 from dsmc.frontend.syntax import ast
+from dsmc.ir.access import looked_at, of_property
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Transition
+from dsmc.ir.system import Storage, Transition
 from tests.reference import Unsupported, expressions, liveness, properties
 from tests.reference.dispatch import EXPRESSIONS, list_children
 from tests.reference.scopes import Scope
@@ -177,6 +178,18 @@ def has_status(scene, flag, truth):
         {"starting": not o.has_started, "paused": o.is_paused, "slow": o.is_slow} for o in owners
     )
     return any(is_written_as(one[flag], truth) for one in flags)
+
+
+@REASON(
+    "{node} is down, and the property reads its {code+}"
+    "<|, which a crash resets; `where p.up` leaves out such nodes>"
+)
+def reads_down_node(scene, node, names, is_reset):
+    run = scene.run
+    read = map(run.system.variable, looked_at(of_property(run.prop), run.system.functions_by_name))
+    fitting = {v.short_name for v in read if (v.storage is Storage.VOLATILE) == bool(is_reset)}
+    up = run.find_history("up", node)
+    return up and all(up[n].head == "false" for n in run.cycle) and fitting.issuperset(names)
 
 
 @REASON("with {binding+}:")
