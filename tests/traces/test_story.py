@@ -66,7 +66,7 @@ def test_bookkeeping_is_folded_and_the_missing_write_is_drawn(explain):
     assert "target" not in trace.render("svg")
     assert "let target = r" in trace.render()
     assert [trace.message(n).kind for n in trace.missed] == ["Write"]
-    assert [trace.message(n).kind for n in trace.chain] == ["Write", "Value", "Read", "Value"]
+    assert [trace.message(n).kind for n in trace.chain] == ["Value", "Read", "Value"]
 
 
 def test_nothing_is_highlighted_without_its_replay(explain, monkeypatch):

@@ -57,6 +57,15 @@ quiescent p {{ A.b + A.c + A.d >= 2 * A.a }}""")
     assert list_absences(trace) == ["missing: A crashes before `c := 1` (line 4)"]
 
 
+@pytest.mark.parametrize("head", ["loop", "while n < 2"])
+def test_a_write_of_the_next_round_is_not_missing(explain, head):
+    _, trace = explain(f"""role A {{ stable n: 0..2 = 0; stable told: bool = false
+  process {{ {head} {{ n := min(n + 1, 2); told := true }} }} }}
+faults {{ crash A at most 1 }}
+invariant p {{ A.up or not A.told or A.n == 2 }}""")
+    assert list_absences(trace) == []
+
+
 def test_an_unsent_message_that_would_not_help_is_only_a_fact(explain):
     job, trace = explain("""message Note
 role A { stable n: 0..2 = 0; var done: bool = false

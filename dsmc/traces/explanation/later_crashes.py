@@ -20,13 +20,16 @@ from dsmc.backends.python.events import Event, Received, Recorded, Sent
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
+from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.stmt import Mark
+from dsmc.ir.system import Construct
 from dsmc.traces.explanation.continuation import has_failure, is_global_tick
 from dsmc.traces.explanation.crashes import describe_pending, list_prevented_steps
 from dsmc.traces.explanation.replays import Replays, find_actor
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.accesses import Tracer
+from dsmc.traces.record.code import find_written, is_inside, is_written, list_enclosing
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.events import DOES, OPERATION_KINDS
 from dsmc.traces.record.findings import Absence, Obstacle
@@ -37,6 +40,7 @@ from dsmc.traces.record.threads import name_node
 _LONGEST_DELAY = 8
 #: A step that a crash can interrupt in more ways than this is not tested.
 _MOST_INTERRUPTIONS = 64
+_LOOPS = (ast.WhileStatement, ast.Loop, ast.ForStatement)
 
 
 def add_confirmed_losses(trace: TraceData, replays: Replays) -> None:
@@ -64,6 +68,7 @@ class _Delays:
         self._replays = replays
         self._system = trace.execution.system
         self._crash = crash
+        self._earlier = trace.execution.steps[: crash.number - 1]
         self._original = trace.execution.steps[crash.number - 1]
         self._state = replays.states[crash.number - 1]
 
@@ -124,12 +129,17 @@ class _Delays:
         return replace(loss, alternative=confirmed.alternative)
 
     def _run_thread(self, first: TracedStep) -> Iterator[TracedStep]:
-        """Yield a step, and those that its thread takes next without failures. Time passes if it waits."""
+        """Yield a step, and those that its thread takes next without failures. Time passes if it waits.
+
+        The next round of a loop is other work, such as a second transaction that hides the loss.
+        """
         actor = find_actor(self._system, first)
+        taken = [step for step in self._earlier if find_actor(self._system, step) == actor]
         candidates = [first]
-        while candidates:
-            yield candidates[0]
-            enabled = self._replays.continuation.list_work(candidates[0].target)
+        while candidates and not _begins_next_round(candidates[0], taken):
+            taken.append(candidates[0])
+            yield taken[-1]
+            enabled = self._replays.continuation.list_work(taken[-1].target)
             own = [step for step in enabled if find_actor(self._system, step) == actor]
             candidates = [step for step in own if not has_failure(step)]
             candidates += [step for step in enabled if is_global_tick(step.action)]
@@ -184,6 +194,21 @@ class _Delays:
         plain = [action for action in actions if not action.origin.is_interrupted]
         steps = self._replays.list_steps(state, plain)
         return next((step for step in steps if name_node(step) == name_node(self._original)), None)
+
+
+def _begins_next_round(step: TracedStep, taken: list[TracedStep]) -> bool:
+    """Does a thread go back in a `while` or `loop`, after the steps that it has taken?"""
+    origin = step.action.origin
+    if origin.construct is Construct.LOOP_END or not is_written(origin.span):
+        return False
+    around = [*list_enclosing(origin.span), find_written(origin.span)]
+    loops = [syntax for syntax in around if isinstance(syntax, _LOOPS)]
+    if not loops or isinstance(loops[-1], ast.ForStatement):
+        return False
+    for earlier in reversed(taken):
+        if is_inside(earlier.action.origin.span, loops[-1].span):
+            return origin.span.start < earlier.action.origin.span.start
+    return False
 
 
 def _is_own_event(event: Event) -> bool:
