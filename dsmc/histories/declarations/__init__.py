@@ -2,6 +2,9 @@
 events without which it holds vacuously.
 
 The type checker, lowering, the commands and the manual read these. They import no checker.
+
+Example: for `guarantee atomicity(k)` on a commit history, `list_parts` returns the declarations of AC1,
+AC2 and AC4. A declaration alone never holds: an observer rejects a guarantee that it does not implement.
 """
 
 from __future__ import annotations
@@ -33,18 +36,23 @@ DECLARATIONS = (*operations.DECLARATIONS, *transactions.DECLARATIONS, *events.DE
 
 def list_declarations(subject: Subject, *families: Family) -> tuple[Declaration, ...]:
     """Return the guarantees of a kind of history: all of them, or those of some families."""
-    own = (one for one in DECLARATIONS if one.subject is subject)
-    return tuple(one for one in own if not families or one.family in families)
+    declared = [known for known in DECLARATIONS if known.subject is subject]
+    if families:
+        declared = [known for known in declared if known.family in families]
+    return tuple(declared)
 
 
 def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tuple[Declaration, ...]:
     """Return the declarations whose conjunction a spec states as `name(h, words…)`."""
-    declared = [one for one in (*DECLARATIONS, *INTERNAL_DECLARATIONS) if one.subject is subject]
-    named = [one for one in declared if name in (one.name, *one.synonyms)]
-    if chosen := tuple(one for one in named if one.variant in words):
-        return chosen
-    plain = next(one for one in named if not one.variant)
-    return tuple(one for one in declared if one.variant in plain.parts) or (plain,)
+    everything = (*DECLARATIONS, *INTERNAL_DECLARATIONS)
+    declared = [known for known in everything if known.subject is subject]
+    named = [known for known in declared if name in (known.name, *known.synonyms)]
+    if variants := tuple(known for known in named if known.variant in words):
+        return variants
+
+    plain = next(known for known in named if not known.variant)
+    parts = tuple(known for known in declared if known.variant in plain.parts)
+    return parts or (plain,)
 
 
 def list_readings(subject: Subject, name: str, words: Collection[str] = ()) -> list[Reading]:
@@ -71,15 +79,20 @@ def judges_recoveries(name: str) -> bool:
 
 def list_implied(subject: Subject, title: str) -> tuple[str, ...]:
     """Return the titles of all guarantees that one implies, in the order of their declarations."""
-    declared = {one.title: one for one in list_declarations(subject)}
-    found, pending = set[str](), list(declared[title].implies)
+    declared = {declaration.title: declaration for declaration in list_declarations(subject)}
+    implied: set[str] = set()
+    pending = list(declared[title].implies)
     while pending:
-        if (weaker := pending.pop()) not in found:
-            found.add(weaker)
+        if (weaker := pending.pop()) not in implied:
+            implied.add(weaker)
             pending += declared[weaker].implies
-    return tuple(other for other in declared if other in found)
+    return tuple(other for other in declared if other in implied)
 
 
 def map_synonyms(declarations: Collection[Declaration]) -> dict[str, str]:
     """Map the other names of some guarantees to their own."""
-    return {synonym: one.name for one in declarations for synonym in one.synonyms}
+    return {
+        synonym: declaration.name
+        for declaration in declarations
+        for synonym in declaration.synonyms
+    }

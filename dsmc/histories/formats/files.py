@@ -28,17 +28,17 @@ _STORED = ("history.edn", "history.json", "history.txt", "jepsen.log")
 
 
 def locate(path: Path) -> Path:
-    """The history file of a store folder; any other path is returned unchanged."""
+    """Return the history file of a store folder. Any other path is returned unchanged."""
     if path == STDIN or not path.is_dir():
         return path
     for run in ("", "latest/", "*/", "*/*/"):
         for name in _STORED:
-            found = sorted(path.glob(run + name)) or sorted(path.glob(f"{run}{name}.gz"))
-            if len(set(map(os.path.realpath, found))) > 1:
-                help = f"name one of them, such as `{found[-1]}`"
+            matches = sorted(path.glob(run + name)) or sorted(path.glob(f"{run}{name}.gz"))
+            if len(set(map(os.path.realpath, matches))) > 1:
+                help = f"name one of them, such as `{matches[-1]}`"
                 refuse_all(f"`{path}` contains several test runs", help, UNREADABLE)
-            if found:
-                return found[0]
+            if matches:
+                return matches[0]
     if not any(path.glob("*.log")):
         help = f"expected {', '.join(_STORED)} or Cobra's *.log files"
         refuse_all(f"the folder `{path}` contains no history", help, UNREADABLE)
@@ -77,7 +77,7 @@ def _read_all(stream: BinaryIO | gzip.GzipFile) -> bytes:
 
 
 def decode(path: Path, content: bytes) -> Source:
-    """The text with LF line endings and no byte order marks (concatenated files have several)."""
+    """Return the text with LF line endings and without byte order marks, of which there may be several."""
     try:
         text = content.decode("utf-8-sig")
     except UnicodeDecodeError:
@@ -92,12 +92,12 @@ def decode(path: Path, content: bytes) -> Source:
 
 def list_lines(source: Source) -> Iterator[tuple[int, str]]:
     """Yield the offset and the stripped text of each line that is not blank."""
-    at = 0
+    offset = 0
     for chunk in split_lines(source.text):
         for line in chunk.splitlines(keepends=True):  # a form feed, for one, also ends a line
             if text := line.strip():
-                yield at, text
-            at += len(line)
+                yield offset, text
+            offset += len(line)
 
 
 def split_lines(text: str) -> Iterator[str]:

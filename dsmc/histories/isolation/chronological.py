@@ -1,13 +1,19 @@
-"""A version order for a long history, in near-linear time and space.
+"""Finds a version order for a long history, in near-linear time and space.
 
 Stores almost always install the versions of a key in the order in which their writers ran. Assuming so
-leaves a choice only between concurrent writers, and each choice affects a small part of the graph. An
-acyclic result proves the level. A failure proves nothing, but shows where to look for a violation.
+leaves a choice only between concurrent writers, and each choice affects a small part of the graph.
+
+Example: three writers of x run during 1..2, 3..6 and 4..5. The first is put before the other two, and only
+the order of those is searched.
+
+A level needs just one version order without a cycle, so an acyclic result proves it. A failure proves
+nothing, but shows where to look for a violation.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from typing import NamedTuple
 
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import graph as edges
@@ -24,85 +30,104 @@ _CHOICES = 20  # per transaction; with more, global pruning is cheaper
 _NEARBY = 300  # transactions on either side of a conflict
 
 
+class _Span(NamedTuple):
+    """When a transaction ran."""
+
+    start: int
+    end: int
+
+
 class Chronology:
     """Orders the writers of each key by time. The given graph is left unchanged."""
 
     def __init__(self, facts: Facts, form: Form, graph: Graph) -> None:
-        self._facts, self._form = facts, form
+        self._facts = facts
+        self._form = form
         self._graph = Graph(0)
         self._graph.out = [list(out) for out in graph.out]
         self._readers = readers_of(facts, facts.loose)
         self._spans = self._read_times() or self._estimate_times()
 
     def find_conflict(self, budget: Budget) -> set[int] | None:
-        """None if there is an acyclic version order; otherwise the transactions near the obstacle."""
+        """Return None if there is an acyclic version order, and otherwise the transactions near a cycle."""
         choices: list[Choice] = []
         for key, first, second in self._pair_writers():
             budget.spend()
             forward = self._imply(key, first, second)
-            if self._spans[first][1] < self._spans[second][0]:
+            if self._spans[first].end < self._spans[second].start:
                 for step in forward:
                     self._graph.add(*step)
             elif len(choices) > _CHOICES * len(self._spans):
-                return set()
+                return set()  # give up, without a suspect
             else:
                 choices.append(Choice(key, first, second, forward, self._imply(key, second, first)))
+
         order = topological(self._graph)
         if len(order) < len(self._graph.out):
             cycle = short_cycle(self._graph) or ()
-            return self._widen({step[0] // self._form.width for step in cycle})
+            return self._collect_nearby({source // self._form.width for source, *_ in cycle})
+
         choices, conflict = self._propagate(Acyclic(self._graph, order), choices, budget)
         if conflict is not None:
-            return self._widen({conflict.first, conflict.second})
+            return self._collect_nearby({conflict.first, conflict.second})
+
         solved = solve(self._graph, topological(self._graph), choices, budget)
         if solved.choice is not None:
             return None
-        return self._widen({choices[n].first for clause in solved.cycles for n, _ in clause})
+        return self._collect_nearby(
+            {choices[n].first for clause in solved.cycles for n, _ in clause}
+        )
 
-    def _read_times(self) -> list[tuple[int, int]] | None:
-        """When each transaction ran. An indeterminate one had committed when it was first read."""
+    def _read_times(self) -> list[_Span] | None:
+        """Return the recorded times, if any. A transaction without an end had committed once it was read."""
         nodes = self._facts.nodes
         first_read: dict[int, int] = {}
-        for one, reads in zip(nodes, self._facts.reads, strict=True):
-            if one is not None and one.returned is not None:
-                for seen in reads:
-                    first_read[seen.writer] = min(
-                        one.returned, first_read.get(seen.writer, one.returned)
-                    )
-        spans = [(0, 0)]
-        for node, one in enumerate(nodes[1:], 1):
-            if one is None or one.invoked is None:
+        for reader, reads in zip(nodes, self._facts.reads, strict=True):
+            if reader is None or reader.returned is None:
+                continue
+            for read in reads:
+                earliest = first_read.get(read.writer, reader.returned)
+                first_read[read.writer] = min(earliest, reader.returned)
+
+        spans = [_Span(0, 0)]  # the writer of the initial values
+        for node, transaction in enumerate(nodes[1:], 1):
+            if transaction is None or transaction.invoked is None:
                 return None
-            spans.append((one.invoked, max(one.invoked, one.returned or first_read.get(node, 0))))
+            end = transaction.returned or first_read.get(node, 0)
+            spans.append(_Span(transaction.invoked, max(transaction.invoked, end)))
         return spans
 
-    def _estimate_times(self) -> list[tuple[int, int]]:
+    def _estimate_times(self) -> list[_Span]:
+        """Take the longest chain of dependencies before a transaction as its start."""
         depth = [0] * len(self._graph.out)
         for node in topological(self._graph):
             for target, kind, _ in self._graph.out[node]:
-                depth[target] = max(depth[target], depth[node] + (kind != edges.SAME))
+                length = 0 if kind == edges.SAME else 1
+                depth[target] = max(depth[target], depth[node] + length)
         starts = (depth[self._form.start(node)] for node in range(len(self._facts.nodes)))
-        return [(start, start + _SLACK) for start in starts]
+        return [_Span(start, start + _SLACK) for start in starts]
 
     def _pair_writers(self) -> Iterator[tuple[Value, int, int]]:
-        """The pairs of writers of a key between which no third one ran from start to end."""
+        """Yield the pairs of writers of a key between which no third one ran from start to end."""
         spans = self._spans
         for key, writers in self._facts.loose.items():
             recent: list[int] = []
             for node in sorted(writers, key=spans.__getitem__):
-                finished = [spans[n][0] for n in recent if spans[n][1] < spans[node][0]]
+                finished = [other for other in recent if spans[other].end < spans[node].start]
                 if finished:
-                    recent = [n for n in recent if spans[n][1] >= finished[-1]]
+                    latest_start = spans[finished[-1]].start
+                    recent = [other for other in recent if spans[other].end >= latest_start]
                 yield from ((key, other, node) for other in recent)
                 recent.append(node)
 
     def _imply(self, key: Value, first: int, second: int) -> tuple[Step, ...]:
-        """The edges implied by `first` writing the key before `second`."""
-        form, readers = self._form, self._readers[key].get(first, ())
-        return (
-            (form.commit(first), form.install(second), edges.WW, key),
-            *((form.start(n), form.commit(second), edges.RW, key) for n in readers if n != second),
-        )
+        """Return the edges that follow if `first` writes the key before `second`."""
+        form = self._form
+        steps: list[Step] = [(form.commit(first), form.install(second), edges.WW, key)]
+        for reader in self._readers[key].get(first, ()):
+            if reader != second:
+                steps.append((form.start(reader), form.commit(second), edges.RW, key))
+        return tuple(steps)
 
     def _propagate(
         self, acyclic: Acyclic, choices: list[Choice], budget: Budget
@@ -120,14 +145,14 @@ class Chronology:
                 if len(options) > 1:
                     remaining.append(choice)
                     continue
-                for step in options[0]:
-                    acyclic.add(*step[:2])
-                    self._graph.add(*step)
+                for source, target, kind, key in options[0]:
+                    acyclic.add(source, target)
+                    self._graph.add(source, target, kind, key)
             if len(remaining) == len(choices):
                 return remaining, None
             choices = remaining
 
-    def _widen(self, nodes: Collection[int]) -> set[int]:
+    def _collect_nearby(self, nodes: Collection[int]) -> set[int]:
         """The transactions that ran near the first or the last of the given ones."""
         order = sorted(range(len(self._spans)), key=self._spans.__getitem__)
         places = [place for place, node in enumerate(order) if node in nodes]

@@ -2,6 +2,12 @@
 
 The problem contains subset sum, so they may leave it open. Bounds on the reads refute a history, and a
 search for a linearization that tries only the likely uses of pending additions confirms it.
+
+Example: add(1) has completed, and add(2) is pending. A later read of 0 or 4 is outside the bounds 1..3. For
+a read of 3, the search places both additions before it. A read of 2 is left to the general search.
+
+The limits of the search cannot change a verdict: an order counts only after it is checked against real time,
+and a failure to find one decides nothing.
 """
 
 from __future__ import annotations
@@ -11,18 +17,25 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, groupby, islice
 from math import inf
-from typing import Any, NamedTuple
+from operator import attrgetter
+from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.linearization.blocks import IMPOSSIBLE, Impossible
+from dsmc.histories.linearization.points import sort_by_time
 from dsmc.histories.model import Operation, Status, Value
 
 #: Limits on the choices before one read: the subsets of completed additions, and the latest pending
 #: additions whose subsets are all tried. What they exclude is left to the general search.
-_SUBSETS, _RECENT = 4096, 10
+_SUBSETS = 4096
+_RECENT = 10
 #: How often a set of completed additions is tried again with other pending ones.
 _VISITS = 3
+
+_INVOKED = attrgetter("invoked")
+_RETURNED = attrgetter("returned")
+_RESULT = attrgetter("result")
 
 
 def linearize_counter(
@@ -31,45 +44,64 @@ def linearize_counter(
     """Return a linearization, or that there is none; None if a search is needed. Raises `Exhausted`."""
     if initial is None:
         return _linearize_absent(operations, budget)
-    live = sorted((o for o in operations if o.status is not Status.FAIL), key=lambda o: o.invoked)
-    adds: list[Any] = [one for one in live if one.f == "add"]
-    reads: list[Any] = [one for one in live if one.f == "read" and one.returned is not None]
-    numbers = [*(one.arg for one in adds), *(one.result for one in reads)]
+
+    live = sorted((op for op in operations if op.status is not Status.FAIL), key=_INVOKED)
+    adds: list[Any] = [op for op in live if op.f == "add"]
+    reads: list[Any] = [op for op in live if op.f == "read" and op.returned is not None]
+    numbers = [add.arg for add in adds] + [read.result for read in reads]
     if type(initial) is not int or any(type(number) is not int for number in numbers):
         return None
-    bounds = Bounds([(one, one.arg) for one in adds])
+
+    bounds = Bounds([(add, add.arg) for add in adds])
     for read in reads:
         low, high = bounds.find(read)
         if not low <= read.result - initial <= high:
             return IMPOSSIBLE
-    if any(one.arg < 0 for one in adds):
+
+    # The remaining checks need a counter that only grows.
+    if any(add.arg < 0 for add in adds):
         return None
     if _loses_additions(adds, reads):
         return IMPOSSIBLE
-    order = _Search(initial, [one for one in adds if one.arg], reads).run(budget)
+    order = _Search(initial, [add for add in adds if add.arg], reads).run(budget)
     if order is None:
         return None
-    times = list(accumulate((one.invoked for one in order), max))
-    if any(time > one.deadline for time, one in zip(times, order, strict=True)):
+    return _fit_to_real_time(order, zeros=[add for add in adds if not add.arg])
+
+
+def _fit_to_real_time(
+    order: list[Operation], zeros: list[Operation]
+) -> tuple[Operation, ...] | None:
+    """Insert the additions of 0, which fit anywhere. Return None if the order contradicts real time."""
+    earliest_times = accumulate((op.invoked for op in order), max)
+    points = list(zip(earliest_times, order, strict=True))
+    if any(time > op.deadline for time, op in points):
         return None
-    zeros = [(one.invoked, one) for one in adds if not one.arg]  # they fit anywhere
-    points = sorted([*zip(times, order, strict=True), *zeros], key=lambda point: point[0])
-    return tuple(one for _, one in points)
+    points += [(add.invoked, add) for add in zeros]
+    return sort_by_time(points)
 
 
 def _linearize_absent(
     operations: Sequence[Operation], budget: Budget
 ) -> tuple[Operation, ...] | Impossible | None:
-    """Read nil as 0. The order then counts if exactly the reads before the first addition are nil."""
-    original = {one.id: one for one in operations}
-    zeroed = [replace(o, result=0) if o.f == "read" and o.result is None else o for o in operations]
-    found = linearize_counter(0, zeroed, budget)
-    if not isinstance(found, tuple):
-        return found
-    order = tuple(original[one.id] for one in found)
-    first = next((n for n, one in enumerate(order) if one.f == "add"), len(order))
-    reads = ((n, one) for n, one in enumerate(order) if one.f == "read")
-    return order if all((one.result is None) == (n < first) for n, one in reads) else None
+    """Linearize a counter that reads as nil until its first addition, by taking nil for 0."""
+    zeroed = []
+    for op in operations:
+        reads_nil = op.f == "read" and op.result is None
+        zeroed.append(replace(op, result=0) if reads_nil else op)
+    outcome = linearize_counter(0, zeroed, budget)
+    if not isinstance(outcome, tuple):
+        return outcome
+
+    original = {op.id: op for op in operations}
+    order = tuple(original[op.id] for op in outcome)
+    is_absent = True
+    for op in order:
+        if op.f == "add":
+            is_absent = False
+        elif (op.result is None) != is_absent:
+            return None
+    return order
 
 
 class Bounds:
@@ -82,7 +114,8 @@ class Bounds:
     def find(self, read: Operation) -> tuple[Any, Any]:
         """Return the bounds during a read."""
         low = self._rises.sum_certain(read) + self._falls.sum_possible(read)
-        return low, self._rises.sum_possible(read) + self._falls.sum_certain(read)
+        high = self._rises.sum_possible(read) + self._falls.sum_certain(read)
+        return low, high
 
 
 class _Sums:
@@ -104,17 +137,22 @@ class _Sums:
 
 
 def _loses_additions(adds: list[Any], reads: list[Any]) -> bool:
-    """Is a read below an earlier read plus the additions between the two? None is negative."""
-    ended = sorted(reads, key=lambda one: one.returned)
-    highest = list(accumulate((one.result for one in ended), max))
+    """Return whether a read is below an earlier read plus the additions between the two.
+
+    The additions must be sorted by invocation, and none may be negative.
+    """
+    ended = sorted(reads, key=_RETURNED)
+    highest = list(accumulate((read.result for read in ended), max))
     for read in reads:
-        if count := bisect_left(ended, read.invoked, key=lambda one: one.returned):
-            last = ended[count - 1]
-            first = bisect_right(adds, last.returned, key=lambda one: one.invoked)
-            between = adds[first : bisect_left(adds, read.invoked, key=lambda one: one.invoked)]
-            certain = sum(one.arg for one in between if one.deadline < read.invoked)
-            if read.result < max(highest[count - 1], last.result + certain):
-                return True
+        earlier_reads = bisect_left(ended, read.invoked, key=_RETURNED)
+        if not earlier_reads:
+            continue
+        previous = ended[earlier_reads - 1]
+        start = bisect_right(adds, previous.returned, key=_INVOKED)
+        end = bisect_left(adds, read.invoked, key=_INVOKED)
+        added = sum(add.arg for add in adds[start:end] if add.deadline < read.invoked)
+        if read.result < max(highest[earlier_reads - 1], previous.result + added):
+            return True
     return False
 
 
@@ -130,36 +168,61 @@ class _Step(NamedTuple):
     used: int
 
 
+#: A way to divide the completed additions: the amount that is still missing before the next read, those
+#: that are placed before it, and those that wait. There are too many of these for a named tuple.
+_Split: TypeAlias = tuple[int, tuple[Any, ...], tuple[Any, ...]]
+
+
+class _Cover(NamedTuple):
+    """A split, and the pending additions that may supply its missing amount."""
+
+    split: _Split
+    #: How many pending additions have begun in time.
+    available: int
+    #: The fewest recent ones that have the right sum, if any do.
+    recent: tuple[int, ...] | None
+
+
 class _Search:
-    """With positive amounts the reads are ordered by value, so only the gaps must be filled."""
+    """Searches for an order of positive additions and reads.
+
+    The reads must be ordered by value. Each *level* of the search fills the gap to the next value.
+    """
 
     def __init__(self, initial: int, adds: list[Any], reads: list[Any]) -> None:
-        self._completed = [one for one in adds if one.returned is not None]
-        self._pending = [one for one in adds if one.returned is None]
-        by_value = sorted(reads, key=lambda one: one.result)
-        self._reads = [list(same) for _, same in groupby(by_value, lambda one: one.result)]
+        self._completed = [add for add in adds if add.returned is not None]
+        self._pending = [add for add in adds if add.returned is None]
+        #: The reads of each level, which have the same result.
+        self._reads = [list(same) for _, same in groupby(sorted(reads, key=_RESULT), _RESULT)]
         self._values = [initial, *(same[0].result for same in self._reads)]
-        #: For each value, the last invocation of a read up to it, and the first return from it on.
+
+        #: For each level, the last invocation of a read up to it.
         self._latest = list(accumulate((same[-1].invoked for same in self._reads), max))
-        returns = (min(one.returned for one in same) for same in reversed(self._reads))
+        returns = (min(read.returned for read in same) for same in reversed(self._reads))
+        #: For each level, the first return of a read from it on.
         self._earliest = list(accumulate(returns, min))[::-1]
-        invoked = [one.invoked for one in self._completed]
+
+        invoked = [add.invoked for add in self._completed]
+        #: For each of the `_values`, how many completed additions begin early enough to be part of it.
         self._begun = [0, *(bisect_right(invoked, time) for time in self._earliest)]
 
     def run(self, budget: Budget) -> list[Operation] | None:
         """Return an order in which every read is right, by depth-first search."""
         path: list[_Step] = []
-        stack, visits = [iter([_Step((), (), 0)])], Counter[tuple[int, ...]]()
+        start = _Step(placed=(), waiting=(), used=0)
+        stack = [iter([start])]  # the untried steps of each level
+        visits = Counter[tuple[int, ...]]()
         while stack:
             budget.spend(len(visits))
-            level, step = len(stack) - 1, next(stack[-1], None)
+            level = len(stack) - 1
+            step = next(stack[-1], None)
             if step is None:
                 stack.pop()
                 continue
             path[level:] = [step]
             if level == len(self._reads):
                 return self._list_order(path)
-            key = (level, *(one.id for one in step.waiting))
+            key = (level, *(add.id for add in step.waiting))
             visits[key] += 1
             if visits[key] <= _VISITS:
                 stack.append(self._fill_gap(level, step))
@@ -170,32 +233,51 @@ class _Search:
         gaps = [*(step.placed for step in path[1:]), rest]
         order = []
         for adds, reads in zip(gaps, [*self._reads, []], strict=True):
-            order += [*sorted(adds, key=lambda one: one.invoked), *reads]
+            order += sorted(adds, key=_INVOKED)
+            order += reads
         return order
 
     def _fill_gap(self, level: int, before: _Step) -> Iterator[_Step]:
         """Yield ways to reach the next value, those with the fewest pending additions first."""
         begun = self._completed[self._begun[level] : self._begun[level + 1]]
-        adds = sorted((*before.waiting, *begun), key=lambda one: one.returned)
-        gap, inexact = self._values[level + 1] - self._values[level], []
-        for missing, placed, waiting in _split(adds, gap, self._latest[level]):
+        adds = sorted((*before.waiting, *begun), key=_RETURNED)
+        gap = self._values[level + 1] - self._values[level]
+
+        incomplete = []
+        for split in _split(adds, gap, self._latest[level]):
+            missing, placed, waiting = split
             if missing:
-                inexact.append((missing, placed, waiting))
+                incomplete.append(split)
             else:
                 yield _Step(placed, waiting, before.used)
-        covers, sums = [], {}
-        for missing, placed, waiting in inexact:
-            until = min(self._earliest[level], waiting[0].returned if waiting else inf)
-            count = bisect_right(self._pending, until, key=lambda one: one.invoked)
-            if count not in sums:
-                sums[count] = self._list_sums(islice(self._list_free(count, before), _RECENT), gap)
-            covers.append((sums[count].get(missing), missing, count, placed, waiting))
-        covers.sort(key=lambda cover: len(cover[0]) if cover[0] else inf)
-        for found, missing, count, placed, waiting in covers:
-            older = islice(self._list_free(count, before), _RECENT, None)
-            if chosen := found or self._cover_greedily(missing, older, sums[count]):
+        yield from self._add_pending(level, before, incomplete, gap)
+
+    def _add_pending(
+        self, level: int, before: _Step, splits: list[_Split], gap: int
+    ) -> Iterator[_Step]:
+        """Yield a step for each split whose missing amount some pending additions supply."""
+        covers = []
+        recent_sums = {}
+        for split in splits:
+            missing, _, waiting = split
+            deadline = min(self._earliest[level], waiting[0].returned if waiting else inf)
+            available = bisect_right(self._pending, deadline, key=_INVOKED)
+            if available not in recent_sums:
+                recent = islice(self._list_free(available, before), _RECENT)
+                recent_sums[available] = self._list_sums(recent, gap)
+            covers.append(_Cover(split, available, recent_sums[available].get(missing)))
+
+        covers.sort(key=lambda cover: len(cover.recent) if cover.recent else inf)
+        for cover in covers:
+            missing, placed, waiting = cover.split
+            chosen = cover.recent
+            if not chosen:
+                older = islice(self._list_free(cover.available, before), _RECENT, None)
+                chosen = self._cover_greedily(missing, older, recent_sums[cover.available])
+            if chosen:
                 used = before.used | sum(1 << number for number in chosen)
-                yield _Step((*placed, *(self._pending[n] for n in chosen)), waiting, used)
+                added = tuple(self._pending[number] for number in chosen)
+                yield _Step(placed + added, waiting, used)
 
     def _list_free(self, count: int, step: _Step) -> Iterator[int]:
         """Yield the unused ones among the first pending additions, the latest first."""
@@ -225,25 +307,26 @@ class _Search:
         return ()
 
 
-def _split(
-    adds: list[Any], gap: int, now: int
-) -> list[tuple[int, tuple[Any, ...], tuple[Any, ...]]]:
+def _split(adds: list[Any], gap: int, now: int) -> list[_Split]:
     """List the ways to place some additions before a read invoked at `now`, and let the others wait.
 
-    Each way starts with what it leaves of the gap. `adds` are sorted by deadline.
+    The placed ones may add at most `gap`. `adds` are sorted by deadline.
     """
-    due = bisect_left(adds, now, key=lambda one: one.returned)
-    gap -= sum(one.arg for one in adds[:due])
-    ways: list[tuple[int, tuple[Any, ...], tuple[Any, ...]]] = [(gap, tuple(adds[:due]), ())]
+    due = bisect_left(adds, now, key=_RETURNED)  # these have returned, and cannot wait
+    gap -= sum(add.arg for add in adds[:due])
+    if gap < 0:
+        return []
+
+    splits: list[_Split] = [(gap, tuple(adds[:due]), ())]
     for add in adds[due:]:
-        before, ways = ways, []
-        for missing, placed, waiting in before[:_SUBSETS]:
+        start = max(now, add.invoked)
+        extended: list[_Split] = []
+        for missing, placed, waiting in splits[:_SUBSETS]:
             # An equal addition with an earlier deadline could take its place.
-            is_second = any(
-                o.arg == add.arg and o.invoked <= max(now, add.invoked) for o in waiting
-            )
-            is_late = waiting and waiting[0].returned < add.invoked
-            if add.arg <= missing and not is_second and not is_late:
-                ways.append((missing - add.arg, (*placed, add), waiting))
-            ways.append((missing, placed, (*waiting, add)))
-    return ways if gap >= 0 else []
+            has_twin = any(other.arg == add.arg and other.invoked <= start for other in waiting)
+            must_wait = waiting and waiting[0].returned < add.invoked
+            if add.arg <= missing and not has_twin and not must_wait:
+                extended.append((missing - add.arg, (*placed, add), waiting))
+            extended.append((missing, placed, (*waiting, add)))
+        splits = extended
+    return splits

@@ -1,4 +1,8 @@
-"""Linearizability of sets, without storing a copy of the set for each state."""
+"""Linearizability of sets, without storing a copy of the set for each state.
+
+Example: reads return {1} and {1, 2}. Without removals they must come in that order, with add(2) between them,
+so no search is needed. With removals, the general search runs on states that share their parts.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +13,7 @@ from typing import Any
 
 from dsmc.base.frozen import replace
 from dsmc.histories.linearization.blocks import IMPOSSIBLE, Impossible
+from dsmc.histories.linearization.points import Point, sort_by_time
 from dsmc.histories.model import Operation, Status, Truth, Value
 from dsmc.histories.objects import Specification
 
@@ -19,55 +24,68 @@ def linearize_growing_set(operations: Sequence[Operation]) -> tuple[Operation, .
     The reads must form a chain under inclusion, which fixes the two reads between which each element is
     added. Every operation then takes effect as early as its predecessors allow.
     """
-    reads: list[tuple[int, Any, Operation]] = []
+    reads: list[Any] = []
     by_element: dict[Value, list[Operation]] = {}
-    for one in sorted(operations, key=lambda o: o.invoked):
-        if one.f == "read" and one.status is Status.OK:
-            if not isinstance(one.result, tuple | frozenset):
+    for op in sorted(operations, key=lambda op: op.invoked):
+        if op.f == "read" and op.status is Status.OK:
+            if not isinstance(op.result, tuple | frozenset):
                 return IMPOSSIBLE
-            reads.append((len(frozenset(one.result)), one.result, one))
-        elif one.status is Status.OK or (one.f == "add" and one.status is Status.INFO):
-            by_element.setdefault(one.arg, []).append(one)
-    points: list[tuple[float, Operation]] = []
+            reads.append(op)
+        elif op.status is Status.OK or (op.f == "add" and op.status is Status.INFO):
+            by_element.setdefault(op.arg, []).append(op)
+
+    points: list[Point] = []
     present: frozenset[Value] = frozenset()
     now = -inf
-    for _, result, read in sorted(reads, key=lambda entry: entry[0]):
-        elements = frozenset(result)
-        if not present <= elements or not elements - present <= by_element.keys():
+    for read in sorted(reads, key=lambda read: len(frozenset(read.result))):
+        elements = frozenset(read.result)
+        new = elements - present
+        if not (present <= elements and new <= by_element.keys()):
             return IMPOSSIBLE
-        groups = sorted(map(by_element.pop, elements - present), key=lambda group: group[0].id)
-        now = max(now, read.invoked, *(_place(group, now, points) for group in groups))
+        groups = sorted(map(by_element.pop, new), key=lambda group: group[0].id)
+        added_at = [_place(group, now, points) for group in groups]
+        now = max(now, read.invoked, *added_at)
         points.append((now, read))
         present = elements
-    for group in by_element.values():
-        _place(group, now, points)
-    if any(time > one.deadline for time, one in points):
+
+    for unread in by_element.values():
+        _place(unread, now, points)
+    if any(time > op.deadline for time, op in points):
         return IMPOSSIBLE
-    return tuple(one for _, one in sorted(points, key=lambda point: point[0]))
+    return sort_by_time(points)
 
 
-def _place(group: list[Operation], earliest: float, points: list[tuple[float, Operation]]) -> float:
+def _place(group: list[Operation], earliest: float, points: list[Point]) -> float:
     """Schedule the operations on one element, and return the time at which it is added."""
-    adds = [one for one in group if one.f == "add"]
-    misses = [one for one in group if one.f == "contains" and not one.result]
-    hits = [one for one in group if one.f == "contains" and one.result]
-    added = max(earliest, adds[0].invoked if adds else inf, *(one.invoked for one in misses))
-    points += [(one.invoked, one) for one in misses]
-    points += [(max(added, one.invoked), one) for one in adds + hits]
+    adds = [op for op in group if op.f == "add"]
+    misses = [op for op in group if op.f == "contains" and not op.result]
+    hits = [op for op in group if op.f == "contains" and op.result]
+    added = max(earliest, adds[0].invoked if adds else inf, *(op.invoked for op in misses))
+    points += [(op.invoked, op) for op in misses]
+    points += [(max(added, op.invoked), op) for op in adds + hits]
     return added
 
 
 def share_states(spec: Specification, operations: Sequence[Operation]) -> Specification:
-    """An equivalent set specification whose states are nodes of one hash-consed trie."""
+    """Return an equivalent set specification whose states are the nodes of one shared trie."""
     initial: Any = spec.initial
-    trie = _Trie([*initial, *(one.arg for one in operations)])
-    changes: dict[str, dict[str, Any]] = {
-        "add": {"apply": lambda state, arg: (trie.put(state, arg, 1), None)},
-        "remove": {"apply": lambda state, arg: (trie.put(state, arg, 0), None)},
-        "contains": {"apply": lambda state, arg: (state, Truth(trie.put(state, arg, 1) == state))},
-        "read": {"means": cache(trie.intern)},
+    trie = _Trie([*initial, *(op.arg for op in operations)])
+
+    def add(state: Any, element: Value) -> tuple[Value, Value]:
+        return trie.put(state, element, 1), None
+
+    def remove(state: Any, element: Value) -> tuple[Value, Value]:
+        return trie.put(state, element, 0), None
+
+    def contains(state: Any, element: Value) -> tuple[Value, Value]:
+        return state, Truth(trie.put(state, element, 1) == state)
+
+    functions = {
+        "add": replace(spec.functions["add"], apply=add),
+        "remove": replace(spec.functions["remove"], apply=remove),
+        "contains": replace(spec.functions["contains"], apply=contains),
+        "read": replace(spec.functions["read"], means=cache(trie.intern)),
     }
-    functions = {f: replace(spec.functions[f], **fields) for f, fields in changes.items()}
     return replace(spec, initial=trie.intern(initial), functions=functions)
 
 
@@ -81,8 +99,9 @@ class _Trie:
         self._numbers = {(0, 0): 0}
 
     def put(self, node: int, element: Value, bit: int) -> int:
-        """The set with the element added (1) or removed (0)."""
-        index, path = self._index[element], []
+        """Return the set with an element added (1) or removed (0). The bits of its index lead to its leaf."""
+        index = self._index[element]
+        path = []
         for level in reversed(range(self._depth)):
             side = index >> level & 1
             path.append((side, self._children[node][1 - side]))
@@ -96,9 +115,14 @@ class _Trie:
         """The number of a collection; None if it is not a subset of the universe."""
         if not isinstance(elements, tuple | frozenset) or not self._index.keys() >= set(elements):
             return None
+        # Build the trie from its leaves. A level maps positions to the nodes that are not empty.
         level = {self._index[element]: 1 for element in elements}
         for _ in range(self._depth):
-            level = {n >> 1: self._join((level.get(n & ~1, 0), level.get(n | 1, 0))) for n in level}
+            parents = dict.fromkeys(position // 2 for position in level)
+            level = {
+                parent: self._join((level.get(2 * parent, 0), level.get(2 * parent + 1, 0)))
+                for parent in parents
+            }
         return level.get(0, 0)
 
     def _join(self, children: tuple[int, int]) -> int:

@@ -1,4 +1,10 @@
-"""Names anomalies in histories of operations: stale reads, lost updates and the like."""
+"""Names anomalies in histories of operations: stale reads, lost updates and the like.
+
+Example: a write of 1 completes, and a later read returns the initial 0. That is a *stale read*.
+
+A checker has already found the violation, so nothing here affects a verdict. Each finder gets the `last`
+response, which is wrong, and the `others` on its object. It yields the patterns that fit, the plainest first.
+"""
 
 from __future__ import annotations
 
@@ -40,28 +46,39 @@ def name_anomaly(
     verdict: Violated,
     culprit: Operation | None = None,
 ) -> Breach:
-    """The anomaly of the response that violates the guarantee; by default, of the last one."""
-    last = culprit or max(operations, key=lambda one: one.returned or 0)
-    others = [one for one in operations if one.object == last.object and one is not last]
-    if guarantee == "linearizable":
-        precedes: Precedes = _in_real_time
-    else:
-        evidence = set(verdict.involved)
+    """Return the anomaly of the response that violates the guarantee; by default, of the last one."""
+    last = culprit or max(operations, key=lambda op: op.returned or 0)
+    breach = None
+    if last.status is Status.OK and spec.name in _PATTERNS:
+        others = [op for op in operations if op.object == last.object and op is not last]
+        precedes = _choose_order(guarantee, verdict)
+        breach = next(_PATTERNS[spec.name](last, others, spec.initial, precedes), None)
+    breach = breach or _find_causal_gap(last, _select(operations, verdict), verdict)
 
-        def precedes(one: Operation, other: Operation) -> bool:
-            counts = guarantee == "sequential" or one.id in evidence
-            counts = counts or (one.f == "read" and guarantee != "read_your_writes")
-            return counts and one.session == other.session and _in_real_time(one, other)
-
-    find = _PATTERNS.get(spec.name) if last.status is Status.OK else None
-    found = next(find(last, others, spec.initial, precedes), None) if find else None
-    found = found or _find_causal_gap(last, _select(operations, verdict), verdict)
     name, order = _GENERAL[guarantee]
-    if found is not None:
-        is_about_writes = guarantee in ("monotonic_writes", "writes_follow_reads")
-        return replace(found, name=name) if is_about_writes else found
-    cited = (*(one for one in verdict.involved if one != last.id), last.id)
-    return Breach(name, f"{_describe(last)}, which fits {order}", cited, is_specific=False)
+    if breach is None:
+        cited = [number for number in verdict.involved if number != last.id]
+        clause = f"{_describe(last)}, which fits {order}"
+        return Breach(name, clause, (*cited, last.id), is_specific=False)
+    if guarantee in ("monotonic_writes", "writes_follow_reads"):
+        return replace(breach, name=name)  # the pattern's own name would blame the read
+    return breach
+
+
+def _choose_order(guarantee: str, verdict: Violated) -> Precedes:
+    """Return the order of operations on which an explanation of this guarantee may rely."""
+    if guarantee == "linearizable":
+        return _in_real_time
+    evidence = set(verdict.involved)
+
+    def precedes_in_session(first: Operation, second: Operation) -> bool:
+        if first.session != second.session or not _in_real_time(first, second):
+            return False
+        if guarantee == "sequential" or first.id in evidence:
+            return True
+        return first.f == "read" and guarantee != "read_your_writes"
+
+    return precedes_in_session
 
 
 def name_generally(guarantee: str) -> Breach:
@@ -71,103 +88,139 @@ def name_generally(guarantee: str) -> Breach:
 
 
 def find_source(read: Operation, operations: Sequence[Operation]) -> Operation | None:
-    """The latest write whose value a read of a register may have returned."""
-    writes = (
-        one
-        for one in (reversed(operations) if read.f == "read" else ())
-        if _is_write(one) and (one.object, _get_written(one)) == (read.object, read.result)
-    )
+    """Return the latest write whose value a read of a register may have returned."""
+    if read.f != "read":
+        return None
+    sources = []
+    for write in filter(_may_have_written, reversed(operations)):
+        if (write.object, _get_written(write)) == (read.object, read.result):
+            sources.append(write)
+    # One that began only after the read is the last resort.
     return max(
-        (one for one in writes if one.status is not Status.FAIL),
-        key=lambda one: (one.invoked <= read.deadline, one.deadline),
-        default=None,
+        sources, key=lambda write: (write.invoked <= read.deadline, write.deadline), default=None
     )
 
 
 def _select(operations: Sequence[Operation], verdict: Violated) -> list[Operation]:
     involved = set(verdict.involved)
-    return [one for one in operations if one.id in involved]
+    return [op for op in operations if op.id in involved]
 
 
-def _in_real_time(one: Operation, other: Operation) -> bool:
-    return one.status is Status.OK and one.deadline < other.invoked
+def _in_real_time(first: Operation, second: Operation) -> bool:
+    return first.status is Status.OK and first.deadline < second.invoked
 
 
 def _find_in_register(
     last: Operation, others: Sequence[Operation], initial: Value, precedes: Precedes
 ) -> Iterator[Breach]:
-    writes = [one for one in others if _is_write(one) and one.status is not Status.FAIL]
-    by_value: defaultdict[Value, list[Operation]] = defaultdict(list)
-    for write in writes:
-        by_value[_get_written(write)].append(write)
+    if last.f == "cas":
+        yield from _find_lost_update(last, others, initial)
+    elif last.f == "read":
+        yield from _find_unwritten_value(last, others, initial)
+        yield from _find_outdated_value(last, others, initial, precedes)
 
-    if last.f == "cas" and last.result and isinstance(last.arg, tuple):
-        expected, new = last.arg
-        won = [
-            w for w in writes if w.f == "cas" and w.status is Status.OK and _replaces(w, expected)
-        ]
-        if won and new != expected and len(won) >= len(by_value[expected]) + (expected == initial):
-            both = f"{_name(won[-1])} and {_name(last)} both replaced {words.value(expected)}"
-            yield Breach("lost update", f"{both} by compare-and-set", (won[-1].id, last.id))
-    if last.f != "read":
+
+def _find_lost_update(
+    last: Operation, others: Sequence[Operation], initial: Value
+) -> Iterator[Breach]:
+    """Yield a breach if compare-and-set has replaced a value more often than the register had it."""
+    if not (last.result and isinstance(last.arg, tuple)):
         return
-    sources = by_value[last.result][::-1]
-    if not sources and last.result != initial:
-        refused = [one for one in others if _is_write(one) and _get_written(one) == last.result]
-        for one in refused:
-            clause = f"{_describe(last)}, although {_own(one, last)} write of it was refused"
-            yield Breach("dirty read", clause, (one.id, last.id))
-        yield Breach("phantom value", f"{_describe(last)}, which no client had written", (last.id,))
-    earlier = [one for one in reversed(others) if precedes(one, last)]
+    expected, new = last.arg
+    writes = list(filter(_may_have_written, others))
+    swaps = [write for write in writes if write.f == "cas" and write.status is Status.OK]
+    rivals = [swap for swap in swaps if _replaces(swap, expected)]
+    occurrences = [initial, *map(_get_written, writes)].count(expected)
+    if rivals and new != expected and len(rivals) >= occurrences:
+        both = f"{_name_client(rivals[-1])} and {_name_client(last)} both replaced {words.value(expected)}"
+        yield Breach("lost update", f"{both} by compare-and-set", (rivals[-1].id, last.id))
+
+
+def _find_unwritten_value(
+    last: Operation, others: Sequence[Operation], initial: Value
+) -> Iterator[Breach]:
+    """Yield breaches if a read has returned a value that the register never had."""
+    attempts = [op for op in others if _is_write(op) and _get_written(op) == last.result]
+    if last.result == initial or any(map(_may_have_written, attempts)):
+        return
+    for refused in attempts:
+        clause = f"{_describe(last)}, although {_name_owner(refused, last)} write of it was refused"
+        yield Breach("dirty read", clause, (refused.id, last.id))
+    yield Breach("phantom value", f"{_describe(last)}, which no client had written", (last.id,))
+
+
+def _find_outdated_value(
+    last: Operation, others: Sequence[Operation], initial: Value, precedes: Precedes
+) -> Iterator[Breach]:
+    """Yield a breach for each operation before a read that wrote or saw a newer value."""
+    writes_of: defaultdict[Value, list[Operation]] = defaultdict(list)
+    for write in filter(_may_have_written, reversed(others)):
+        writes_of[_get_written(write)].append(write)
+    sources = writes_of[last.result]
+    earlier = [op for op in reversed(others) if precedes(op, last)]
+
+    def is_newer(write: Operation) -> bool:
+        return all(precedes(source, write) for source in sources)
+
     for write in earlier:
-        if _is_write(write) and all(precedes(source, write) for source in sources):
+        if _is_write(write) and is_newer(write):
             yield _report_stale(last, write, f"write of {words.value(_get_written(write))}")
+
     for read in earlier:
-        if read.f == "read" and read.result not in (last.result, initial):
-            newer = by_value[read.result]
-            if newer and all(precedes(source, write) for source in sources for write in newer):
-                reader = "it" if read.session == last.session else _name(read)
-                seen = f"{reader} had read the newer value {words.value(read.result)}"
-                yield Breach(
-                    "non-monotonic read", f"{_describe(last)} after {seen}", (read.id, last.id)
-                )
+        has_other_value = read.f == "read" and read.result not in (last.result, initial)
+        if (
+            has_other_value
+            and writes_of[read.result]
+            and all(map(is_newer, writes_of[read.result]))
+        ):
+            reader = "it" if read.session == last.session else _name_client(read)
+            seen = f"{reader} had read the newer value {words.value(read.result)}"
+            yield Breach(
+                "non-monotonic read", f"{_describe(last)} after {seen}", (read.id, last.id)
+            )
+
     if precedes is _in_real_time:
-        is_unique = len(sources) == 1 and last.result != initial
-        same = [one for one in earlier if is_unique and _is_read_of(one, last.result)]
         yield from _find_replaced(last, earlier, sources)
-        if same:
-            yield from _find_replaced(last, earlier, [min(same, key=lambda one: one.deadline)])
+        # If the value has one source, its first read also shows when it was in effect.
+        same_reads = [op for op in earlier if _is_read_of(op, last.result)]
+        if same_reads and len(sources) == 1 and last.result != initial:
+            first_read = min(same_reads, key=lambda read: read.deadline)
+            yield from _find_replaced(last, earlier, [first_read])
 
 
 def _find_replaced(
     last: Operation, earlier: Sequence[Operation], proofs: Sequence[Operation]
 ) -> Iterator[Breach]:
-    """A read of a value that was in effect when its `proofs` ended, and has been replaced since."""
-    for one in earlier:
-        if not proofs or not all(_in_real_time(proof, one) for proof in proofs):
+    """Yield breaches if a read's value was in effect when its `proofs` ended, and was replaced since."""
+    for op in earlier:
+        if not proofs or not all(_in_real_time(proof, op) for proof in proofs):
             continue
-        if _is_write(one) and _get_written(one) != last.result:
-            stale = _report_stale(last, one, f"write of {words.value(_get_written(one))}")
-            yield replace(stale, cited=(one.id, proofs[0].id, last.id))
-        elif one.f == "read" and one.result != last.result:
-            reader = "it" if one.session == last.session else _name(one)
-            seen = f"{reader} had read {words.value(one.result)}, which had replaced that value"
+        if _is_write(op) and _get_written(op) != last.result:
+            stale = _report_stale(last, op, f"write of {words.value(_get_written(op))}")
+            yield replace(stale, cited=(op.id, proofs[0].id, last.id))
+        elif op.f == "read" and op.result != last.result:
+            reader = "it" if op.session == last.session else _name_client(op)
+            seen = f"{reader} had read {words.value(op.result)}, which had replaced that value"
             yield Breach(
-                "stale read", f"{_describe(last)} after {seen}", (one.id, proofs[0].id, last.id)
+                "stale read", f"{_describe(last)} after {seen}", (op.id, proofs[0].id, last.id)
             )
 
 
-def _is_read_of(one: Operation, value: Value) -> bool:
-    return one.f == "read" and one.result == value
+def _is_read_of(op: Operation, value: Value) -> bool:
+    return op.f == "read" and op.result == value
 
 
-def _is_write(one: Operation) -> bool:
-    failed_cas = one.f == "cas" and one.status is Status.OK and not one.result
-    return one.f in ("write", "cas") and not failed_cas
+def _is_write(op: Operation) -> bool:
+    failed_cas = op.f == "cas" and op.status is Status.OK and not op.result
+    return op.f in ("write", "cas") and not failed_cas
 
 
-def _get_written(one: Operation) -> Value:
-    return one.arg[1] if one.f == "cas" and isinstance(one.arg, tuple) else one.arg
+def _may_have_written(op: Operation) -> bool:
+    return _is_write(op) and op.status is not Status.FAIL
+
+
+def _get_written(op: Operation) -> Value:
+    return op.arg[1] if op.f == "cas" and isinstance(op.arg, tuple) else op.arg
 
 
 def _replaces(cas: Operation, value: Value) -> bool:
@@ -177,22 +230,25 @@ def _replaces(cas: Operation, value: Value) -> bool:
 def _find_in_counter(
     last: Operation, others: Sequence[Operation], initial: Value, precedes: Precedes
 ) -> Iterator[Breach]:
-    adds = {o: o.arg for o in others if isinstance(o.arg, int) and o.status is not Status.FAIL}
+    """Yield breaches if a read of a growing counter is too low or too high."""
+    adds = {op: op.arg for op in others if isinstance(op.arg, int) and op.status is not Status.FAIL}
     initial = initial or 0
     if not isinstance(last.result, int) or not isinstance(initial, int):
         return
     if last.f != "read" or any(amount < 0 for amount in adds.values()):
         return
-    done = [one for one, amount in adds.items() if amount and precedes(one, last)]
-    least, most = initial + sum(adds[one] for one in done), initial + sum(adds.values())
-    if len(done) == 1 and last.result < least:
-        yield _report_stale(last, done[0], f"addition of {adds[done[0]]}")
-    if done and last.result < least:
+    completed = [add for add, amount in adds.items() if amount and precedes(add, last)]
+    least = initial + sum(adds[add] for add in completed)
+    most = initial + sum(adds.values())
+
+    if len(completed) == 1 and last.result < least:
+        yield _report_stale(last, completed[0], f"addition of {adds[completed[0]]}")
+    if completed and last.result < least:
         clause = f"{_describe(last)} after completed additions had brought the counter to {least}"
-        yield Breach("stale read", clause, (*(one.id for one in done), last.id))
+        yield Breach("stale read", clause, (*(add.id for add in completed), last.id))
     if last.result > most:
         clause = f"{_describe(last)}, although all additions together give only {most}"
-        yield Breach("overcount", clause, (*(one.id for one in adds), last.id))
+        yield Breach("overcount", clause, (*(add.id for add in adds), last.id))
     for read in others:
         if precedes(read, last) and isinstance(read.result, int) and read.result > last.result:
             clause = f"{_describe(last)} after {_describe(read)}"
@@ -202,7 +258,8 @@ def _find_in_counter(
 def _find_in_set(
     last: Operation, others: Sequence[Operation], _: Value, precedes: Precedes
 ) -> Iterator[Breach]:
-    removed = {one.arg for one in others if one.f == "remove"}
+    """Yield a breach for each earlier addition that a response misses, unless it may have been removed."""
+    removed = {op.arg for op in others if op.f == "remove"}
     seen = set(last.result) if isinstance(last.result, frozenset | tuple) else None
     for add in others:
         if add.f == "add" and add.arg not in removed and precedes(add, last):
@@ -214,39 +271,43 @@ def _find_in_set(
 def _find_in_queue(
     last: Operation, others: Sequence[Operation], _: Value, precedes: Precedes
 ) -> Iterator[Breach]:
+    """Yield breaches if a dequeue invents a value, repeats one, or passes over an older one."""
     if last.f != "dequeue":
         return
-    put = [one for one in others if one.f == "enqueue" and one.status is not Status.FAIL]
-    taken = [one for one in others if one.f == "dequeue"]
-    sources = [one for one in put if one.arg == last.result]
-    same = [one for one in taken if one.result == last.result]
+    enqueues = [op for op in others if op.f == "enqueue" and op.status is not Status.FAIL]
+    dequeues = [op for op in others if op.f == "dequeue"]
+    sources = [op for op in enqueues if op.arg == last.result]
+    same = [op for op in dequeues if op.result == last.result]
     if last.result is not None and not sources:
         yield Breach(
             "phantom value", f"{_describe(last)}, which no client had enqueued", (last.id,)
         )
     if last.result is not None and len(same) >= len(sources) > 0:
-        clause = f"{_describe(last)}, which had already been returned to {_name(same[-1])}"
+        clause = f"{_describe(last)}, which had already been returned to {_name_client(same[-1])}"
         yield Breach("duplicate dequeue", clause, (same[-1].id, last.id))
-    if any(one.status is Status.INFO for one in taken):
+    if any(op.status is Status.INFO for op in dequeues):
         return
-    results = {one.result for one in taken}
-    for one in put:
-        is_ahead = all(precedes(one, other) for other in (last, *sources))
-        if is_ahead and one.arg not in results:
+    results = {op.result for op in dequeues}
+    for op in enqueues:
+        is_ahead = all(precedes(op, other) for other in (last, *sources))
+        if is_ahead and op.arg not in results:
             name = "lost element" if last.result is None else "FIFO violation"
-            waiting = f"{words.value(one.arg)}, enqueued earlier by {_name(one)}, was still queued"
-            yield Breach(name, f"{_describe(last)} while {waiting}", (one.id, last.id))
+            waiting = (
+                f"{words.value(op.arg)}, enqueued earlier by {_name_client(op)}, was still queued"
+            )
+            yield Breach(name, f"{_describe(last)} while {waiting}", (op.id, last.id))
 
 
 def _find_in_lock(
     last: Operation, others: Sequence[Operation], _: Value, precedes: Precedes
 ) -> Iterator[Breach]:
-    held = [one for one in others if one.f == "acquire" and one.status is Status.OK]
-    released = [one for one in others if one.f == "release" and one.status is not Status.FAIL]
+    """Yield a breach if a client has acquired a lock that another still held."""
+    held = [op for op in others if op.f == "acquire" and op.status is Status.OK]
+    released = [op for op in others if op.f == "release" and op.status is not Status.FAIL]
     if last.f == "acquire" and len(held) > len(released):
-        holder = max(held, key=lambda one: one.deadline)
-        if all(precedes(one, holder) for one in released):
-            clause = f"{_name(last)} acquired the lock while {_name(holder)} held it"
+        holder = max(held, key=lambda op: op.deadline)
+        if all(precedes(op, holder) for op in released):
+            clause = f"{_name_client(last)} acquired the lock while {_name_client(holder)} held it"
             yield Breach("mutual exclusion violation", clause, (holder.id, last.id))
 
 
@@ -263,37 +324,42 @@ _PATTERNS = {
 def _find_causal_gap(
     last: Operation, involved: Sequence[Operation], verdict: Violated
 ) -> Breach | None:
-    """A read that misses a write in its causal past. The reasons lead from that write to it."""
+    """Return a breach if a read misses a write in its causal past. The reasons lead from that write."""
     if verdict.anomaly not in _GAPS or verdict.reasons[-1].after != last.id or last.f != "read":
         return None
-    write = next(one for one in involved if one.id == verdict.reasons[0].before)
-    missed = f"{_own(write, last)} write of {words.value(write.arg)}"
+    write = next(op for op in involved if op.id == verdict.reasons[0].before)
+    missed = f"{_name_owner(write, last)} write of {words.value(write.arg)}"
     clause = f"{_describe(last)}, although {missed} causally precedes the read"
     return Breach("causality violation", clause, (*(r.before for r in verdict.reasons), last.id))
 
 
 def _report_stale(read: Operation, update: Operation, what: str) -> Breach:
-    clause = f"{_describe(read)} after {_own(update, read)} {what} had completed"
+    clause = f"{_describe(read)} after {_name_owner(update, read)} {what} had completed"
     return Breach("stale read", clause, (update.id, read.id))
 
 
-def _describe(one: Operation) -> str:
-    """`Client.2 read 0`, `Client.1's pop returned 3`"""
-    if one.f == "read" and one.status is Status.OK:
-        key = "" if one.object is None else f" from {words.key(words.value(one.object))}"
-        return f"{_name(one)} read {words.value(one.result)}{key}"
-    call = one.f if one.arg is None else f"{one.f}({words.value(one.arg)})"
-    outcome = "completed" if one.result is None else f"returned {words.value(one.result)}"
-    if one.f == "dequeue" and one.result is None:
+def _describe(op: Operation) -> str:
+    """Return a clause such as `Client.2 read 0` or `Client.1's pop returned 3`."""
+    if op.f == "read" and op.status is Status.OK:
+        key = "" if op.object is None else f" from {words.key(words.value(op.object))}"
+        return f"{_name_client(op)} read {words.value(op.result)}{key}"
+    call = op.f if op.arg is None else f"{op.f}({words.value(op.arg)})"
+    if op.status is Status.FAIL:
+        outcome = "was refused"
+    elif op.result is not None:
+        outcome = f"returned {words.value(op.result)}"
+    elif op.f == "dequeue":
         outcome = "found the queue empty"
-    return f"{_name(one)}'s {call} {'was refused' if one.status is Status.FAIL else outcome}"
+    else:
+        outcome = "completed"
+    return f"{_name_client(op)}'s {call} {outcome}"
 
 
-def _own(one: Operation, subject: Operation) -> str:
-    return "its own" if one.session == subject.session else f"{_name(one)}'s"
+def _name_owner(op: Operation, subject: Operation) -> str:
+    return "its own" if op.session == subject.session else f"{_name_client(op)}'s"
 
 
-def _name(one: Operation) -> str:
-    if isinstance(one.session, int):
-        return f"process {one.session}"
-    return "the client" if one.session in ("", None) else words.value(one.session)
+def _name_client(op: Operation) -> str:
+    if isinstance(op.session, int):
+        return f"process {op.session}"
+    return "the client" if op.session in ("", None) else words.value(op.session)

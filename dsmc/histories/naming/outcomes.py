@@ -2,6 +2,8 @@
 
 The observers forget the transactions, so this module reads the whole history. It collects the evidence
 that each transaction counts and that it does not, and looks for a transaction that has both.
+
+Example: T writes x and y. One shard recovers with its x, and another without its y: a *split outcome*.
 """
 
 from __future__ import annotations
@@ -98,9 +100,9 @@ class _Evidence:
 
         for shown, lacked in self._list_conflicts():
             stores = {shown.recovery.node, lacked.recovery.node}
-            if len(stores) > 1 and (
-                "" not in stores or shown.write.key not in lacked.recovery.rows
-            ):
+            # The rows at rest speak for all stores, so they replace an earlier recovery of the same key.
+            is_superseded = "" in stores and shown.write.key in lacked.recovery.rows
+            if len(stores) > 1 and not is_superseded:
                 yield _describe_conflict("split outcome", shown, lacked)
             elif shown.recovery is self._culprit:
                 yield _describe_conflict("revived transaction", shown, lacked)

@@ -1,4 +1,8 @@
-"""Explains a violation in a recorded history: its anomaly, its lines and the keys that fail."""
+"""Explains a violation in a recorded history: its anomaly, its lines and the keys that fail.
+
+Example: if key 3 of a store is not linearizable, the other keys are checked too, and each that fails gets a
+summary such as `stale read, line 8`. The verdict itself never changes here.
+"""
 
 from __future__ import annotations
 
@@ -25,9 +29,9 @@ def explain_transactions(history: Transactions, verdict: Violated) -> Violated:
     """Return the verdict with its explanation."""
     involved = set(verdict.involved)
     cited = {
-        one: f"{one.id} by {words.value(one.session)}"
-        for one in history.transactions
-        if one.id in involved and one.span.source.name
+        tx: f"{tx.id} by {words.value(tx.session)}"
+        for tx in history.transactions
+        if tx.id in involved and tx.span.source.name
     }
     explanation = Explanation(transactions.name_anomaly(verdict), _cite(cited))
     return replace(verdict, explanation=explanation)
@@ -38,27 +42,34 @@ def explain_operations(
 ) -> Violated:
     """Return the verdict with its explanation. A workload has no `spec`."""
     explanation = _explain(history.operations, name, spec, verdict)
-    groups, involved = by_object(history.operations), set(verdict.involved)
-    own = {one.object for one in history.operations if one.id in involved}
-    if len(groups) > len(own) == 1 and (spec is None or name == "linearizable"):
-        failing, undecided = dict[Value, str](), []
-        for key, group in groups.items():
-            found = verdict if key in own else _check_key(group, name, spec, budget)
-            if isinstance(found, Violated):
-                one = explanation if key in own else _explain(group, name, spec, found)
-                failing[key] = _summarise(found, one)
-            elif isinstance(found, Undecided):
-                undecided.append(key)
-        explanation = replace(
-            explanation, keys=len(groups), failing=(*failing.items(),), undecided=(*undecided,)
-        )
+    groups = by_object(history.operations)
+    involved = set(verdict.involved)
+    blamed = {op.object for op in history.operations if op.id in involved}
+    has_independent_keys = spec is None or name == "linearizable"
+    if not has_independent_keys or len(blamed) != 1 or len(groups) == 1:
+        return replace(verdict, explanation=explanation)
+
+    failing: dict[Value, str] = {}
+    undecided = []
+    for key, group in groups.items():
+        if key in blamed:
+            failing[key] = _summarise(verdict, explanation)
+            continue
+        key_verdict = _check_key(group, name, spec, budget)
+        if isinstance(key_verdict, Violated):
+            failing[key] = _summarise(key_verdict, _explain(group, name, spec, key_verdict))
+        elif isinstance(key_verdict, Undecided):
+            undecided.append(key)
+    explanation = replace(
+        explanation, keys=len(groups), failing=tuple(failing.items()), undecided=tuple(undecided)
+    )
     return replace(verdict, explanation=explanation)
 
 
 def _check_key(
     group: Sequence[Operation], name: str, spec: Specification | None, budget: Budget
 ) -> Verdict:
-    """A limit or an unfit operation here must not lose the violation that is already known."""
+    """Check one more key. A limit or an unfit operation must not lose the violation that is known."""
     try:
         budget.spend()
         return check.check(
@@ -69,23 +80,25 @@ def _check_key(
 
 
 def _summarise(verdict: Violated, explanation: Explanation) -> str:
-    """`stale read, line 8`"""
+    """Return the anomaly and the place of its culprit, as in `stale read, line 8`."""
     breach = explanation.breach
-    culprit = (breach.cited if breach and breach.cited else verdict.involved)[-1]
-    places = (one.place for one in explanation.citations if one.id == culprit)
-    return ", ".join((breach.name if breach and breach.is_specific else verdict.anomaly, *places))
+    anomaly = breach.name if breach and breach.is_specific else verdict.anomaly
+    *_, culprit = breach.cited if breach and breach.cited else verdict.involved
+    places = [citation.place for citation in explanation.citations if citation.id == culprit]
+    return ", ".join((anomaly, *places))
 
 
 def _explain(
     history: Sequence[Operation], name: str, spec: Specification | None, verdict: Violated
 ) -> Explanation:
-    by_id: dict[object, Operation] = {one.id: one for one in history}
+    """Name the anomaly, and cite the operations involved and the writes that they read from."""
+    by_id: dict[object, Operation] = {op.id: op for op in history}
     involved = [by_id[number] for number in verdict.involved if number in by_id]
     breach = None if spec is None else _name(history, involved, name, spec, verdict)
     cited = [by_id[number] for number in breach.cited] if breach else []
     sources = tuple(_find_sources(history, cited[-_CANDIDATES:]))
     listed = {*involved, *cited, *(by_id[write] for write, _ in sources)}
-    names = {one: words.named(one) for one in sorted(listed, key=lambda one: one.id)}
+    names = {op: words.named(op) for op in sorted(listed, key=lambda op: op.id)}
     return Explanation(breach, _cite(names), sources)
 
 
@@ -98,18 +111,19 @@ def _name(
 ) -> Breach | None:
     """Find the response that is wrong, and name its anomaly."""
     if name == "linearizable":
-        stuck = {reason.after for reason in verdict.reasons}
-        ends = [(o.returned, o.id) for o in involved if o.id in stuck and o.returned is not None]
+        stuck_ids = {reason.after for reason in verdict.reasons}
+        stuck = [op for op in involved if op.id in stuck_ids]
+        ends = [(op.returned, op.id) for op in stuck if op.returned is not None]
         if not ends:
             return None
         moment, number = min(ends)
         prefix = until_end(history, moment)
-        last = next(one for one in prefix if one.id == number)
+        last = next(op for op in prefix if op.id == number)
         return operations.name_anomaly(name, prefix, spec, verdict, last)
     # Real time does not count here, and only the patterns of registers hold in mid-history.
     if spec.name.endswith("register"):
-        answered = (one for one in involved if one.returned is not None)
-        for last in sorted(answered, key=lambda one: -one.deadline)[:_CANDIDATES]:
+        answered = (op for op in involved if op.returned is not None)
+        for last in sorted(answered, key=lambda op: -op.deadline)[:_CANDIDATES]:
             breach = operations.name_anomaly(name, history, spec, verdict, last)
             if breach.is_specific:
                 return breach
@@ -125,12 +139,12 @@ def _find_sources(
 
 
 def _cite(names: Mapping[Operation, str] | Mapping[Transaction, str]) -> tuple[Citation, ...]:
-    """Columns tell apart the entries of a file that has many on one line."""
-    spans = {one.span.start: one.span.line for one in names}
-    has_columns = len(set(spans.values())) < len(spans)
+    """Return each entry with its line, and with its column too if several share a line."""
+    lines = {entry.span.start: entry.span.line for entry in names}
+    has_columns = len(set(lines.values())) < len(lines)
     citations = []
-    for one, text in names.items():
-        line, column = one.span.source.position(one.span.start)
-        place = f"line {line}" + f":{column}" * has_columns
-        citations.append(Citation(one.id, text, line, place))
+    for entry, text in names.items():
+        line, column = entry.span.source.position(entry.span.start)
+        place = f"line {line}:{column}" if has_columns else f"line {line}"
+        citations.append(Citation(entry.id, text, line, place))
     return tuple(citations)

@@ -3,6 +3,9 @@
 The observers forget the transactions, so this module works from all writes of the run. It starts with
 every transaction that has not aborted, and rules one out if it is the last to write a key and the store
 has recovered another value. If any set of transactions explains the recovery, those that remain do.
+
+Example: T writes x := 1 and y := 1, and the store recovers x = 1 and y = 0. The value of y rules T out, which
+leaves x unexplained: a *torn transaction*.
 """
 
 from __future__ import annotations

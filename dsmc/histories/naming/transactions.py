@@ -1,4 +1,7 @@
-"""Names isolation anomalies as Berenson et al. (1995) do, where Adya's cycle has that shape."""
+"""Names isolation anomalies as Berenson et al. (1995) do, where Adya's cycle has that shape.
+
+Example: A's read of x missed B's write (`rw`), which A then overwrote (`ww`). That cycle is a *lost update*.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +26,12 @@ _CLAUSES = 3
 
 
 def name_anomaly(verdict: Violated) -> Breach:
-    """The anomaly of a verdict on transactions."""
-    if found := _name_pair(verdict):
-        return Breach(*found, verdict.involved)
-    base, _, order = verdict.anomaly.rpartition("-")
+    """Return the anomaly of a verdict on transactions."""
+    if named := _name_pair(verdict):
+        name, clause = named
+        return Breach(name, clause, verdict.involved)
+
+    base, _, order = verdict.anomaly.rpartition("-")  # as in `G1c-realtime`
     name = _NAMES.get(verdict.anomaly, verdict.anomaly)
     if order in ("realtime", "session"):
         name = "dependency cycle" if base in _NAMES else base
@@ -49,8 +54,10 @@ def _name_pair(verdict: Violated) -> tuple[str, str] | None:
     if len(edges) != 2 or edges[0].kind != "rw":
         return None
     missed, back = edges
-    reader, writer = missed.before, missed.after
-    key, other = words.key(missed.key), words.key(back.key or missed.key)
+    reader = missed.before
+    writer = missed.after
+    key = words.key(missed.key)
+    other = words.key(back.key or missed.key)
     match back.kind, key == other:
         case "rw", False:
             return "write skew", (

@@ -1,6 +1,9 @@
 """Checks a model's transactions when a value recurs, so that a read has several possible sources.
 
 An *attribution* chooses a source for every read. A guarantee holds if it holds under some attribution.
+
+Example: x starts as 0, A writes 1, and B writes 0. A read of 0 may have seen the initial value or B's write.
+Its client cannot tell which, so a store is at fault only if both choices violate the guarantee.
 """
 
 from __future__ import annotations
@@ -59,14 +62,14 @@ def check_attributions(history: AmbiguousHistory, guarantee: str) -> Checked:
         # A reader with a read skew is no part of a long fork, so such attributions would hide one.
         unskewed = _search(history, functools.partial(_check, "read_skew"))
         if isinstance(unskewed.verdict, Holds):
-            found = _search(history, _check_forks_and_skews)
-            shown = found.history if isinstance(found.verdict, Holds) else unskewed.history
+            unforked = _search(history, _check_forks_and_skews)
+            shown = unforked.history if isinstance(unforked.verdict, Holds) else unskewed.history
             return Checked(shown, check(shown))
     return _search(history, check)
 
 
 def _check(guarantee: str, history: Transactions) -> Verdict:
-    """Most histories of a model are serial, which settles every guarantee that ignores real time."""
+    """Check one attribution. Most are serial, which settles every guarantee that ignores real time."""
     # Specs without transactions do not load the checkers.
     from dsmc.histories.isolation import levels
     from dsmc.histories.isolation.deciders import is_serial
@@ -92,41 +95,51 @@ def _check_forks_and_skews(history: Transactions) -> Verdict:
 
 
 def _search(history: AmbiguousHistory, check: Callable[[Transactions], Verdict]) -> Checked:
-    """Search depth-first. Further reads only add dependencies, so a violation without them is final."""
+    """Search depth-first for an attribution under which a check holds, the newest sources first."""
 
     def extend(chosen: tuple[Access, ...]) -> Checked:
         partial = _attribute(history, chosen)
         verdict = check(partial)
+        # Further reads only add dependencies, so a violation without them is final.
         if isinstance(verdict, Violated) or len(chosen) == len(history.reads):
             return Checked(partial, verdict)
+
         failures = []
         for option in history.reads[len(chosen)].options:
-            found = extend((*chosen, option))
-            if isinstance(found.verdict, Holds):
-                return found
-            failures.append(found)
-        first = next((one for one in failures if isinstance(one.verdict, Undecided)), failures[0])
-        if isinstance(first.verdict, Violated) and len(failures) > 1:
-            sentences = dict.fromkeys((*first.verdict.sentences, _RECURRING))
-            return Checked(first.history, replace(first.verdict, sentences=tuple(sentences)))
-        return first
+            checked = extend((*chosen, option))
+            if isinstance(checked.verdict, Holds):
+                return checked
+            failures.append(checked)
+        return _choose_failure(failures)
 
     verdict = check(history.newest)
     return Checked(history.newest, verdict) if isinstance(verdict, Holds) else extend(())
 
 
+def _choose_failure(failures: list[Checked]) -> Checked:
+    """Return the result for a read, given that of each source. It is a violation only if all are."""
+    for failure in failures:
+        if isinstance(failure.verdict, Undecided):
+            return failure
+    first, *others = failures
+    if others and isinstance(first.verdict, Violated):
+        sentences = dict.fromkeys((*first.verdict.sentences, _RECURRING))
+        return Checked(first.history, replace(first.verdict, sentences=tuple(sentences)))
+    return first
+
+
 def _attribute(history: AmbiguousHistory, chosen: tuple[Access, ...]) -> Transactions:
     """Return the history with these options for its first ambiguous reads, and without the others."""
     transactions = history.newest.transactions
-    accesses = [dict(enumerate(one.accesses)) for one in transactions]
+    accesses = [dict(enumerate(tx.accesses)) for tx in transactions]
     for number, read in enumerate(history.reads):
         if number < len(chosen):
             accesses[read.transaction][read.access] = chosen[number]
         else:
             del accesses[read.transaction][read.access]
     changed = (
-        replace(one, accesses=tuple(own.values()))
-        for one, own in zip(transactions, accesses, strict=True)
+        replace(tx, accesses=tuple(kept.values()))
+        for tx, kept in zip(transactions, accesses, strict=True)
     )
     return replace(history.newest, transactions=tuple(changed))
 

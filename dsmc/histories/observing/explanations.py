@@ -228,11 +228,11 @@ class Explanation(NamedTuple):
         required = {name for name in undecided if self.get(name).is_required}
         own = {name for name in undecided if _is_interrupted_at(name, recovery.store, interrupted)}
 
-        found: list[set[TransactionId]] = []
+        fitting: list[set[TransactionId]] = []
         for further in _list_subsets(undecided - required):
             shown = required | further
             # The transaction of another node can count later, so it need not count without a reason.
-            if any(fewer <= shown and own.isdisjoint(shown - fewer) for fewer in found):
+            if any(fewer <= shown and own.isdisjoint(shown - fewer) for fewer in fitting):
                 continue
             if not all(map(self._can_count, shown)):
                 continue
@@ -243,7 +243,7 @@ class Explanation(NamedTuple):
             if lacks_source or not after._has_rows(recovery.rows):
                 continue
 
-            found.append(shown)
+            fitting.append(shown)
             for name in own - shown:
                 after = after._put(after.get(name)._replace(outcome=Outcome.ROLLED_BACK))
             yield after._note_shown(recovery.rows)
@@ -286,14 +286,14 @@ class Explanation(NamedTuple):
 
     def _list_sources(self, name: TransactionId) -> set[Transaction]:
         """Return the transactions from which one has read, also through others."""
-        found: set[Transaction] = set()
+        sources: set[Transaction] = set()
         pending = list(self.get(name).sources)
         while pending:
             source = self.get(pending.pop())
-            if source not in found:
-                found.add(source)
+            if source not in sources:
+                sources.add(source)
                 pending += source.sources
-        return found
+        return sources
 
     def _list_readers(self, name: TransactionId) -> list[Transaction]:
         return [tx for tx in self.transactions if name in tx.sources]

@@ -1,4 +1,15 @@
-"""The observer of linearizability."""
+"""The observer of linearizability.
+
+It keeps every *configuration*: a way in which the operations so far may have taken effect. A response removes
+the configurations that disagree with it, and the history is linearizable as long as one remains.
+
+Example: a register holds 0, and write(1) is open. There are two configurations, with 0 and with 1. A read
+that returns 1 leaves only the second, so a later read of 0 leaves none.
+
+An operation can take effect only while it is open, so each configuration respects real time. After each event
+the open operations take effect in every order, so no linearization is missed. This is the powerset of Lowe's
+just-in-time linearization (Testing for linearizability, 2017).
+"""
 
 from __future__ import annotations
 
@@ -21,13 +32,12 @@ class Begun(Frozen):
 
 
 class Config(Frozen):
-    """A way in which what happened so far may have taken effect: the object's state, the clients whose
-    operation has, with the answer that it must return, and operations of which nobody will hear
-    that may yet.
-    """
+    """One way in which the operations on an object may have taken effect."""
 
     state: Value
+    #: The clients whose open operation has taken effect, each with the result that it must return.
     done: frozenset[tuple[Value, Value]]
+    #: The method and argument of each abandoned operation that may still take effect.
     left: tuple[tuple[str, Value], ...]
 
 
@@ -35,19 +45,14 @@ _Configs: TypeAlias = frozenset[Config]
 
 
 class Seen(Frozen):
-    """What is remembered for linearizability: the operations that are open, and for each object all
-    the ways in which things may have happened to it.
-    """
+    """The observer's state: the open operations, and the configurations of each object."""
 
     begun: frozenset[Begun]
     configs: frozenset[tuple[Value, _Configs]]
 
 
 class Linearizable:
-    """Linearizability, by the set of all configurations, closed under taking effect: the powerset of
-    Lowe's just-in-time linearization (Testing for linearizability, 2017). It is kept object by object,
-    since linearizability is local (Herlihy and Wing, 1990).
-    """
+    """Checks each object alone, which suffices because linearizability is local (Herlihy and Wing, 1990)."""
 
     def __init__(self, spec: Specification) -> None:
         self._spec = spec
@@ -62,12 +67,14 @@ class Linearizable:
             case "begin":
                 return self._begin(memory, event)
             case "crash":
-                begun = [b for b in memory.begun if b.client[0] == event.client[0]]
-                for one in begun:
-                    memory = self._forgotten(memory, one)
+                crashed, _ = event.client
+                for operation in memory.begun:
+                    node, _ = operation.client
+                    if node == crashed:
+                        memory = self._abandon(memory, operation)
                 return memory
             case "unknown":
-                return self._forgotten(memory, _open(memory.begun, event))
+                return self._abandon(memory, _find_open(memory.begun, event))
             case "end" | "refused":
                 return self._end(memory, event)
             case _:
@@ -75,92 +82,106 @@ class Linearizable:
 
     def _begin(self, memory: Seen, event: HistoryEvent) -> Seen:
         _reject_second(memory.begun, event)
-        one = Begun(event.client, event.object, event.method, event.value)
-        begun = memory.begun | {one}
-        return self._with(memory, begun, event.object, self._configs(memory, event.object))
+        operation = Begun(event.client, event.object, event.method, event.value)
+        begun = memory.begun | {operation}
+        return self._update(memory, begun, event.object, self._get_configs(memory, event.object))
 
     def _end(self, memory: Seen, event: HistoryEvent) -> ObserverState:
-        one = _open(memory.begun, event)
-        configs = self._configs(memory, one.object)
+        """Keep the configurations that agree with a response. A refused operation must have no effect."""
+        operation = _find_open(memory.begun, event)
+        configs = self._get_configs(memory, operation.object)
         if event.kind == "refused":
-            kept = frozenset(c for c in configs if _answer(c, one.client) is PENDING)
-        else:
-            done = (one.client, event.value)
             kept = frozenset(
-                Config(c.state, c.done - {done}, c.left) for c in configs if done in c.done
+                config for config in configs if _find_answer(config, operation.client) is PENDING
+            )
+        else:
+            response = (operation.client, event.value)
+            kept = frozenset(
+                Config(config.state, config.done - {response}, config.left)
+                for config in configs
+                if response in config.done
             )
         if not kept:
             return VIOLATED
-        return self._with(memory, memory.begun - {one}, one.object, kept)
+        return self._update(memory, memory.begun - {operation}, operation.object, kept)
 
-    def _forgotten(self, memory: Seen, one: Begun) -> Seen:
-        """Nobody will hear of the operation: it may take effect at any time, or never."""
-        configs = frozenset(self._left(c, one) for c in self._configs(memory, one.object))
-        return self._with(memory, memory.begun - {one}, one.object, configs)
+    def _abandon(self, memory: Seen, operation: Begun) -> Seen:
+        """Close an operation that will get no response. It may take effect at any time, or never."""
+        configs = frozenset(
+            self._detach(config, operation)
+            for config in self._get_configs(memory, operation.object)
+        )
+        return self._update(memory, memory.begun - {operation}, operation.object, configs)
 
-    def _left(self, config: Config, one: Begun) -> Config:
-        answer = _answer(config, one.client)
+    def _detach(self, config: Config, operation: Begun) -> Config:
+        """Detach an operation from its client, and remember it only if it can still change the object."""
+        answer = _find_answer(config, operation.client)
         if answer is not PENDING:
-            return Config(config.state, config.done - {(one.client, answer)}, config.left)
-        if self._spec.functions[one.f].observes(one.arg, PENDING):
+            return Config(config.state, config.done - {(operation.client, answer)}, config.left)
+        if self._spec.functions[operation.f].observes(operation.arg, PENDING):
             return config
-        left = tuple(sorted((*config.left, (one.f, one.arg)), key=repr))
+        left = tuple(sorted((*config.left, (operation.f, operation.arg)), key=repr))
         return Config(config.state, config.done, left)
 
     # ------------------------------------------------------------ configurations
 
-    def _configs(self, memory: Seen, object: Value) -> _Configs:
+    def _get_configs(self, memory: Seen, object: Value) -> _Configs:
         return dict(memory.configs).get(object, self._unused)
 
-    def _with(
+    def _update(
         self, memory: Seen, begun: frozenset[Begun], object: Value, configs: _Configs
     ) -> Seen:
-        others = frozenset(pair for pair in memory.configs if pair[0] != object)
-        closed = self._closed(configs, [b for b in begun if b.object == object])
-        if closed == self._unused and not any(b.object == object for b in begun):
-            return Seen(begun, others)
+        """Return the state with new open operations, and new configurations for one object."""
+        others = frozenset((other, own) for other, own in memory.configs if other != object)
+        running = [operation for operation in begun if operation.object == object]
+        closed = self._close(configs, running)
+        if closed == self._unused and not running:
+            return Seen(begun, others)  # the same state as if the object had never been used
         return Seen(begun, others | {(object, closed)})
 
-    def _closed(self, configs: _Configs, begun: list[Begun]) -> _Configs:
-        """The configurations, and all that come about when operations take effect."""
-        found, waiting = set(configs), list(configs)
+    def _close(self, configs: _Configs, begun: list[Begun]) -> _Configs:
+        """Add all configurations that arise when open or abandoned operations take effect."""
+        reached = set(configs)
+        waiting = list(configs)
         while waiting:
-            for after in self._next(waiting.pop(), begun):
-                if after not in found:
-                    found.add(after)
+            for after in self._list_successors(waiting.pop(), begun):
+                if after not in reached:
+                    reached.add(after)
                     waiting.append(after)
-        return frozenset(found)
+        return frozenset(reached)
 
-    def _next(self, config: Config, begun: list[Begun]) -> Iterator[Config]:
-        here, done, left = config.state, config.done, config.left
-        gone = {client for client, _ in done}
-        for one in begun:
-            if one.client not in gone:
-                for state, answer in self._spec.functions[one.f].outcomes(here, one.arg):
-                    yield Config(state, done | {(one.client, answer)}, left)
-        for place, (f, arg) in enumerate(left):
-            for state, _ in self._spec.functions[f].outcomes(here, arg):
-                yield Config(state, done, left[:place] + left[place + 1 :])
+    def _list_successors(self, config: Config, begun: list[Begun]) -> Iterator[Config]:
+        """Yield the configurations in which one more operation has taken effect."""
+        functions = self._spec.functions
+        served = {client for client, _ in config.done}
+        for operation in begun:
+            if operation.client not in served:
+                for state, answer in functions[operation.f].outcomes(config.state, operation.arg):
+                    yield Config(state, config.done | {(operation.client, answer)}, config.left)
+
+        for place, (method, arg) in enumerate(config.left):
+            for state, _ in functions[method].outcomes(config.state, arg):
+                yield Config(state, config.done, config.left[:place] + config.left[place + 1 :])
 
 
 def _reject_second(begun: frozenset[Begun], event: HistoryEvent) -> None:
-    """A client asks one thing at a time. Raises `MisuseError`."""
-    for one in begun:
-        if one.client == event.client:
+    """Raise `MisuseError` if the client of an invocation already has an open operation."""
+    for operation in begun:
+        if operation.client == event.client:
             raise MisuseError(
-                f"a client begins `{event.method}` before its `{one.f}` has ended, been refused,"
+                f"a client begins `{event.method}` before its `{operation.f}` has ended, been refused,"
                 " or been given up (`unknown`)"
             )
 
 
-def _open(begun: frozenset[Begun], event: HistoryEvent) -> Begun:
-    """The operation that an event ends. Raises `MisuseError`."""
-    for one in begun:
-        if one.client == event.client and one.f == event.method:
-            return one
+def _find_open(begun: frozenset[Begun], event: HistoryEvent) -> Begun:
+    """Return the operation that an event ends. Raises `MisuseError`."""
+    for operation in begun:
+        if operation.client == event.client and operation.f == event.method:
+            return operation
     raise MisuseError(f"a client ends a `{event.method}` that it has not begun")
 
 
-def _answer(config: Config, client: tuple[Value, Value]) -> Value:
-    """What the client's operation must return, if it has taken effect; `PENDING` if not."""
+def _find_answer(config: Config, client: tuple[Value, Value]) -> Value:
+    """Return the result of a client's open operation, or `PENDING` if it has not taken effect."""
     return next((answer for who, answer in config.done if who == client), PENDING)

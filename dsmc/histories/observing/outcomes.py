@@ -9,6 +9,9 @@ An observer keeps the `explanations` that follow these rules. If an event leaves
 guarantees is violated. It is atomicity if the stores disagree, or if a transaction is torn or returns.
 Otherwise a whole transaction has vanished, which violates durability.
 
+Example: a crash interrupts T, which has written x := 1. Its node recovers x = 0, and after a second crash
+x = 1. Each recovery alone is right, but the first has rolled T back, so the second violates atomicity.
+
 Each recovery is also judged alone (`recovery`), so a torn commit violates both guarantees.
 """
 

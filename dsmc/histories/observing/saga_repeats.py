@@ -1,4 +1,10 @@
-"""The observer of `exactly_once` for sagas: nothing is charged twice, and nothing is refunded twice."""
+"""The observer of `exactly_once` for sagas: nothing is charged twice, and nothing is refunded twice.
+
+Example: `step(1), compensate(1), compensate(1)` refunds twice. With `cancel(1)` as the last event it is
+allowed, because a cancellation undoes a step only if that is in effect.
+
+The state is the set of effects so far. It never shrinks, so a repetition is seen however late it comes.
+"""
 
 from __future__ import annotations
 
@@ -51,9 +57,11 @@ class SagaOnce:
         is_compensated = Effect(saga, event.value, is_compensation=True) in state
 
         if event.method == "step" and is_performed:
-            name, fate = "duplicate step", "took effect twice"
+            name = "duplicate step"
+            fate = "took effect twice"
         elif event.method == "compensate" and is_compensated:
-            name, fate = "duplicate compensation", "was compensated twice"
+            name = "duplicate compensation"
+            fate = "was compensated twice"
         elif event.method == "compensate" and not is_performed:
             name = "compensation without its step"
             fate = "was compensated without having taken effect"

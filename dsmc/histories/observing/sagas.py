@@ -3,6 +3,12 @@
 A saga runs the steps T1 … Tn, or T1 … Tj and then their compensations Cj … C1. `AllOrCompensated`
 checks a saga that its orchestrator records alone. `SagaEffects` checks one whose services record the
 effects, where requests can be late, repeated or overtaken.
+
+Example: after `step(1), step(2), compensate(2)`, step 1 is still in effect. To `end` now is a missing
+compensation, and so is to come to rest.
+
+The state lists the steps in effect. The clause `outcome` requires all or none of them at the end, `effects`
+and `outcome` forbid changes after it, and no saga may rest half done. So every saga ends whole or undone.
 """
 
 from __future__ import annotations
@@ -137,7 +143,9 @@ class AllOrCompensated:
         return None
 
     def _check_effects(self, saga: Saga, event: HistoryEvent) -> Breach | None:
-        node, step = _name_orchestrator(saga), _name_steps(event.value)
+        """Return a breach if a step comes too late, or a compensation has nothing to undo."""
+        node = _name_orchestrator(saga)
+        step = _name_steps(event.value)
         culprit = saga.cite(event.method, event.value)
         match event.method:
             case "step" if saga.has_failed:
@@ -160,6 +168,7 @@ class AllOrCompensated:
         return Breach(_OUT_OF_ORDER, self._describe_disorder(saga, step), cited)
 
     def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        """Return a breach if a saga ends half done, or is undone after its success."""
         node = _name_orchestrator(saga)
         step = _name_steps(event.value)
         culprit = saga.cite(event.method, event.value)
@@ -241,6 +250,7 @@ class SagaEffects(AllOrCompensated):
         return None
 
     def _check_end(self, saga: Saga) -> Breach | None:
+        """Return a breach if a saga ends with steps in effect, although it has failed or is incomplete."""
         missing = self._list_missing(saga)
         if not saga.active or not (saga.has_failed or missing):
             return None
@@ -263,15 +273,21 @@ class SagaEffects(AllOrCompensated):
 
 
 def _check_effect(saga: Saga, step: Value) -> Breach | None:
+    """Return a breach if a step takes effect twice, or after its compensation or its saga's end."""
     earlier = saga.cite("compensate", step)
     if step in saga.active:
-        name, when = "duplicate step", "twice"
+        name = "duplicate step"
+        when = "twice"
     elif step in saga.undone:
-        name, when = "step after its compensation", "again after it had been compensated"
+        name = "step after its compensation"
+        when = "again after it had been compensated"
     elif step in saga.cancelled:
-        name, when = "compensation overtakes its step", "after its compensation had already run"
+        name = "compensation overtakes its step"
+        when = "after its compensation had already run"
     elif saga.has_ended:
-        name, when, earlier = "late step", "after the saga had ended", saga.cite("end", None)
+        name = "late step"
+        when = "after the saga had ended"
+        earlier = saga.cite("end", None)
     else:
         return None
     clause = f"in {saga.name}, {_name_steps(step)} took effect {when}"

@@ -3,6 +3,9 @@
 An isolation level gives a transaction without an outcome the benefit of the doubt: once its write is read,
 it counts as committed. That hides a store which frees a dead client's locks without a rollback. This
 observer instead waits until the run is quiescent, and then requires the writer's `commit`.
+
+Example: A writes x := 1 and crashes, and B reads x = 1 and commits. The read stays in the state until A's
+restarted node commits A. Nothing else removes a committed read, so any that remains at rest is a violation.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ In a database that shows only committed data, every dependency follows the order
 except an *anti-dependency*: a reader precedes the writer of a version that it missed. A cycle is
 listed from the transaction that commits last, so it always begins with an anti-dependency.
 
+Example: in a write skew, A misses B's write of y, and B misses A's write of x. Serializability forbids this
+cycle. Snapshot isolation allows it, because its two anti-dependencies are adjacent.
+
 A rule also shortens paths to the few edges that it needs. This makes the observer finite.
 """
 

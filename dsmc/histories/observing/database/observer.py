@@ -1,4 +1,9 @@
-"""Follows the transactions of a database, and tells the dependency graph which versions they read."""
+"""Follows the transactions of a database, and tells the dependency graph which versions they read.
+
+Example: A takes a snapshot, and B then commits row x. If A reads x later, it sees the version that B has
+replaced. So B's commit first records that read under a stand-in for A, which joins A only if A does read x.
+Every other read sees the transaction's own write or the newest version.
+"""
 
 from __future__ import annotations
 
