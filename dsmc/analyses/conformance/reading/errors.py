@@ -9,8 +9,12 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import CONTROLS, show_controls
 from dsmc.base.source import Source, Span
 
-BAD_RULE, DAMAGED, BAD_VALUE = "D770", "D771", "D772"
-OUT_OF_RANGE, BAD_NODE, BAD_TIME = "D773", "D774", "D775"
+BAD_RULE = "D770"
+DAMAGED = "D771"
+BAD_VALUE = "D772"
+OUT_OF_RANGE = "D773"
+BAD_NODE = "D774"
+BAD_TIME = "D775"
 _LONGEST_QUOTE = 60
 
 
@@ -19,14 +23,17 @@ class LineError(Exception):
 
     def __init__(self, code: str, message: str, help: str = "", value: object = "") -> None:
         super().__init__(message)
-        self.code, self.message, self.help, self.value = code, message, help, value
+        self.code = code
+        self.message = message
+        self.help = help
+        self.value = value
 
     def locate(self, source: Source, offset: int) -> Mistakes:
-        """Return the error for the line that begins at an offset."""
+        """Return the error for the line at an offset. The value is underlined if it occurs exactly once."""
         line = source.text[offset:].partition("\n")[0]
         text = as_text(self.value)
-        found = list(re.finditer(rf"(?<![\w.]){re.escape(text)}(?![\w.])", line)) if text else []
-        start, end = found[0].span() if len(found) == 1 else (0, len(line))
+        matches = list(re.finditer(rf"(?<![\w.]){re.escape(text)}(?![\w.])", line)) if text else []
+        start, end = matches[0].span() if len(matches) == 1 else (0, len(line))
         printable = re.sub(CONTROLS, "\ufffd", source.text)
         span = Span(Source(source.name, printable), offset + start, offset + end)
         return Mistakes((Diagnostic(self.code, self.message, span, "", self.help),))
@@ -40,4 +47,5 @@ def as_text(value: object) -> str:
 def quote(value: object) -> str:
     """Quote a value from a log for a message."""
     text = show_controls(as_text(value)).replace("\n", "\\n")
-    return f"`{text[:_LONGEST_QUOTE]}{'…' * (len(text) > _LONGEST_QUOTE)}`"
+    ellipsis = "…" if len(text) > _LONGEST_QUOTE else ""
+    return f"`{text[:_LONGEST_QUOTE]}{ellipsis}`"

@@ -12,9 +12,10 @@ import heapq
 import math
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, pairwise
 from pathlib import Path
+from typing import NamedTuple
 
 from dsmc.analyses.conformance.reading.model import Entry
 from dsmc.analyses.conformance.reading.times import DEFAULT_DATE
@@ -22,7 +23,16 @@ from dsmc.analyses.conformance.reading.times import DEFAULT_DATE
 #: The date or the number that rotation puts in the name of a file.
 DATE = re.compile(r"[._-]20\d\d-?[01]\d-?[0-3]\d(?:[T_.-]?\d)*(?=(?:\.[A-Za-z]+)?$)")
 _NUMBER = re.compile(r"\.(\d{1,3})$")
-_HOUR, _DAY = 3600, 86400
+_HOUR = 3600
+_DAY = 86400
+
+
+class _FileName(NamedTuple):
+    """The series of a file, and the date or the number that rotation has added to its name."""
+
+    series: str
+    date: tuple[int, ...] = ()
+    number: int = -1
 
 
 class Rotation(enum.Enum):
@@ -36,16 +46,19 @@ class Rotation(enum.Enum):
 def list_joins(parts: Sequence[Sequence[Entry]]) -> list[tuple[Entry, ...]]:
     """Return a node's entries under each `Rotation`, the likeliest first, given those of each file."""
     if any(entry.time is None for part in parts for entry in part):
-        by_name = (_chain_series(parts, one) for one in (Rotation.LOGROTATE, Rotation.LOG4J))
+        by_name = (
+            _chain_series(parts, rotation) for rotation in (Rotation.LOGROTATE, Rotation.LOG4J)
+        )
         return [tuple(chain(*chains)) for chains in (parts, *by_name)]
     rotations = Rotation.LOGROTATE, Rotation.LOG4J, Rotation.GIVEN
-    return [_merge(_chain_series(parts, one)) for one in rotations]
+    return [_merge(_chain_series(parts, rotation)) for rotation in rotations]
 
 
 def _chain_series(parts: Sequence[Sequence[Entry]], rotation: Rotation) -> list[list[Entry]]:
+    """Return the entries of each series, given those of each file."""
     series: dict[str, list[Sequence[Entry]]] = defaultdict(list)
     for part in parts:
-        series[_parse_name(part[0].file)[0]].append(part)
+        series[_parse_name(part[0].file).series].append(part)
     return [list(chain(*_order_rotated(files, rotation))) for files in series.values()]
 
 
@@ -56,63 +69,83 @@ def _merge(chains: list[list[Entry]]) -> tuple[Entry, ...]:
 
 def list_orders(entries: Sequence[Entry], skew: float | None) -> Iterator[tuple[Entry, ...]]:
     """Yield every order of a node's entries that its series and the clocks allow, the given one first."""
-    names = {file: _parse_name(file)[0] for file in {entry.file for entry in entries}}
-    series: dict[str, list[int]] = defaultdict(list)
-    for number in reversed(range(len(entries))):
-        series[names[entries[number].file]].append(number)
+    series_of = {file: _parse_name(file).series for file in {entry.file for entry in entries}}
+    # For each series, a stack with the indices of the entries that are not yet in the order.
+    remaining: dict[str, list[int]] = defaultdict(list)
+    for index in reversed(range(len(entries))):
+        remaining[series_of[entries[index].file]].append(index)
 
-    def list_next() -> list[int]:
-        heads = sorted((left[-1] for left in series.values() if left), reverse=True)
-        times = [time for number in heads if (time := entries[number].time) is not None]
-        latest = min(times) + skew if times and skew is not None else math.inf
-        return [n for n in heads if n == heads[-1] or (entries[n].time or -math.inf) <= latest]
-
-    order: list[Entry] = []
-    taken: list[int] = []
-    choices = [list_next()]
-    while choices:
+    # Backtrack with an explicit stack, because logs are too long for recursion.
+    order: list[int] = []
+    untried = [_list_next(entries, remaining.values(), skew)]
+    while untried:
         if len(order) == len(entries):
-            yield tuple(order)
-        if choices[-1]:
-            taken.append(choices[-1].pop())
-            order.append(entries[taken[-1]])
-            series[names[order[-1].file]].pop()
-            choices.append(list_next())
+            yield tuple(entries[index] for index in order)
+        if untried[-1]:
+            index = untried[-1].pop()
+            order.append(index)
+            remaining[series_of[entries[index].file]].pop()
+            untried.append(_list_next(entries, remaining.values(), skew))
         else:
-            choices.pop()
-            if taken:
-                series[names[order.pop().file]].append(taken.pop())
+            untried.pop()
+            if order:
+                index = order.pop()
+                remaining[series_of[entries[index].file]].append(index)
 
 
-def _parse_name(file: str) -> tuple[str, list[int], int]:
-    """Return the series of a file, the parts of its date, and its number or -1."""
+def _list_next(
+    entries: Sequence[Entry], stacks: Iterable[list[int]], skew: float | None
+) -> list[int]:
+    """Return the tops of the stacks whose entries the clocks allow next. The given order's is last."""
+    heads = sorted((stack[-1] for stack in stacks if stack), reverse=True)
+    times = [time for index in heads if (time := entries[index].time) is not None]
+    if skew is None or not times:
+        return heads
+    latest = min(times) + skew
+    *others, given = heads
+    allowed = [index for index in others if (entries[index].time or -math.inf) <= latest]
+    return [*allowed, given]
+
+
+def _parse_name(file: str) -> _FileName:
     path = Path(file.removesuffix(".gz"))
     if date := DATE.search(path.name):
-        parts = [int(part) for part in re.findall(r"\d+", date[0])]
-        return str(path.parent / DATE.sub("", path.name)), parts, -1
-    number = _NUMBER.search(path.name)
-    return str(path.parent / _NUMBER.sub("", path.name)), [], int(number[1]) if number else -1
+        series = path.parent / DATE.sub("", path.name)
+        return _FileName(str(series), date=tuple(map(int, re.findall(r"\d+", date[0]))))
+    if number := _NUMBER.search(path.name):
+        series = path.parent / _NUMBER.sub("", path.name)
+        return _FileName(str(series), number=int(number[1]))
+    return _FileName(str(path))
 
 
 def _order_rotated(parts: list[Sequence[Entry]], preferred: Rotation) -> list[Sequence[Entry]]:
-    """Use the preferred order unless the times contradict it, or the arguments confirm logrotate's."""
+    """Sort the files of a series in the preferred way, unless their times contradict that."""
+    usual = _sort_files(parts, Rotation.LOGROTATE)
+    if usual == parts:  # the order of the arguments confirms it
+        preferred = Rotation.LOGROTATE
+    for rotation in (preferred, Rotation.LOGROTATE, Rotation.LOG4J):
+        order = _sort_files(parts, rotation)
+        if all(_may_follow(older[-1].time, newer[0].time) for older, newer in pairwise(order)):
+            return order
+    return usual
 
-    def sort(rotation: Rotation) -> list[Sequence[Entry]]:
-        def rank(part: Sequence[Entry]) -> tuple[bool, list[int], int]:
-            _, date, number = _parse_name(part[0].file)
-            return not date and number < 0, date, rotation.value * number
 
-        return parts if rotation is Rotation.GIVEN else sorted(parts, key=rank)
+def _sort_files(parts: list[Sequence[Entry]], rotation: Rotation) -> list[Sequence[Entry]]:
+    """Sort files by the dates or numbers in their names. The current file has neither, and is last."""
 
-    usual = sort(Rotation.LOGROTATE)
-    orders = usual if usual == parts else sort(preferred), usual, sort(Rotation.LOG4J)
-    fitting = (o for o in orders if all(_may_follow(a[-1].time, b[0].time) for a, b in pairwise(o)))
-    return next(fitting, usual)
+    def rank(part: Sequence[Entry]) -> tuple[bool, tuple[int, ...], int]:
+        name = _parse_name(part[0].file)
+        is_current = not name.date and name.number < 0
+        return is_current, name.date, rotation.value * name.number
+
+    return parts if rotation is Rotation.GIVEN else sorted(parts, key=rank)
 
 
 def _may_follow(before: float | None, after: float | None) -> bool:
-    """Time goes back early in the day: when summer time ends, or if it has no date or year."""
+    """Can a file that begins at the time `after` follow one that ends at `before`?"""
     if before is None or after is None or before <= after:
         return True
+    # A time without a date or a year wraps round to the default date.
     has_wrapped = 0 <= after - DEFAULT_DATE.timestamp() < _DAY and before - after > _DAY / 2
-    return has_wrapped or (after % _DAY < 4 * _HOUR and before - after <= _HOUR)
+    is_end_of_summer_time = after % _DAY < 4 * _HOUR and before - after <= _HOUR
+    return has_wrapped or is_end_of_summer_time

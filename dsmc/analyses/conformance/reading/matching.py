@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -55,16 +55,9 @@ class Match(NamedTuple):
 
 def match_file(source: Source, rules: Rules, *, uses_clocks: bool = True) -> MatchedFile:
     """Read a file in the first of its possible formats that has events. Raises `Mistakes`."""
-    wrapped = split_wrapped(source, rules)
-    if not rules.line:
-        formats = [wrapped, *[split_json(source, rules.skip)] * ('"resource' in source.text[:99])]
-    elif has_envelopes(source) and not rules.line.pattern:
-        formats = [wrapped, split_text(source, rules.line)]
-    else:
-        formats = [split_text(source, rules.line)]
-        formats += [wrapped] * (is_json(source) or has_envelopes(source))
-    files, errors = [], []
-    for records in formats:
+    files = []
+    errors = []
+    for records in _list_formats(source, rules):
         try:
             files.append(MatchedFile(source, rules, records, uses_clocks=uses_clocks))
         except Mistakes as error:
@@ -77,6 +70,21 @@ def match_file(source: Source, rules: Rules, *, uses_clocks: bool = True) -> Mat
     return files[0]
 
 
+def _list_formats(source: Source, rules: Rules) -> Iterator[Iterable[Record]]:
+    """Yield the records of a file in each format that it may have, the most likely first."""
+    if not rules.line:
+        yield split_wrapped(source, rules)
+        if '"resource' in source.text[:99]:  # the rules may be written for whole OTLP batches
+            yield split_json(source, rules.skip)
+    elif has_envelopes(source) and not rules.line.pattern:
+        yield split_wrapped(source, rules)
+        yield split_text(source, rules.line)
+    else:
+        yield split_text(source, rules.line)
+        if is_json(source) or has_envelopes(source):
+            yield split_wrapped(source, rules)
+
+
 class MatchedFile:
     """The events of a file, and what is known of its other lines. Raises `Mistakes`.
 
@@ -87,51 +95,65 @@ class MatchedFile:
         self,
         source: Source,
         rules: Rules,
-        records: Iterable[Record] | None = None,
+        records: Iterable[Record],
         *,
         uses_clocks: bool = True,
     ) -> None:
-        self.source, self._rules, self.uses_clocks = source, rules, uses_clocks
+        self.source = source
+        self._rules = rules
+        self.uses_clocks = uses_clocks
         self.matches: list[Match] = []
         self.skipped = 0
+        #: The latest timestamp.
         self.end: float | None = None
         self.undeclared: set[str] = set()
         #: The offsets of the records that are cut short, and of other places where data may be lost.
         self.cuts: list[int] = []
+        self.gaps = [nul.start() for nul in re.finditer("\0", source.text)]
         #: The offsets of the OTLP records that lack events, and the number of events that were resent.
         self.drops: list[int] = []
         self.resent = 0
-        self.gaps = [found.start() for found in re.finditer("\0", source.text)]
         #: The number of the last line, if it ends in an id that may be the beginning of another.
         self.doubtful = 0
         #: Why the first unreadable time of an event was ignored.
         self.time_error = ""
         self._has_text = "text" not in rules.keys
-        first: Record | None = None
         #: Whether the records were exported in batches, and so not in order or at once.
-        self.is_batched, line = False, rules.line
-        for record in records or (
-            split_text(source, line) if line else split_wrapped(source, rules)
-        ):
+        self.is_batched = False
+        self._read(records)
+
+    def find_line(self, offset: int) -> int:
+        """Return the number of the line at an offset."""
+        line, _ = self.source.position(offset)
+        return line
+
+    def _read(self, records: Iterable[Record]) -> None:
+        """Add all records. It is an error if none has the key that the rules give for the text."""
+        first: Record | None = None
+        for record in records:
             poll()
-            first = first or (record if record.data else None)
+            if first is None and record.data:
+                first = record
             self.is_batched |= record.is_batched
             self._add(record)
         if self.is_batched:
             self.matches.sort(key=lambda match: match.time or 0)
         if first and first.data and not self._has_text:
-            message = (
-                f"no line has a text under {quote(rules.keys['text'])}, as the rules file says"
-            )
+            key = self._rules.keys["text"]
+            message = f"no line has a text under {quote(key)}, as the rules file says"
             help = f"this line has the keys {', '.join(map(quote, first.data))}"
-            raise LineError(BAD_RULE, message, help).locate(source, first.offset)
+            raise LineError(BAD_RULE, message, help).locate(self.source, first.offset)
 
     def _add(self, record: Record) -> None:
-        if record.is_text and record.data:  # the rules may name the keys of a JSON log beside it
+        """Store a record as an event, or count it as skipped and note any sign of lost data."""
+        if record.is_text and record.data:
+            # The rules may name the keys of a JSON log beside this one. Offer the groups under those.
             named = self._rules.keys.items()
             aliases = {key: record.data[name] for name, key in named if name in record.data}
             record = record._replace(data=aliases | record.data)
-        match, is_cut = None, record.is_cut
+
+        match = None
+        is_cut = record.is_cut
         try:
             match = self._match(record)
         except LineError as error:
@@ -144,6 +166,7 @@ class MatchedFile:
             self.matches.append(match)
             self._extend_to(match.time)
             return
+
         self.skipped += 1
         if is_cut:
             self.cuts.append(record.offset)
@@ -160,7 +183,8 @@ class MatchedFile:
             if match.identity is None or match.identity not in seen:
                 kept.append(match)
             seen.add(match.identity)
-        self.resent, self.matches = len(self.matches) - len(kept), kept
+        self.resent = len(self.matches) - len(kept)
+        self.matches = kept
         self.skipped += self.resent
 
     def skip_last(self) -> None:
@@ -177,28 +201,41 @@ class MatchedFile:
             self.end = time
 
     def _match(self, record: Record) -> Match | None:
-        rules, data = self._rules, record.data
+        """Return the event of the first rule that fits a record, unless a `skip` pattern does."""
+        rules = self._rules
+        data = record.data
         if data is None:
             return None
-        message = (
-            look_up(data, rules.get_key("text")) if rules.line or "text" in rules.keys else None
-        )
-        has_text = isinstance(message, str)
-        text = message.strip() if isinstance(message, str) else record.text
-        self._has_text |= has_text
+        message = self._read_message(data)
+        text = record.text if message is None else message
         if any(pattern.search(text) for pattern in rules.skip):
             return None
-        # A match may run on into the lines that continue a record, but not begin in a stack trace.
-        for whole in dict.fromkeys([text, (text + record.more).lstrip()]):
+
+        # Try the first line alone, and then with the lines that continue it.
+        for searched in dict.fromkeys([text, (text + record.more).lstrip()]):
             for rule in rules.rules:
-                found = rule.pattern.search(whole) if rule.pattern and has_text else None
-                fits = found and (found.start() < len(text) or whole == text or not text)
-                if (fits or not rule.pattern) and _satisfies(record, rule):
-                    return self._build_match(record, data, whole, rule, found)
+                hit = None
+                if rule.pattern:
+                    hit = None if message is None else rule.pattern.search(searched)
+                    if hit is None or _begins_after(hit, text):
+                        continue
+                if _satisfies(record, rule):
+                    return self._build_match(record, data, searched, rule, hit)
+
         name = look_up(data, rules.get_key("event"))
         if isinstance(name, str) and all(rule.event.name != name for rule in rules.rules):
             self.undeclared.add(name)
         return None
+
+    def _read_message(self, data: dict[str, Any]) -> str | None:
+        """Return the text to which the patterns apply, if the rules name one and the record has it."""
+        if not self._rules.line and "text" not in self._rules.keys:
+            return None
+        message = look_up(data, self._rules.get_key("text"))
+        if not isinstance(message, str):
+            return None
+        self._has_text = True
+        return message.strip()
 
     def _build_match(
         self,
@@ -206,24 +243,29 @@ class MatchedFile:
         data: dict[str, Any],
         text: str,
         rule: Rule,
-        found: re.Match[str] | None,
+        hit: re.Match[str] | None,
     ) -> Match:
-        groups = found.groupdict() if found else {}
+        """Read the fields, node and time of a record that fits a rule. `hit` is its pattern's match."""
+        groups = hit.groupdict() if hit else {}
         is_partial = has_dropped(record, "Attributes")
         values = tuple(
-            self._read_field(rule, *f, data, groups, is_partial) for f in rule.event.fields
+            self._read_field(rule, name, field_type, data, groups, is_partial)
+            for name, field_type in rule.event.fields
         )
-        node, time = self._read_node(data, groups), None
+        node = self._read_node(data, groups)
+        time = None
         try:
             time = self._read_time(data, groups)
         except LineError as error:
-            if self.uses_clocks or not error.value:
+            is_absent = not error.value
+            if self.uses_clocks or is_absent:
                 raise
             self.time_error = self.time_error or error.message
-        cut = _find_final_field(rule, found) if found and self._is_unfinished(record) else None
+        cut = _find_final_field(rule, hit) if hit and self._is_unfinished(record) else None
         return Match(record.offset, text, node, time, rule.event, values, cut, record.identity)
 
     def _read_node(self, data: object, groups: dict[str, Any]) -> str:
+        """Return the id of a record's node. It may be absent only if the rules give no key for it."""
         key = self._rules.get_key("node")
         value = groups.get("node") or look_up(data, key)
         if value is MISSING and "node" not in self._rules.keys:
@@ -233,6 +275,7 @@ class MatchedFile:
         return id
 
     def _read_time(self, data: object, groups: dict[str, Any]) -> float | None:
+        """Return the time of a record. It may be absent only if the rules give no key for it."""
         key = self._rules.get_key("time")
         value = groups.get("time") or look_up(data, key)
         if value is not MISSING and value is not None:
@@ -245,43 +288,61 @@ class MatchedFile:
         self,
         rule: Rule,
         name: str,
-        of: t.Type,
+        field_type: t.Type,
         data: dict[str, Any],
         groups: dict[str, Any],
         is_partial: bool,
     ) -> Any:
+        """Return a field's value as the log writes it, or `ANY`. A partial record has lost attributes."""
         if name in rule.constants:
             return rule.constants[name]
         key = rule.fields.get(name, name)
         is_mapped = name in rule.fields
         if key in groups and (is_mapped or name not in RESERVED):
             if groups[key] is None:  # an optional group
-                return None if isinstance(of, t.Option) else ANY
+                return None if isinstance(field_type, t.Option) else ANY
             value = groups[key]
-        elif rule.pattern and not is_mapped:
+        elif is_mapped:
+            value = look_up(data, key)
+        elif rule.pattern:
             return ANY
         else:
-            is_taken = name in map(self._rules.get_key, ("event", *RESERVED))
-            value = look_up(data, key if is_mapped else f"fields.{name}")
-            if value is MISSING and not is_mapped and not is_taken:
-                value = look_up(data, name)
-                if value is MISSING and (parent := self._rules.get_key("event").rpartition(".")[0]):
-                    value = look_up(data, f"{parent}.{name}")
+            value = self._look_up_field(data, name)
+
         if value is not MISSING:
-            words = self._rules.values.get(name)
-            return words.get(as_text(value), value) if words else value
-        if is_partial or isinstance(of, t.Option):
-            return ANY if is_partial else None
+            translations = self._rules.values.get(name)
+            return translations.get(as_text(value), value) if translations else value
+        if is_partial:
+            return ANY
+        if isinstance(field_type, t.Option):
+            return None
         help = did_you_mean(key, data).replace("did you mean", "the line has").removesuffix("?")
         help = help or f'to accept any value, write `"fields": {{"{name}": "{ANY}"}}`'
         raise LineError(BAD_VALUE, f"`{rule.event.name}` needs a value for {quote(key)}", help)
 
+    def _look_up_field(self, data: dict[str, Any], name: str) -> Any:
+        """Look for a field under `fields`, then at the top level, and then beside the event's name."""
+        value = look_up(data, f"fields.{name}")
+        has_other_meaning = name in map(self._rules.get_key, ("event", *RESERVED))
+        if value is not MISSING or has_other_meaning:
+            return value
+        value = look_up(data, name)
+        if value is not MISSING:
+            return value
+        parent, _, _ = self._rules.get_key("event").rpartition(".")
+        return look_up(data, f"{parent}.{name}") if parent else MISSING
 
-def _find_final_field(rule: Rule, found: re.Match[str]) -> int | None:
+
+def _begins_after(hit: re.Match[str], first_line: str) -> bool:
+    """Does a match begin in the lines that continue a record, such as a stack trace?"""
+    return first_line not in ("", hit.string) and hit.start() >= len(first_line)
+
+
+def _find_final_field(rule: Rule, hit: re.Match[str]) -> int | None:
     """Return the field whose value ends the text."""
     for number, (name, _) in enumerate(rule.event.fields):
         group = rule.fields.get(name, name)
-        if found.groupdict().get(group) and found.end(group) == len(found.string):
+        if hit.groupdict().get(group) and hit.end(group) == len(hit.string):
             return number
     return None
 

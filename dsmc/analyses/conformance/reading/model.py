@@ -23,6 +23,11 @@ class Entry(Frozen):
     text: str
     cut: int | None = None
 
+    @property
+    def place(self) -> str:
+        """`FILE:LINE`"""
+        return f"{self.file}:{self.line}"
+
 
 class LogFile(Frozen):
     """A summary of one file. Each line that is not blank is either matched or skipped."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import count
+from typing import NamedTuple
 
 from dsmc.analyses.conformance.reading.errors import BAD_NODE, BAD_VALUE, LineError, quote
 from dsmc.analyses.conformance.reading.model import Guess
@@ -14,15 +14,22 @@ from dsmc.ir import types as t
 
 #: The size of a type that takes any number of ids. Its values are interchangeable.
 UNLIMITED = 1 << 30
-_NUMBERED = re.compile(r"(.*?)(\d{1,6})")
+_NUMBERED = re.compile(r"(?P<stem>.*?)(?P<number>\d{1,6})")
 _LIST_THEM = 'list the ids of each role in the rules file, under `[nodes]`: `Role = ["id", …]`'
+
+
+class Author(NamedTuple):
+    """A node that has events: the index of the first file that has one, and its role."""
+
+    first_file: int
+    role: t.Role
 
 
 class Ordinals:
     """The ordinals of the ids of one role or type of symbols. They may exceed its size."""
 
-    def __init__(self, of: t.Role | t.Symbols, listed: Sequence[str] = ()) -> None:
-        self.type = of
+    def __init__(self, id_type: t.Role | t.Symbols, listed: Sequence[str] = ()) -> None:
+        self.type = id_type
         self.ordinals = {id: ordinal for ordinal, id in enumerate(listed)}
         self._is_listed = bool(listed)
         self._ids = dict(enumerate(listed))
@@ -36,45 +43,65 @@ class Ordinals:
 
     def parse_name(self, id: str) -> int | None:
         """Return the ordinal of a name as the spec writes it."""
-        found = re.fullmatch(rf"{re.escape(self.type.name)}\.([1-9]\d{{0,5}})", id)
-        if found:
-            return int(found[1]) - 1
+        match = re.fullmatch(rf"{re.escape(self.type.name)}\.([1-9]\d{{0,5}})", id)
+        if match:
+            return int(match[1]) - 1
         return 0 if id == self.type.name and self.type.size == 1 else None
 
     def adopt_numbering(self, ids: Iterable[str]) -> None:
         """Use the numbers in the ids, if they differ in nothing else and fit the role."""
-        parts = [_NUMBERED.fullmatch(id) for id in ids]
-        stems, numbers = {part and part[1] for part in parts}, [int(p[2]) for p in parts if p]
-        if numbers and len(stems) == 1 and not self._is_listed and self.type.size < UNLIMITED:
-            first = min(*numbers, 1)
-            if max(numbers) - first < self.type.size:
-                self._numbering = (stems.pop() or "", first)
+        if self._is_listed or self.type.size >= UNLIMITED:
+            return
+        stems = set()
+        numbers = []
+        for id in ids:
+            match = _NUMBERED.fullmatch(id)
+            if match is None:
+                return
+            stems.add(match["stem"])
+            numbers.append(int(match["number"]))
+        first = 0 if 0 in numbers else 1
+        if len(stems) == 1 and max(numbers) - first < self.type.size:
+            self._numbering = (stems.pop(), first)
 
     def add(self, id: str) -> int:
         """Return the ordinal of an id. A new id gets the one that it names, or the first free one."""
         if id in self.ordinals:
             return self.ordinals[id]
-        taken = self._ids
-        ordinal, parts = self.parse_name(id), _NUMBERED.fullmatch(id)
-        if ordinal in taken:
+        ordinal = self.parse_name(id)
+        if ordinal is None:
+            ordinal = self._choose_ordinal(id)
+        elif ordinal in self._ids:
             message = (
-                f"{quote(id)} and {quote(taken[ordinal])} would be the same `{self.type.name}`"
+                f"{quote(id)} and {quote(self._ids[ordinal])} would be the same `{self.type.name}`"
             )
             raise LineError(BAD_NODE, message, "use either the spec's names or the log's ids", id)
-        if ordinal is None and self._is_listed and len(taken) >= self.type.size:
+        self.ordinals[id] = ordinal
+        self._ids[ordinal] = id
+        return ordinal
+
+    def _choose_ordinal(self, id: str) -> int:
+        """Number an id that is no name of the spec: by its own number, as an alias, or by a guess."""
+        is_full = len(self._ids) >= self.type.size
+        if self._is_listed and is_full:
             message = f"{quote(id)} is not among the ids of `{self.type.name}` in the rules file"
             raise LineError(BAD_NODE, message, "add it under `[nodes]`", id)
-        if ordinal is None and parts and self._numbering and parts[1] == self._numbering[0]:
-            number = int(parts[2]) - self._numbering[1]
-            ordinal = number if 0 <= number < self.type.size and number not in taken else None
-        if ordinal is None and self.unknown and len(taken) >= self.type.size:
-            self.aliased.append(self.unknown.pop(0))
-            ordinal = self.ordinals[self.aliased[-1]]
-        if ordinal is None:
-            ordinal = self._first_free = next(n for n in count(self._first_free) if n not in taken)
-            self.guessed[ordinal] = id
-        self.ordinals[id], taken[ordinal] = ordinal, id
-        return ordinal
+
+        if self._numbering and (match := _NUMBERED.fullmatch(id)):
+            stem, first = self._numbering
+            ordinal = int(match["number"]) - first
+            if match["stem"] == stem and 0 <= ordinal < self.type.size and ordinal not in self._ids:
+                return ordinal
+
+        if self.unknown and is_full:
+            file_name = self.unknown.pop(0)
+            self.aliased.append(file_name)
+            return self.ordinals[file_name]
+
+        while self._first_free in self._ids:
+            self._first_free += 1
+        self.guessed[self._first_free] = id
+        return self._first_free
 
     def find(self, id: str) -> int:
         """Like `add`, but raises `OutOfRange` for an ordinal beyond the type."""
@@ -104,20 +131,22 @@ class Names:
     @property
     def guesses(self) -> dict[t.Role | t.Symbols, Guess]:
         """The types in which an id took the first free ordinal."""
-        found = {}
+        guesses = {}
         for table in (*self._roles.values(), *self._symbols.values()):
             if table.guessed:
                 fixed = set(table.ordinals.values()).difference(table.guessed)
                 size = 0 if table.type.size == UNLIMITED else table.type.size
-                free = tuple(n for n in range(size) if n not in fixed)
-                found[table.type] = Guess(tuple(table.guessed), free, tuple(table.guessed.values()))
-        return found
+                free = tuple(ordinal for ordinal in range(size) if ordinal not in fixed)
+                guesses[table.type] = Guess(
+                    tuple(table.guessed), free, tuple(table.guessed.values())
+                )
+        return guesses
 
-    def add_authors(self, authors: Mapping[str, tuple[int, t.Role]]) -> None:
-        """Number the nodes that have events, each given with its first file and its role."""
+    def add_authors(self, authors: Mapping[str, Author]) -> None:
+        """Number the nodes that have events, by file and then by id. The spec's own names go first."""
         by_role: dict[t.Role, list[str]] = defaultdict(list)
-        for id in sorted(authors, key=lambda id: (authors[id][0], _sort_naturally(id))):
-            by_role[authors[id][1]].append(id)
+        for id in sorted(authors, key=lambda id: (authors[id].first_file, _pad_numbers(id))):
+            by_role[authors[id].role].append(id)
         for role, ids in by_role.items():
             table = self._roles[role]
             table.adopt_numbering(ids)
@@ -138,38 +167,41 @@ class Names:
         return [id for table in self._roles.values() for id in table.aliased]
 
     def choose_role(self, id: str, candidates: Sequence[t.Role]) -> t.Role:
-        """Return the role of an id: the one it has or names, or else the only candidate."""
+        """Return the role that an id has or names, or else the only one that is possible, similar or free."""
         for role, table in self._roles.items():
             if id in table.ordinals or table.parse_name(id) is not None:
                 return role
         roles = list(candidates or self._roles)
-        free = [role for role in roles if len(self._roles[role].ordinals) < role.size]
-        stem = re.sub(r"(?<![\W\d_])[\W\d_]+$", "", id).lower()
+        free = [role for role in candidates if len(self._roles[role].ordinals) < role.size]
+        stem = re.sub(r"(?<![\W\d_])[\W\d_]+$", "", id).lower()  # `replica` for `Replica-2`
         similar = [role for role in roles if stem and role.name.lower().startswith(stem)]
-        for choices in (roles, similar, free if candidates else []):
+        for choices in (roles, similar, free):
             if len(choices) == 1:
                 return choices[0]
-        message = f"no single role emits all the events of {quote(id)}"
+
         if candidates:
-            message = f"{quote(id)} could be a node of {' or '.join(f'`{r.name}`' for r in roles)}"
+            names = " or ".join(f"`{role.name}`" for role in roles)
+            message = f"{quote(id)} could be a node of {names}"
+        else:
+            message = f"no single role emits all the events of {quote(id)}"
         raise LineError(BAD_NODE, message, _LIST_THEM, id)
 
     def find_node(self, id: str, role: t.Role) -> int:
         """Return the ordinal, among all nodes, of a node of a role."""
         return role.first + self._roles[role].find(id)
 
-    def find(self, id: str, of: t.Role | t.NodeId | t.Symbols) -> int:
+    def find(self, id: str, id_type: t.Role | t.NodeId | t.Symbols) -> int:
         """Return the value of a type that an id stands for."""
-        if isinstance(of, t.Symbols):
-            return self._symbols.setdefault(of, Ordinals(of)).find(id)
-        role = self.choose_role(id, of.roles if isinstance(of, t.NodeId) else (of,))
-        if isinstance(of, t.NodeId):
+        if isinstance(id_type, t.Symbols):
+            return self._symbols.setdefault(id_type, Ordinals(id_type)).find(id)
+        role = self.choose_role(id, id_type.roles if isinstance(id_type, t.NodeId) else (id_type,))
+        if isinstance(id_type, t.NodeId):
             return self.find_node(id, role)
-        if role != of:
-            message = f"{quote(id)} is a node of `{role.name}`, not of `{of.name}`"
+        if role != id_type:
+            message = f"{quote(id)} is a node of `{role.name}`, not of `{id_type.name}`"
             raise LineError(BAD_VALUE, message, "", id)
         return self._roles[role].find(id)
 
 
-def _sort_naturally(id: str) -> str:
+def _pad_numbers(id: str) -> str:
     return re.sub(r"\d+", lambda digits: digits[0].zfill(40), id)

@@ -22,50 +22,63 @@ _LISTED_IDS = 10
 class OutOfRange(Exception):
     """A value that fits its type only if the type's bound is `needed`. `ids` are those of its type."""
 
-    def __init__(self, of: Bounded, needed: int, value: object, ids: Collection[str] = ()) -> None:
+    def __init__(
+        self, type: Bounded, needed: int, value: object, ids: Collection[str] = ()
+    ) -> None:
         super().__init__(value)
         self.ids = ids
-        self.type, self.needed, self.value = of, needed, value
-        self.is_low = isinstance(of, t.Int) and needed < of.low
-        if isinstance(of, t.Int):
-            self.bound = of.low if self.is_low else of.high
+        self.type = type
+        self.needed = needed
+        self.value = value
+        self.is_low = isinstance(type, t.Int) and needed < type.low
+        if isinstance(type, t.Int):
+            self.bound = type.low if self.is_low else type.high
+        elif isinstance(type, t.Role | t.Symbols):
+            self.bound = type.size
         else:
-            self.bound = of.size if isinstance(of, t.Role | t.Symbols) else of.bound or 0
+            self.bound = type.bound or 0
+        self.distance = abs(needed - self.bound)
 
 
 def explain_excess(excess: OutOfRange, event: str, field: str, job: Job | None) -> LineError:
     """Return the error for a field of an event. The field is empty for the event's own node."""
-    of, needed = excess.type, excess.needed
-    if isinstance(of, t.Role | t.Symbols):
-        what = "nodes" if isinstance(of, t.Role) else "values"
-        message = f"the logs need {needed} {what} of `{of.name}`, but the spec has {excess.bound}"
-        message += _list_ids(excess.ids)
+    if isinstance(excess.type, t.Role | t.Symbols):
+        what = "nodes" if isinstance(excess.type, t.Role) else "values"
+        message = f"the logs need {excess.needed} {what} of `{excess.type.name}`"
+        message += f", but the spec has {excess.bound}{_list_ids(excess.ids)}"
     else:
-        message = f"`{field}` of `{event}` is {quote(excess.value)}, which is beyond `{t.show(of)}`"
-    verb, extent = ("lower", "most") if excess.is_low else ("raise", "least")
-    help = f"widen `{t.show(of)}` in the spec; its bound must be at {extent} {needed}"
-    bounds = list(_find_bounds(excess, event, field, job)) if job else []
-    values = dict(check_spec(job.files, job.instance).constants) if job else {}
-    names = [name for name in dict.fromkeys(_list_names(bounds)) if name in values]
-    exact = [
-        n for n in names if n in (b.span.text for b in bounds) and values[n].value == excess.bound
-    ]
-    if exact:
-        options = " or ".join(f"`-D {name}={needed}`" for name in exact)
-        help = f"{verb} `{'` or `'.join(exact)}` to at {extent} {needed}: {options}"
-    elif names:
-        help = (
-            f"change `{'` or `'.join(names)}` with `-D`, so that the bound is at {extent} {needed}"
-        )
-    if alike := _find_spellings(excess.ids):
-        help = (
-            f"if {' and '.join(alike)} are the same, use one spelling in the logs; otherwise {help}"
-        )
+        shown_type = t.show(excess.type)
+        message = f"`{field}` of `{event}` is {quote(excess.value)}, which is beyond `{shown_type}`"
+
+    help = _advise_widening(excess, event, field, job)
+    if alike := " and ".join(_find_spellings(excess.ids)):
+        help = f"if {alike} are the same, use one spelling in the logs; otherwise {help}"
     return LineError(OUT_OF_RANGE, message, help, excess.value)
 
 
+def _advise_widening(excess: OutOfRange, event: str, field: str, job: Job | None) -> str:
+    """Say how to widen a type, if possible by naming the constants that its bound depends on."""
+    needed = f"at most {excess.needed}" if excess.is_low else f"at least {excess.needed}"
+    if job:
+        bounds = list(_find_bounds(excess, event, field, job))
+        constants = dict(check_spec(job.files, job.instance).constants)
+        names = [name for name in dict.fromkeys(_list_names(bounds)) if name in constants]
+        # If a constant is the whole bound, its new value is known.
+        bound_texts = {bound.span.text for bound in bounds}
+        exact = [
+            name for name in names if name in bound_texts and constants[name].value == excess.bound
+        ]
+        if exact:
+            verb = "lower" if excess.is_low else "raise"
+            options = " or ".join(f"`-D {name}={excess.needed}`" for name in exact)
+            return f"{verb} `{'` or `'.join(exact)}` to {needed}: {options}"
+        if names:
+            return f"change `{'` or `'.join(names)}` with `-D`, so that the bound is {needed}"
+    return f"widen `{t.show(excess.type)}` in the spec; its bound must be {needed}"
+
+
 def _list_ids(ids: Collection[str]) -> str:
-    rest = f" and {len(ids) - _LISTED_IDS} more" * (len(ids) > _LISTED_IDS)
+    rest = f" and {len(ids) - _LISTED_IDS} more" if len(ids) > _LISTED_IDS else ""
     return f" (found {', '.join(map(quote, islice(ids, _LISTED_IDS)))}{rest})" if ids else ""
 
 
@@ -75,7 +88,9 @@ def _find_spellings(ids: Iterable[str]) -> list[str]:
     for id in ids:
         first = seen.setdefault(unicodedata.normalize("NFKC", id).casefold().strip(), id)
         if first != id:
-            return [quote(one.encode("ascii", "backslashreplace").decode()) for one in (first, id)]
+            return [
+                quote(text.encode("ascii", "backslashreplace").decode()) for text in (first, id)
+            ]
     return []
 
 
@@ -87,20 +102,32 @@ def _find_bounds(excess: OutOfRange, event: str, field: str, job: Job) -> Iterat
         counts = (item.count for item in named if item.name.text == excess.type.name)
         yield from filter(None, counts)
         return
-    types = {i.name.text: i for i in items if isinstance(i, ast.TypeAlias_ | ast.Record | ast.Enum)}
-    declared = (n for item in items for n in inside(item) if isinstance(n, ast.EventDeclaration))
-    events = (one for one in declared if one.name.text == event)
-    waiting: list[Node] = [p.type for one in events for p in one.fields if p.name.text == field]
+
+    # Search the type of the field, and each declared type that it refers to.
+    unvisited = {
+        item.name.text: item
+        for item in items
+        if isinstance(item, ast.TypeAlias_ | ast.Record | ast.Enum)
+    }
+    waiting = list(_find_field_types(items, event, field))
     while waiting:
         for node in inside(waiting.pop()):
             if isinstance(node, ast.RangeType):
                 if isinstance(excess.type, t.Int):
                     yield node.low if excess.is_low else node.high
             elif isinstance(node, ast.GenericType):
-                yield from (one for one in node.arguments if not isinstance(one, ast.RangeType))
-                waiting += [types.pop(node.name)] if node.name in types else []
-            elif isinstance(node, ast.Ident) and node.text in types:
-                waiting.append(types.pop(node.text))
+                yield from (arg for arg in node.arguments if not isinstance(arg, ast.RangeType))
+                if node.name in unvisited:
+                    waiting.append(unvisited.pop(node.name))
+            elif isinstance(node, ast.Ident) and node.text in unvisited:
+                waiting.append(unvisited.pop(node.text))
+
+
+def _find_field_types(items: Iterable[Node], event: str, name: str) -> Iterator[Node]:
+    for item in items:
+        for node in inside(item):
+            if isinstance(node, ast.EventDeclaration) and node.name.text == event:
+                yield from (field.type for field in node.fields if field.name.text == name)
 
 
 def _list_names(bounds: Iterable[Node]) -> Iterator[str]:

@@ -6,7 +6,6 @@ import json
 import re
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
-from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -20,7 +19,8 @@ from dsmc.histories.formats import files
 MISSING: Any = object()
 #: A colour code, raw or as JSON escapes it.
 _COLOUR = re.compile(r"(?:\x1b|\\(?<!\\\\)u001[bB])\[[0-9;]*[mK]")
-_LINE, _VISIBLE = re.compile(r"(?m)^.*\S"), re.compile(r"\S")
+_LINE = re.compile(r"(?m)^.*\S")
+_VISIBLE = re.compile(r"\S")
 _ARRAY = re.compile(r"\[\s*[]{]")
 _JSON = re.compile(r'\s*(\[\s*)?\{\s*"')
 
@@ -57,13 +57,17 @@ def load_source(path: Path, code: str = DAMAGED) -> Source:
     `copytruncate` leaves NUL bytes at the start of a file. Any other run of them stands for lost
     data, and becomes a single one.
     """
-    text = files.load(path, code).strip(b"\0").decode(errors="replace").replace("\ufeff", "")
-    text = re.sub("\0+", "\0", clean_text(re.sub(r"\r+\n?", "\n", text))).removesuffix("\x1a")
+    text = files.load(path, code).strip(b"\0").decode(errors="replace")
+    text = text.replace("\ufeff", "")  # byte order marks
+    text = clean_text(re.sub(r"\r+\n?", "\n", text))
+    text = re.sub("\0+", "\0", text)
+    text = text.removesuffix("\x1a")  # the end-of-file mark of Windows
     source = Source("<stdin>" if path == files.STDIN else str(path), text)
     if text.count("\0") > text.count("\n") + 1:
         help = "the file is damaged, or is not text"
         error = LineError(code, "this line contains NUL bytes", help)
-        raise error.locate(source, text.rfind("\n", 0, text.index("\0")) + 1)
+        line_start = text.rfind("\n", 0, text.index("\0")) + 1
+        raise error.locate(source, line_start)
     return source
 
 
@@ -83,67 +87,102 @@ def split_text(source: Source, pattern: re.Pattern[str]) -> Iterator[Record]:
 
     The lines that the pattern does not match continue the record before them.
     """
-    held: list[Record] = []
-    for record in chain(_match_lines(source.text, pattern), [None]):
-        if held and (record is None or record.data):
-            yield held[0]._replace(more="".join(f"\n{one.text}" for one in held[1:]))
-            yield from held[1:]
-            held = []
-        if record:
-            held.append(record)
+    group: list[Record] = []
+    for record in _match_lines(source.text, pattern):
+        if group and record.data:
+            yield from _attach_continuation(*group)
+            group = []
+        group.append(record)
+    if group:
+        yield from _attach_continuation(*group)
+
+
+def _attach_continuation(first: Record, *rest: Record) -> list[Record]:
+    """Return the records, the first of them with the text of the rest."""
+    more = "".join(f"\n{record.text}" for record in rest)
+    return [first._replace(more=more), *rest]
 
 
 def _match_lines(text: str, pattern: re.Pattern[str]) -> Iterator[Record]:
-    """A pattern that contains line breaks sees one more line for each."""
-    breaks = pattern.pattern.replace(r"^\n", "").count(r"\n")
-    header, offset = re.compile(rf"(?:.*\n){{{breaks}}}.*\S"), 0
+    """Yield a record for each line that is not blank. A pattern with line breaks spans further lines."""
+    breaks = pattern.pattern.replace(r"^\n", "").count(r"\n")  # not counting `[^\n]`
+    several_lines = re.compile(rf"(?:.*\n){{{breaks}}}.*\S")
+    offset = 0
     while line := _LINE.search(text, offset):
         poll()
-        lines = (breaks and header.match(text, line.start())) or line
-        data, whole = None, lines[0].lstrip("\0")
-        if found := pattern.match(whole):
-            groups = {name: value for name, value in found.groupdict().items() if value is not None}
-            data, line = {"text": whole[found.end() :].lstrip()} | groups, lines
-        yield Record(line.start(), line[0], data, is_text=True)
-        offset = line.end()
+        block = line
+        if breaks:
+            block = several_lines.match(text, line.start()) or line
+        content = block[0].lstrip("\0")
+        if match := pattern.match(content):
+            groups = {name: value for name, value in match.groupdict().items() if value is not None}
+            data = {"text": content[match.end() :].lstrip()} | groups
+            yield Record(block.start(), block[0], data, is_text=True)
+            offset = block.end()
+        else:
+            yield Record(line.start(), line[0], data=None, is_text=True)
+            offset = line.end()
 
 
 def split_json(source: Source, skip: Sequence[re.Pattern[str]]) -> Iterator[Record]:
-    """Yield the objects of a file, which may span lines or be in an array. Raises `Mistakes`."""
-    text, offset, end, in_array = source.text.replace("\0", " "), 0, -1, False
+    """Yield the objects of a file, which may span lines or be in an array. Raises `Mistakes`.
+
+    Other lines are errors, unless they match a `skip` pattern or are a last object that is cut short.
+    """
+    text = source.text.replace("\0", " ")
+    offset = 0
+    line_end = -1
+    in_array = False
     while visible := _VISIBLE.search(text, offset):
-        start, first = visible.start(), visible[0]
-        if (first in ",]") if in_array else _ARRAY.match(text, start):
-            in_array, offset = first != "]", start + 1
+        start = visible.start()
+        is_array_syntax = text[start] in ",]" if in_array else _ARRAY.match(text, start)
+        if is_array_syntax:
+            in_array = text[start] != "]"
+            offset = start + 1
             continue
-        if start > end:
-            end = found if (found := text.find("\n", start)) >= 0 else len(text)
-            line = text[start:end]
-            # A failure in `_decode` takes time in proportion to the offset.
-            is_stray = line.rstrip() != "{" and any(pattern.search(line) for pattern in skip)
-            if is_stray and not in_array and parse_object(line) is None:
-                yield Record(start, line, None)
-                offset = end
+
+        if start > line_end:
+            line_end = _find_line_end(text, start)
+            # Skip such a line now, because a failure in `_decode` takes time in proportion to `start`.
+            if not in_array and _is_stray(text[start:line_end], skip):
+                yield Record(start, text[start:line_end], data=None)
+                offset = line_end
                 continue
+
         try:
             data, offset = _decode(text, start)
         except LineError as error:
             if not in_array and _is_cut_short(text[start:]):
-                yield Record(start, text[start:], None, is_cut=True)
+                yield Record(start, text[start:], data=None, is_cut=True)
                 return
-            if not any(pattern.search(text[start:end]) for pattern in skip):
+            if not any(pattern.search(text[start:line_end]) for pattern in skip):
                 raise error.locate(source, start) from None
-            data, offset = None, end
+            data = None
+            offset = line_end
         yield Record(start, text[start:offset], data)
+
     if in_array:
-        cut = LineError(DAMAGED, "the array is not closed", "is the file truncated?")
-        raise cut.locate(source, text.rstrip().rfind("\n") + 1)
+        unclosed = LineError(DAMAGED, "the array is not closed", "is the file truncated?")
+        last_line_start = text.rstrip().rfind("\n") + 1
+        raise unclosed.locate(source, last_line_start)
+
+
+def _find_line_end(text: str, start: int) -> int:
+    end = text.find("\n", start)
+    return len(text) if end < 0 else end
+
+
+def _is_stray(line: str, skip: Sequence[re.Pattern[str]]) -> bool:
+    """Does a line match a `skip` pattern, and neither open an object nor hold one?"""
+    is_skipped = any(pattern.search(line) for pattern in skip)
+    return is_skipped and line.rstrip() != "{" and parse_object(line) is None
 
 
 def _is_cut_short(rest: str) -> bool:
     """Return whether the rest of a file is one object that lacks its end, and no further one."""
-    bare = re.sub(r'"[^"\\\n]*(?:\\.?[^"\\\n]*)*"?', "", rest)
-    return rest[0] == "{" and "\n{" not in rest and bare.count("{") > bare.count("}")
+    without_strings = re.sub(r'"[^"\\\n]*(?:\\.?[^"\\\n]*)*"?', "", rest)
+    is_unclosed = without_strings.count("{") > without_strings.count("}")
+    return rest[0] == "{" and "\n{" not in rest and is_unclosed
 
 
 def parse_object(text: str) -> dict[str, Any] | None:
@@ -155,6 +194,7 @@ def parse_object(text: str) -> dict[str, Any] | None:
 
 
 def _decode(text: str, start: int) -> tuple[dict[str, Any], int]:
+    """Return the JSON object at an offset, and the offset of its end. Raises `LineError`."""
     if text[start] != "{":
         help = "a text log needs `--rules`; there, `skip` can also match stray lines of a JSON log"
         raise LineError(DAMAGED, "this line is not a JSON object", help)
@@ -178,6 +218,10 @@ def look_up(data: Any, key: str) -> Any:
         return MISSING
     if key in data:
         return data[key]
-    heads = (key[:dot] for dot, char in enumerate(key) if char == "." and key[:dot] in data)
-    values = (look_up(data[head], key[len(head) + 1 :]) for head in heads)
-    return next((value for value in values if value is not MISSING), MISSING)
+    # Keys may contain dots themselves, so try to split at each one.
+    for dot, char in enumerate(key):
+        if char == "." and key[:dot] in data:
+            value = look_up(data[key[:dot]], key[dot + 1 :])
+            if value is not MISSING:
+                return value
+    return MISSING

@@ -62,8 +62,11 @@ class Rules(Frozen):
 
 def make_default_rules(system: System, key: str = "event") -> Rules:
     """Return the rules for JSON records that name their event under a key."""
-    rules = tuple(Rule(event, None, {key: event.name}, {}, {}) for event in system.events)
-    return Rules(rules, {}, {}, {})
+    rules = tuple(
+        Rule(event, pattern=None, where={key: event.name}, fields={}, constants={})
+        for event in system.events
+    )
+    return Rules(rules, keys={}, nodes={}, values={})
 
 
 def load_rules(path: Path | str, system: System) -> Rules:
@@ -72,38 +75,62 @@ def load_rules(path: Path | str, system: System) -> Rules:
 
 
 class _Loader:
-    """A `path` is the keys that lead to a value; errors find their position by it."""
+    """Validates a rules file. A `path` is the keys that lead to a value; errors are located by it."""
 
     def __init__(self, source: Source, system: System) -> None:
-        self._source, self._system = source, system
+        self._source = source
+        self._system = system
         self._events = {event.name: event for event in system.events}
 
     def load(self) -> Rules:
-        data = self._table(self._parse(), (), _SETTINGS, "setting")
+        data = self._expect_table(self._parse(), (), _SETTINGS, "setting")
         keys = {name: self._expect(data[name], str, (name,)) for name in _KEYS if name in data}
-        written = self._expect(data.get("events", {}), dict, ("events",))
-        events = self._table(_flatten(written, self._events), ("events",), self._events, "event")
-        rules = tuple(
-            self._rule(self._events[name], one)
-            for name, listed in events.items()
-            for one in _as_list(listed)
-        )
-        line = self._compile(data["line"], ("line",)) if "line" in data else None
-        if not line and not keys and rules and all(r.pattern and not r.where for r in rules):
-            line = re.compile("")
-        if line is None and "text" not in keys and any(rule.pattern for rule in rules):
-            help = 'name it, such as `text = "msg"`; for a text log, give `line` instead of keys'
-            self._fail("the patterns need the JSON key that holds the text", ("events",), help)
+        rules = self._read_events(data)
+        line = self._read_line_pattern(data, keys, rules)
         if "event" in keys or not rules:
             rules += make_default_rules(self._system, keys.get("event", "event")).rules
         elif line:  # for JSON logs among the text logs
             defaults = make_default_rules(self._system).rules
             rules += tuple(replace(rule, json_only=True) for rule in defaults)
-        skip = tuple(self._compile(one, ("skip",)) for one in _as_list(data.get("skip", [])))
-        clock = self._time_format(data), self._zones(data)
-        return Rules(rules, keys, self._nodes(data), self._values(data), line, skip, *clock)
+        return Rules(
+            rules,
+            keys,
+            line=line,
+            skip=tuple(self._compile(text, ("skip",)) for text in _as_list(data.get("skip", []))),
+            time_format=self._read_time_format(data),
+            zones=self._read_zones(data),
+            nodes=self._read_nodes(data),
+            values=self._read_values(data),
+        )
+
+    def _read_events(self, data: dict[str, Any]) -> tuple[Rule, ...]:
+        """Read `[events]`, which gives one rule or a list of rules for each event."""
+        table = self._expect(data.get("events", {}), dict, ("events",))
+        events = self._expect_table(
+            _flatten(table, self._events), ("events",), self._events, "event"
+        )
+        return tuple(
+            self._read_rule(self._events[name], written)
+            for name, listed in events.items()
+            for written in _as_list(listed)
+        )
+
+    def _read_line_pattern(
+        self, data: dict[str, Any], keys: dict[str, str], rules: tuple[Rule, ...]
+    ) -> re.Pattern[str] | None:
+        """Return the pattern for the lines of a text log, or None if the rules describe a JSON log."""
+        if "line" in data:
+            return self._compile(data["line"], ("line",))
+        has_only_patterns = all(rule.pattern and not rule.where for rule in rules)
+        if rules and has_only_patterns and not keys:
+            return re.compile("")  # the whole line is the text
+        if "text" not in keys and any(rule.pattern for rule in rules):
+            help = 'name it, such as `text = "msg"`; for a text log, give `line` instead of keys'
+            self._fail("the patterns need the JSON key that holds the text", ("events",), help)
+        return None
 
     def _parse(self) -> dict[str, Any]:
+        """Parse the TOML, and turn a syntax error into a diagnostic."""
         text = self._source.text
         for number in re.finditer(r"\d[\da-fA-F_]*", text):  # tomllib has no hook for numbers
             if len(number[0]) > MAX_DIGITS:
@@ -113,58 +140,62 @@ class _Loader:
             return tomllib.loads(text)
         except (ValueError, RecursionError) as error:
             reason, _, place = str(error).partition(" (at ")
-            offset = len(text.rstrip())
-            if numbers := [int(number) for number in re.findall(r"\d+", place)]:
-                offset = sum(len(line) + 1 for line in text.split("\n")[: numbers[0] - 1])
-                offset += numbers[1] - 1
+            offset = _find_offset(text, place)
             help = "put patterns in single quotes" if "\\" in reason else ""
             span = Span(self._source, offset, offset + 1)
             problem = Diagnostic(BAD_RULE, f"invalid TOML: {reason}", span, "", help)
             raise Mistakes((problem,)) from None
 
-    def _rule(self, event: EventDecl, written: object) -> Rule:
-        path, names = ("events", event.name), [name for name, _ in event.fields]
+    def _read_rule(self, event: EventDecl, written: object) -> Rule:
+        """Read one rule, which is a table of settings or just a pattern."""
+        path = ("events", event.name)
         if isinstance(written, str):
             written = {"match": written}
-        rule = self._table(written, path, _RULE_SETTINGS, "setting")
+        rule = self._expect_table(written, path, _RULE_SETTINGS, "setting")
         wanted = _flatten(self._expect(rule.get("where", {}), dict, (*path, "where")))
         where = {key: as_text(value) for key, value in wanted.items()}
         if "match" not in rule and not where:
             self._fail(f"the rule for `{event.name}` needs `match` or `where`", path)
+
+        names = [name for name, _ in event.fields]
         what = f"field of `{event.name}`"
-        fields = self._table(rule.get("fields", {}), (*path, "fields"), names, what)
+        fields = self._expect_table(rule.get("fields", {}), (*path, "fields"), names, what)
         for name, key in fields.items():
             self._expect(key, str, (*path, "fields", name))
-        constants = self._table(rule.get("set", {}), (*path, "set"), names, what)
+        constants = self._expect_table(rule.get("set", {}), (*path, "set"), names, what)
+
         pattern = self._compile(rule["match"], path) if "match" in rule else None
         if pattern:
+            # Each named group must stand for something.
             known = (*names, *RESERVED, *fields.values())
-            self._table(dict(pattern.groupindex), path, known, what)
+            self._expect_table(dict(pattern.groupindex), path, known, what)
         return Rule(event, pattern, where, fields, constants)
 
-    def _nodes(self, data: dict[str, Any]) -> dict[str, tuple[str, ...]]:
+    def _read_nodes(self, data: dict[str, Any]) -> dict[str, tuple[str, ...]]:
         roles = [role.name for role in self._system.roles]
-        table = self._table(data.get("nodes", {}), ("nodes",), roles, "role")
+        table = self._expect_table(data.get("nodes", {}), ("nodes",), roles, "role")
         nodes = {role: tuple(map(as_text, _as_list(ids))) for role, ids in table.items()}
-        every = [id for ids in nodes.values() for id in ids]
-        for id in (id for id in every if every.count(id) > 1):
-            self._fail(f"the id {quote(id)} is given to two nodes", ("nodes", id))
+        all_ids = [id for ids in nodes.values() for id in ids]
+        for id in all_ids:
+            if all_ids.count(id) > 1:
+                self._fail(f"the id {quote(id)} is given to two nodes", ("nodes", id))
         return nodes
 
-    def _values(self, data: dict[str, Any]) -> dict[str, dict[str, Any]]:
+    def _read_values(self, data: dict[str, Any]) -> dict[str, dict[str, Any]]:
         names = {name for event in self._system.events for name, _ in event.fields}
-        table = self._table(data.get("values", {}), ("values",), names, "field")
-        return {name: self._expect(one, dict, ("values", name)) for name, one in table.items()}
+        table = self._expect_table(data.get("values", {}), ("values",), names, "field")
+        return {name: self._expect(words, dict, ("values", name)) for name, words in table.items()}
 
-    def _time_format(self, data: dict[str, Any]) -> str:
+    def _read_time_format(self, data: dict[str, Any]) -> str:
         format: str = self._expect(data.get("time_format", ""), str, ("time_format",))
-        fields = re.findall("%[^%]", format)
-        if format and format not in UNITS and (not fields or len(set(fields)) < len(fields)):
+        directives = re.findall("%[^%]", format)
+        is_strptime_format = directives and len(set(directives)) == len(directives)
+        if format and format not in UNITS and not is_strptime_format:
             help = f"give one of {', '.join(UNITS)}, or a format for Python's `strptime`"
             self._fail(f"{quote(format)} is not a time format", ("time_format",), help)
         return format
 
-    def _zones(self, data: dict[str, Any]) -> dict[str, float]:
+    def _read_zones(self, data: dict[str, Any]) -> dict[str, float]:
         table = self._expect(data.get("zones", {}), dict, ("zones",))
         for name, hours in table.items():
             if type(hours) not in (int, float) or not -24 < hours < 24:
@@ -172,26 +203,34 @@ class _Loader:
         return {**ZONES, **{name.upper(): hours for name, hours in table.items()}}
 
     def _compile(self, written: object, path: tuple[str, ...]) -> re.Pattern[str]:
+        """Compile a regular expression, in which a group may also be written `(?<name>…)`."""
         pattern = self._expect(written, str, path)
-        for members in re.findall(r"\[(\^?\]?[^\]]*)", re.sub(r"\\.", "x", pattern)):
-            # `re` only warns of these, and a filter for its warning would affect all threads.
-            if found := re.search(r"^\[|(?<=.)([-&~|])\1", members):
-                problem = f"`{found[0]}` in a character class is ambiguous; escape it"
+        without_escapes = re.sub(r"\\.", "x", pattern)
+        for character_class in re.findall(r"\[(\^?\]?[^\]]*)", without_escapes):
+            # `re` only warns of `[[`, `--` and the like, and a filter for that would affect all threads.
+            if ambiguity := re.search(r"^\[|(?<=.)([-&~|])\1", character_class):
+                problem = f"`{ambiguity[0]}` in a character class is ambiguous; escape it"
                 self._fail(f"invalid regular expression: {problem}", (*path, pattern))
         try:
             return re.compile(re.sub(r"(?<!\\)\(\?<(?=\w)", "(?P<", pattern))
         except (re.error, OverflowError, RecursionError) as error:
             self._fail(f"invalid regular expression: {error}", (*path, pattern))
 
-    def _table(
+    def _expect_table(
         self, value: object, path: tuple[str, ...], known: Collection[str], what: str
     ) -> dict[str, Any]:
+        """Return a value if it is a table with only `known` keys. `what` is the noun for a key."""
         table: dict[str, Any] = self._expect(value, dict, path)
-        for key in (key for key in table if key not in known):
-            choices = f"the choices are {', '.join(f'`{one}`' for one in sorted(set(known)))}"
-            help = did_you_mean(key, known) or (choices if known else "the spec declares none")
+        for key in table:
+            if key in known:
+                continue
             if key in _SETTINGS and len(path) == 1:
                 help = "move it above the first `[table]` of the file"
+            elif known:
+                choices = ", ".join(f"`{choice}`" for choice in sorted(set(known)))
+                help = did_you_mean(key, known) or f"the choices are {choices}"
+            else:
+                help = "the spec declares none"
             self._fail(f"unknown {what} {quote(key)}", (*path, key), help)
         return table
 
@@ -201,14 +240,25 @@ class _Loader:
         return value
 
     def _fail(self, message: str, path: tuple[str, ...], help: str = "") -> NoReturn:
-        """TOML values have no positions, so look for each part of the path after the one before."""
+        """Raise an error at a path. TOML values have no positions, so each part is searched in turn."""
+        # Blank the comments, which keeps the offsets.
         code = re.sub(r"(?m)^[ \t]*#.*", lambda comment: " " * len(comment[0]), self._source.text)
         start = end = 0
         for part in map(re.escape, path):
             as_key = re.compile(rf"(?<![\w-]){part}(?=[\"']?[ \t]*[]=.>])").search(code, end)
-            if found := as_key or re.compile(part).search(code, end):
-                start, end = found.span()
+            if match := as_key or re.compile(part).search(code, end):
+                start, end = match.span()
         raise Mistakes((Diagnostic(BAD_RULE, message, Span(self._source, start, end), "", help),))
+
+
+def _find_offset(text: str, place: str) -> int:
+    """Return the offset for tomllib's "line 3, column 7" or "end of document"."""
+    numbers = re.findall(r"\d+", place)
+    if not numbers:
+        return len(text.rstrip())
+    line, column = map(int, numbers[:2])
+    earlier_lines = text.split("\n")[: line - 1]
+    return sum(len(earlier) + 1 for earlier in earlier_lines) + column - 1
 
 
 def _as_list(value: object) -> list[Any]:
@@ -218,11 +268,12 @@ def _as_list(value: object) -> list[Any]:
 def _flatten(
     table: dict[str, Any], names: Collection[str] | None = None, prefix: str = ""
 ) -> dict[str, Any]:
-    """Undo TOML's reading of dotted keys as nested tables: of all, or of those that begin a name."""
+    """Turn nested tables back into dotted keys. With `names`, flatten only those that lead to one."""
     flat: dict[str, Any] = {}
     for key, value in table.items():
         head = f"{prefix}{key}."
-        if isinstance(value, dict) and (names is None or any(n.startswith(head) for n in names)):
+        may_flatten = names is None or any(name.startswith(head) for name in names)
+        if isinstance(value, dict) and may_flatten:
             flat |= _flatten(value, names, head)
         else:
             flat[prefix + key] = value

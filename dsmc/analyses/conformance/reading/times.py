@@ -37,6 +37,7 @@ DEFAULT_DATE = datetime(2000, 1, 1, tzinfo=UTC)
 _LATEST = 1e11
 _LONGEST = 100
 _NUMBER = re.compile(r"-?\d{1,30}(\.\d+)?([eE][-+]?\d{1,2})?")
+#: A time such as `20240131_235959`, up to its fraction.
 _COMPACT = re.compile(
     r"(20\d\d)([01]\d)([0-3]\d)[-_ ]?([0-2]\d)([0-5]\d)([0-6]\d)(?:\.|(?=\d{3}$)|$)"
 )
@@ -59,7 +60,8 @@ def parse_time(value: object, format: str = "", zones: Mapping[str, float] = ZON
                 text = re.sub(r"(?<=[.,]\d{6})\d+", "", text)  # `%f` stops at microseconds
             return _count_seconds(datetime.strptime(text, format))  # noqa: DTZ007
         if not format and (compact := _COMPACT.match(text)):
-            text = compact.expand(r"\1-\2-\3 \4:\5:\6.") + (text[compact.end() :] or "0")
+            fraction = text[compact.end() :] or "0"
+            text = compact.expand(r"\1-\2-\3 \4:\5:\6.") + fraction
         if _NUMBER.fullmatch(text):
             return _scale(float(text), format)
         with suppress(ValueError):
@@ -80,11 +82,18 @@ def _scale(number: float, unit: str) -> float:
 
 
 def _parse_by_shape(text: str, zones: Mapping[str, float]) -> float:
-    """Add the seconds separately: that admits leap seconds, and lets lines share a parsed minute."""
-    found = len(text) <= _LONGEST and _CLOCK.fullmatch(" ".join(text.upper().strip("[]").split()))
-    if not found or int(found[3] or 0) > 60:
+    """Parse a text with a time of day in it. Raises `ValueError`, or `LineError` for an unknown zone."""
+    if len(text) > _LONGEST:
         raise ValueError(text)
-    date, clock, seconds, fraction, rest = found.groups("0")
+    normalised = " ".join(text.upper().strip("[]").split())
+    match = _CLOCK.fullmatch(normalised)
+    if match is None:
+        raise ValueError(text)
+    date, clock, seconds, fraction, rest = match.groups(default="0")
+    if int(seconds) > 60:
+        raise ValueError(text)
+
+    # Adding the seconds separately admits leap seconds, and lets lines share a parsed minute.
     minute, zone = _parse_minute(date.strip(), clock, rest)
     if zone and zone not in zones:
         help = f"give its hours east of UTC in the rules file, such as `zones.{zone} = -6`"
@@ -98,21 +107,28 @@ def _parse_minute(date: str, clock: str, rest: str) -> tuple[float, str]:
     from dateutil.parser import parse
 
     date = re.sub(r"^[IWEF]?(\d\d)(\d\d)$", rf"{DEFAULT_DATE.year}-\1-\2", date)  # glog
-    # A year of two digits, or a numeric month that does not follow the year, would be a guess.
-    short, has_name = re.findall(r"(?<!\d)\d\d?(?!\d)", date), re.search("[A-Z]{3}", date)
-    is_ordered = re.fullmatch(r"([A-Z]+,? )?\d{4}(\D\d\d?\D\d\d?|\d{4})\D*", date)
-    if date and not is_ordered and not (has_name and len(short) == 1):
+    if date and not _is_unambiguous(date):
         raise ValueError(date)
-    names = [""]
+    zone = ""
 
     def find_offset(name: str | None, offset: int | None) -> int:
+        nonlocal zone
         if name and offset is None:
-            names.append(name)
+            zone = name
         return offset or 0
 
-    rest = _BRACKETED.sub(r"\1 \2", rest)
-    text = f"{date} {clock}:00 {_DECORATION.sub('', rest)}"
-    return _count_seconds(parse(text, default=DEFAULT_DATE, tzinfos=find_offset)), names[-1]
+    rest = _DECORATION.sub("", _BRACKETED.sub(r"\1 \2", rest))
+    time = parse(f"{date} {clock}:00 {rest}", default=DEFAULT_DATE, tzinfos=find_offset)
+    return _count_seconds(time), zone
+
+
+def _is_unambiguous(date: str) -> bool:
+    """Does a date begin with a full year, or name its month and have only one possible day?"""
+    if re.fullmatch(r"([A-Z]+,? )?\d{4}(\D\d\d?\D\d\d?|\d{4})\D*", date):
+        return True
+    has_name = re.search("[A-Z]{3}", date) is not None
+    short_numbers = re.findall(r"(?<!\d)\d\d?(?!\d)", date)
+    return has_name and len(short_numbers) == 1
 
 
 def _count_seconds(time: datetime) -> float:
