@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice, product
 from pathlib import Path
 
@@ -80,8 +80,9 @@ class LogChecker:
     """A spec, compiled for checking logs. Raises `Mistakes`."""
 
     def __init__(self, job: Job, *, complete: bool = False) -> None:
-        self._job, self._complete = job, complete
-        self._checker, self._sharing = choose_checker(job, complete=complete)
+        self._job = job
+        self._complete = complete
+        self._checker, self._refusals = choose_checker(job, complete=complete)
         self._system = self._checker.system
 
     def evaluate_configuration(self) -> Configuration:
@@ -102,28 +103,37 @@ class LogChecker:
         max_states: int | None = None,
     ) -> LogReport:
         """Return the report. Once the logs are read, a limit or an interrupt makes its verdict unknown."""
-        began, system = time.monotonic(), self._system
-        loaded = load_rules(Path(rules), system) if rules else None
+        began = time.monotonic()
+        loaded = load_rules(Path(rules), self._system) if rules else None
         try:
-            logs = read_logs(paths, system, loaded, job=self._job, uses_clocks=skew is not None)
+            logs = read_logs(
+                paths, self._system, loaded, job=self._job, uses_clocks=skew is not None
+            )
         except Mistakes as error:
-            raise Mistakes(tuple(map(self._add_sharing, error.diagnostics))) from None
-        reports: list[tuple[Logs, LogReport]] = []
-        for joined in (logs, *logs.alternatives):
-            report = self._check_joined(joined, skew, max_states)
-            reports.append((joined, report))
-            if report.conforms or cause_of(report.reason) in _FINAL_CAUSES:
-                break
-        else:
-            _, report = min(reports, key=lambda pair: _rate_fit(*pair))
+            raise Mistakes(tuple(map(self._explain_id_limit, error.diagnostics))) from None
+
+        report = self._check_file_orders(logs, skew, max_states)
         if report.reason == NO_EVENTS and not rules:
             report = replace(report, reason=f"{NO_EVENTS}; map lines to events with `--rules`")
-        sharing = next((one.text for one in self._sharing if one.is_notable), "")
+        sharing = next((refusal.text for refusal in self._refusals if refusal.is_notable), "")
         return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
 
+    def _check_file_orders(
+        self, logs: Logs, skew: float | None, max_states: int | None
+    ) -> LogReport:
+        """Try each possible order of the rotated files, and return the report that fits best."""
+        attempts: list[tuple[Logs, LogReport]] = []
+        for joined in (logs, *logs.alternatives):
+            report = self._check_joined(joined, skew, max_states)
+            if report.conforms or cause_of(report.reason) in _FINAL_CAUSES:
+                return report
+            attempts.append((joined, report))
+        _, best = min(attempts, key=lambda attempt: _rate_fit(*attempt))
+        return best
+
     def _check_joined(self, logs: Logs, skew: float | None, max_states: int | None) -> LogReport:
-        """Return the report for one order of the rotated files."""
-        report = self._check_orders(logs, skew, max_states)
+        """Check one order of the rotated files. If it fails, allow for lost lines and misread ids."""
+        report = self._check_interleavings(logs, skew, max_states)
         if report.unexplained and not isinstance(report.reason, Stop):
             with catch_stop() as caught:
                 restored = self._restore_batches(logs, skew, max_states)
@@ -132,53 +142,55 @@ class LogChecker:
                 report = report.retract(caught.reason)
         return report
 
-    def _add_sharing(self, error: Diagnostic) -> Diagnostic:
-        """Say why a spec with too few ids needs their number."""
-        about = (one.text for one in self._sharing if f"`{one.type}`" in error.message)
-        text = next(about, "") if error.code == OUT_OF_RANGE else ""
-        return replace(error, message=f"{error.message}; {text}") if text else error
+    def _explain_id_limit(self, error: Diagnostic) -> Diagnostic:
+        """If the logs have more ids than the spec, add why they cannot be checked one at a time."""
+        if error.code == OUT_OF_RANGE:
+            for refusal in self._refusals:
+                if f"`{refusal.type}`" in error.message:
+                    return replace(error, message=f"{error.message}; {refusal.text}")
+        return error
 
-    def _check_orders(self, logs: Logs, skew: float | None, max_states: int | None) -> LogReport:
-        """Logs diverge only if nothing is lost, and in every order that a node's files allow."""
-        first = self._checker.check(logs, skew, max_states)
-        if first.verdict is not LogVerdict.DIVERGES:
-            return first
-        if gap := next((file.gap for file in logs.files if file.gap), ""):
-            return first.retract(f"the logs do not fit, but an event may be lost at {gap}")
-        doubtful = (f"{file.name}:{file.doubtful}" for file in logs.files if file.doubtful)
-        if (place := first.unexplained[0].place) in doubtful:
-            return first.retract(f"a log may end early: the id at {place} may be cut short")
-        each = [
-            islice(list_orders(lines, skew), _MOST_ORDERS + 1) for lines in logs.entries.values()
-        ]
-        doubt = "the logs may fit if the files of one node interleave differently; " + (
+    def _check_interleavings(
+        self, logs: Logs, skew: float | None, max_states: int | None
+    ) -> LogReport:
+        """Check the logs, and confirm a divergence in every order that a node's files allow."""
+        report = self._checker.check(logs, skew, max_states)
+        if report.verdict is not LogVerdict.DIVERGES:
+            return report
+        if damage := _describe_damage(logs, report.unexplained[0].place):
+            return report.retract(damage)
+
+        advice = (
             "give --skew" if skew is None else "lower --skew, or give each replica its own node"
         )
+        doubt = f"the logs may fit if the files of one node interleave differently; {advice}"
         with catch_stop() as caught:
-            for number, order in enumerate(islice(product(*each), 1, None), 1):
+            for number, reordered in enumerate(_list_other_interleavings(logs, skew), 1):
                 if number == _MOST_ORDERS:
-                    return first.retract(doubt)
-                entries = dict(zip(logs.entries, order, strict=True))
-                other = self._checker.check(replace(logs, entries=entries), skew, max_states)
+                    return report.retract(doubt)
+                other = self._checker.check(reordered, skew, max_states)
                 if isinstance(other.reason, Stop) or (other.conforms and skew is not None):
                     return other
                 if other.verdict is not LogVerdict.DIVERGES:
-                    first = first.retract(doubt)
+                    report = report.retract(doubt)
         if caught.reason:
-            return first.retract(caught.reason)
-        return first
+            return report.retract(caught.reason)
+        return report
 
     def _restore_batches(
         self, logs: Logs, skew: float | None, max_states: int | None
     ) -> LogReport | None:
-        """Return the report if the logs conform with the events that kills may have kept from them."""
+        """Return a report if the logs conform after adding lines that a killed node never flushed."""
         if self._complete or not find_lost_batches(logs):
             return None
-        lost = self._checker.find_lost_lines(logs, skew)
-        report = self._checker.check(insert_lines(logs, lost), skew, max_states) if lost else None
-        if report is None or not report.conforms:
+        missing = self._checker.find_lost_lines(logs, skew)
+        if not missing:
             return None
-        counts = Counter((line.event, f"{after.file}:{after.line}") for line, after in lost)
+        report = self._checker.check(insert_lines(logs, missing), skew, max_states)
+        if not report.conforms:
+            return None
+
+        counts = Counter((line.event, restart.place) for line, restart in missing)
         assumed = (
             f"{count:,} × `{event}` lost in the last batch before the restart at {place}"
             for (event, place), count in counts.items()
@@ -188,30 +200,53 @@ class LogChecker:
     def _try_other_mappings(
         self, first: LogReport, logs: Logs, max_states: int | None
     ) -> LogReport:
-        """Logs diverge only if they do so whichever nodes their ids stand for."""
+        """Try the other ways to assign the logged ids to nodes and symbols. Return the best report."""
         mappings = list_mappings(self._checker.lowered, logs.guesses)
+        identity, *other_mappings = mappings
         if len(mappings) > MOST_MAPPINGS:
-            names = " and ".join(f"`{of.name}`" for of in mappings[0])
+            names = " and ".join(f"`{id_type.name}`" for id_type in identity)
             advice = "name them under `[nodes]` or `[values]` in a rules file"
             return first.retract(f"the ids of {names} may be in the wrong order; {advice}")
+
         reports = [first]
-        for mapping in mappings[1:]:
-            last = self._check_orders(renumber(self._system, logs, mapping), first.skew, max_states)
-            reports.append(last)
-            if last.conforms or isinstance(last.reason, Stop):
+        for mapping in other_mappings:
+            renumbered = renumber(self._system, logs, mapping)
+            chosen = self._check_interleavings(renumbered, first.skew, max_states)
+            reports.append(chosen)
+            if chosen.conforms or isinstance(chosen.reason, Stop):
                 break
         else:
-            last = min(reports, key=lambda report: _rate_fit(logs, report))
-        return replace(last, states=sum(report.states for report in reports))
+            chosen = min(reports, key=lambda report: _rate_fit(logs, report))
+        return replace(chosen, states=sum(report.states for report in reports))
+
+
+def _describe_damage(logs: Logs, place: str) -> str:
+    """Return how a damaged file could explain a divergence at a place, or the empty string."""
+    for file in logs.files:
+        if file.gap:
+            return f"the logs do not fit, but an event may be lost at {file.gap}"
+    for file in logs.files:
+        if file.doubtful and place == f"{file.name}:{file.doubtful}":
+            return f"a log may end early: the id at {place} may be cut short"
+    return ""
+
+
+def _list_other_interleavings(logs: Logs, skew: float | None) -> Iterator[Logs]:
+    """Yield the logs with the lines of each node's files merged in other ways than they were read."""
+    orders_by_node = [
+        islice(list_orders(lines, skew), _MOST_ORDERS + 1) for lines in logs.entries.values()
+    ]
+    for orders in islice(product(*orders_by_node), 1, None):
+        yield replace(logs, entries=dict(zip(logs.entries, orders, strict=True)))
 
 
 def _rate_fit(logs: Logs, report: LogReport) -> tuple[bool, int, int]:
-    """Lower is better: no divergence, then few lines left unexplained, then a late first one."""
-    places = [(one.file, one.line) for one in report.unexplained]
-    left = sum(
-        len(lines) - number
-        for lines in logs.entries.values()
-        for number, line in enumerate(lines)
-        if (line.file, line.line) in places
-    )
-    return report.verdict is LogVerdict.DIVERGES, left, -places[0][1] if places else 0
+    """Return a sort key that prefers no divergence, then few lines left, then a late first failure."""
+    unexplained = {line.place for line in report.unexplained}
+    lines_left = 0
+    for lines in logs.entries.values():
+        for position, line in enumerate(lines):
+            if line.place in unexplained:
+                lines_left += len(lines) - position
+    first_failure = report.unexplained[0].line if report.unexplained else 0
+    return report.verdict is LogVerdict.DIVERGES, lines_left, -first_failure

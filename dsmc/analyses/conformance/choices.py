@@ -13,9 +13,10 @@ import functools
 import math
 from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from itertools import product
+from itertools import chain, product
 from typing import NamedTuple, TypeVar
 
+from dsmc.analyses.conformance.timeline import collect_field_types
 from dsmc.backends.choices import MAX_CHOICES
 from dsmc.backends.codec import Register, encode
 from dsmc.backends.python.machine import PythonMachine
@@ -58,6 +59,7 @@ class Choices:
         self._numbers: Sequence[int] | None = ()
         self._registers: dict[str, tuple[Register, ...]] = {}
         self._constants: set[int] = set()
+        #: Whether the spec only copies wide values and compares them with constants.
         self._is_copied_only = True
 
     @property
@@ -68,10 +70,10 @@ class Choices:
     @property
     def can_offer_all(self) -> bool:
         """Are the values of each choice few enough to try them all?"""
-        return all(one.size <= MAX_CHOICES for one in self._domains.values())
+        return all(domain.size <= MAX_CHOICES for domain in self._domains.values())
 
     def narrow(self, system: y.System) -> y.System:
-        """Return the system whose wide choices call the functions. Its machine needs `attach`."""
+        """Return the system whose wide choices range over the offered values. Its machine needs `attach`."""
         earlier = dict(self._domains)
         narrowed = self._narrow_actions(system)
         if not self._domains:
@@ -80,16 +82,18 @@ class Choices:
         if not self._is_copied_only:  # now `_narrow` leaves more choices alone
             self._domains = earlier
             narrowed = self._narrow_actions(system)
-        return self.fix(narrowed)
+        return self.freeze_offers(narrowed)
 
-    def fix(self, system: y.System) -> y.System:
+    def freeze_offers(self, system: y.System) -> y.System:
         """Return a narrowed system whose functions return what is on offer now."""
-        kept = (function for function in system.functions if function.name not in self._domains)
-        made = (
-            y.Function(name, (), t.Seq(of), x.Lit(tuple(self._list_offered(name)), t.Seq(of)))
-            for name, (of, _) in self._domains.items()
-        )
-        return replace(system, functions=(*kept, *made))
+        functions = [
+            function for function in system.functions if function.name not in self._domains
+        ]
+        for name, domain in self._domains.items():
+            sequence = t.Seq(domain.type)
+            offered = x.Lit(tuple(self._list_offered(name)), sequence)
+            functions.append(y.Function(name, (), sequence, offered))
+        return replace(system, functions=tuple(functions))
 
     def attach(self, machine: PythonMachine) -> None:
         """Make the machine of a narrowed system choose among what is on offer."""
@@ -98,31 +102,38 @@ class Choices:
 
     def offer(self, logged: Iterable[t.Value]) -> None:
         """Offer the numbers in some logged values, and the stand-ins for the others."""
-        numbers = dict.fromkeys(_list_numbers(logged)) if self._domains else {}
-        numbers |= {edge + step: None for edge in sorted(self._constants) for step in (-1, 0, 1)}
-        self._numbers, self._registers = tuple(numbers), {}
+        numbers = list(_list_numbers(logged)) if self._domains else []
+        for constant in sorted(self._constants):
+            numbers += (constant - 1, constant, constant + 1)
+        self._numbers = tuple(dict.fromkeys(numbers))
+        self._registers = {}
 
-    def rename(
+    def normalise(
         self, system: y.System, events: Sequence[tuple[str, tuple[t.Value, ...]]]
     ) -> Hashable:
-        """Return some logged events, without the differences in wide values that the spec cannot see."""
-        fields = {event.name: [of for _, of in event.fields] for event in system.events}
-        is_nested = any(_has_wide(of) != is_wide(of) for own in fields.values() for of in own)
-        if is_nested or not (self._domains and self._is_copied_only):
+        """Return a key that is equal for lists of events that the spec cannot distinguish.
+
+        A wide value is replaced by the interval between constants that it lies in, and a serial number.
+        """
+        fields = collect_field_types(system)
+        all_types = chain.from_iterable(fields.values())
+        is_nested = any(_has_wide(field) and not is_wide(field) for field in all_types)
+        if is_nested or not self._domains or not self._is_copied_only:
             return tuple(events)
-        edges = sorted(self._constants)
-        numbers: dict[int, int] = {}
+        constants = sorted(self._constants)
+        serials: dict[int, int] = {}
 
-        def rename(of: t.Type, value: t.Value) -> t.Value:
-            if value is None or value in self._constants or not is_wide(of):
+        def normalise_value(field: t.Type, value: t.Value) -> t.Value:
+            if value is None or value in self._constants or not is_wide(field):
                 return value
-            return bisect_left(edges, value), numbers.setdefault(value, len(numbers))
+            return bisect_left(constants, value), serials.setdefault(value, len(serials))
 
-        return tuple((name, *map(rename, fields[name], values)) for name, values in events)
+        return tuple((name, *map(normalise_value, fields[name], values)) for name, values in events)
 
     def offer_all(self) -> None:
-        """Lift the limit."""
-        self._numbers, self._registers = None, {}
+        """Let each choice range over all of its values."""
+        self._numbers = None
+        self._registers = {}
 
     def _list_offered(self, name: str) -> Iterator[t.Value]:
         domain = self._domains[name]
@@ -133,7 +144,7 @@ class Choices:
     def _encode_offered(self, name: str) -> tuple[Register, ...]:
         if name not in self._registers:
             of = self._domains[name].type
-            self._registers[name] = tuple(encode(of, one) for one in self._list_offered(name))
+            self._registers[name] = tuple(encode(of, value) for value in self._list_offered(name))
         return self._registers[name]
 
     def _narrow_actions(self, system: y.System) -> y.System:
@@ -148,6 +159,7 @@ class Choices:
         return tuple(map_blocks(st, self._narrow_block) for st in narrowed)
 
     def _narrow(self, choice: _Choice) -> _Choice:
+        """Return a wide choice with a call of its function as the domain. Leave others unchanged."""
         match choice.domain:
             case x.Apply(Op.RANGE, (x.Lit(low), x.Lit(high))):
                 values: t.Type = t.Int(low, high)
@@ -169,57 +181,77 @@ class Choices:
 
     def _inspect(self, system: y.System) -> None:
         """Collect the constants and bounds, and find out whether wide values are used in any other way."""
-        code = (*system.init, *(st for action in system.actions for st in action.body))
-        roots = [function.body for function in system.functions]
-        roots += (e for action in system.actions for e in head_of(action))
-        for statement in s.walk(code):
+        code = list(system.init)
+        expressions = [function.body for function in system.functions]
+        for action in system.actions:
+            code += action.body
+            expressions += head_of(action)
+        for statement in s.walk(tuple(code)):
             if isinstance(statement, s.Assign):
-                self._note_copy(statement.value.type, statement.place.type)
-                self._is_copied_only &= not any(
-                    isinstance(step, s.Key) and _has_wide(step.key.type)
-                    for step in statement.place.path
-                )
+                self._note_assignment(statement)
             if not isinstance(statement, s.Assert):
-                roots += s.exprs_of(statement)
-        for _, of in (field for event in system.events for field in event.fields):
-            if isinstance(of, t.Int):
-                self._constants |= {of.low, of.high}
+                expressions += s.exprs_of(statement)
+        self._inspect_expressions(system, expressions)
+
+        for event in system.events:
+            for _, field in event.fields:
+                if isinstance(field, t.Int):
+                    self._constants |= {field.low, field.high}
+
+    def _inspect_expressions(self, system: y.System, roots: Iterable[x.Expr]) -> None:
+        """Record each way in which some expressions, or their parts, copy or use a wide value."""
         functions = {function.name: function for function in system.functions}
-        in_flight = {t.parts(system.variable(name).type)[0] for name in system.channels}
-        for e in (part for root in roots for part in x.walk(root)):
+        message_types = {t.parts(system.variable(name).type)[0] for name in system.channels}
+        for e in chain.from_iterable(map(x.walk, roots)):
             match e:
-                case x.Apply(Op.EQ | Op.BAG_REMOVE, (_, message)) if message.type in in_flight:
+                case x.Apply(Op.EQ | Op.BAG_REMOVE, (_, message)) if message.type in message_types:
                     pass  # the network finds a message, or its copies
                 case x.Apply(op, args) if any(_has_wide(arg.type) for arg in args):
                     self._note_use(op, args)
                 case x.Make(t.Set() | t.Bag()) | x.Fold() | x.Observe():
-                    self._is_copied_only &= not _has_wide(e.type) or _is_filter(e)
-                case x.Make(t.Option() | t.Tuple() | t.Record() | t.Message() as of, args, case):
-                    for arg, field in zip(args, t.field_types(of, case), strict=True):
+                    if _has_wide(e.type) and not _is_filter(e):
+                        self._is_copied_only = False
+                case x.Make(
+                    t.Option() | t.Tuple() | t.Record() | t.Message() as variant, args, case
+                ):
+                    for arg, field in zip(args, t.field_types(variant, case), strict=True):
                         self._note_copy(arg.type, field)
                 case x.Call(name, args) if args:
-                    for arg, (_, of) in zip(args, functions[name].parameters, strict=True):
-                        self._note_copy(arg.type, of)
-                case x.Convert(value, of):
-                    self._note_copy(value.type, of)
-                case x.Lit(value, of) if _has_wide(of):
+                    for arg, (_, target) in zip(args, functions[name].parameters, strict=True):
+                        self._note_copy(arg.type, target)
+                case x.Convert(value, target):
+                    self._note_copy(value.type, target)
+                case x.Lit(value) if _has_wide(e.type):
                     self._constants.update(_list_numbers((value,)))
 
+    def _note_assignment(self, assignment: s.Assign) -> None:
+        self._note_copy(assignment.value.type, assignment.place.type)
+        for step in assignment.place.path:
+            if isinstance(step, s.Key) and _has_wide(step.key.type):
+                self._is_copied_only = False
+
     def _note_copy(self, source: t.Type, target: t.Type) -> None:
-        if _has_wide(target) and not _has_wide(source):  # such as a constant
-            ranges = (of for of in t.inside(source) if isinstance(of, t.Int))
-            self._constants.update(n for of in ranges for n in range(of.low, of.high + 1))
+        """Record the constants that matter when a value is copied from one type to another."""
         if _has_wide(source):
             self._is_copied_only &= _has_wide(target)
-            ranges = (of for of in t.inside(target) if isinstance(of, t.Int))
-            self._constants.update(bound for of in ranges for bound in (of.low, of.high))
+            # The range check of the copy compares the value with the target's bounds.
+            for part in t.inside(target):
+                if isinstance(part, t.Int):
+                    self._constants |= {part.low, part.high}
+        elif _has_wide(target):
+            # Each of the source's few values counts as a constant.
+            for part in t.inside(source):
+                if isinstance(part, t.Int):
+                    self._constants.update(_make_range(part))
 
     def _note_use(self, op: Op, args: tuple[x.Expr, ...]) -> None:
+        """Record an operator on a wide value. It may only copy it, or compare it with a constant."""
         constants = [arg.value for arg in args if isinstance(arg, x.Lit)]
         if op in _COMPARISONS and constants:
             self._constants.update(_list_numbers(constants))
         elif op in (Op.GET, Op.PUT, Op.AT, Op.SLICE, Op.REMOVE):
-            self._is_copied_only &= not _has_wide(args[1].type)
+            key = args[1]
+            self._is_copied_only &= not _has_wide(key.type)
         else:
             self._is_copied_only &= op in _COPYING
 
@@ -246,7 +278,9 @@ def _make_range(of: t.Type) -> range:
 def _count_shapes(of: t.Type) -> float:
     """Count the values of a type if each wide field had one. A collection of wide values is not limited."""
     if isinstance(of, t.VARIANTS):
-        return sum(math.prod(_count_shapes(one) for _, one in fields) for _, fields in t.cases(of))
+        return sum(
+            math.prod(_count_shapes(field) for _, field in fields) for _, fields in t.cases(of)
+        )
     if _has_wide(of):
         return 1 if is_wide(of) else math.inf
     return t.size(of) or math.inf
@@ -256,7 +290,7 @@ def _list_values(of: t.Type, numbers: Sequence[int]) -> Iterator[t.Value]:
     """Yield the values of a type in which each wide field has one of the numbers."""
     if isinstance(of, t.VARIANTS):
         for case in range(len(t.cases(of))):
-            fields = (_list_values(one, numbers) for one in t.field_types(of, case))
+            fields = (_list_values(field, numbers) for field in t.field_types(of, case))
             yield from polled(product([case], *fields))
     elif is_wide(of):
         allowed = _make_range(of)

@@ -39,17 +39,27 @@ class Finding(enum.Enum):
     RANGE_ERROR = enum.auto()
 
 
+class DeadEnd(NamedTuple):
+    """Where the nodes got stuck in their local graphs, with a guide that leads there."""
+
+    guide: Guide
+    #: For each node, the furthest position that it reached.
+    fronts: Positions
+    #: For each node, the position of the first line that no step emitted.
+    blamed: Positions
+
+
 class Outcome(NamedTuple):
-    """A finding. If the local graphs prove it, `stuck` has their guide, fronts and unexplained positions."""
+    """A finding, with the run, the dead end or the range error that shows it."""
 
     finding: Finding
     run: Replay | None = None
-    stuck: tuple[Guide, Positions, Positions] | None = None
+    dead_end: DeadEnd | None = None
     error: str = ""
 
 
 class Decider:
-    """Decides one timeline within `most` states. `can_count` says that no fault duplicates messages.
+    """Decides one timeline within `max_states`. `can_count` says that no fault duplicates messages.
 
     If the logs are `complete`, no node goes on after its log.
     """
@@ -59,15 +69,19 @@ class Decider:
         machine: PythonMachine,
         sliced: SlicedMachine | None,
         timeline: Timeline,
-        most: int,
+        max_states: int,
         *,
         can_count: bool,
         complete: bool = False,
     ) -> None:
-        self._machine, self._sliced, self._timeline = machine, sliced, timeline
-        self._most, self._can_count, self._complete = most, can_count, complete
+        self._machine = machine
+        self._sliced = sliced
+        self._timeline = timeline
+        self._max_states = max_states
+        self._can_count = can_count
+        self._complete = complete
         starts = Moves(machine, timeline, may_overrun=True).list_starts()
-        self._starts = [(p.state, p.positions, p.step[2]) for p in starts]
+        self._starts = [(start.state, start.positions, start.marks) for start in starts]
         self._searches: list[Search] = []
         self._graphs: LocalGraphs | None = None
 
@@ -87,44 +101,60 @@ class Decider:
         """How far the nodes have been followed, for the report of a limit."""
         if self.furthest is not None:
             return self.furthest.positions
-        return tuple(self._graphs.fronts) if self._graphs else (0,) * len(self._timeline.ends)
+        return tuple(self._graphs.fronts) if self._graphs else self._timeline.beginning
 
     def decide(self, advice: Advice | None = None) -> Outcome:
-        """Follow the advice first. Raises `Stopped` at the limit of states, and whatever `poll` raises."""
+        """Find a run or prove that there is none, trying the cheapest methods first.
+
+        Raises `Stopped` at the limit of states, and whatever `poll` raises.
+        """
         if run := self._follow_advice(advice):
             return Outcome(Finding.RUN, run)
+
         guided = None
-        if graphs := self._follow():
-            if not graphs.stuck:
-                guided = self._start(guide=(guide := Guide(graphs)))
-                if run := self._resume(guided, _PATIENCE):
+        graphs = self._build_graphs()
+        if graphs and not graphs.stuck:
+            guide = Guide(graphs)
+            guided = self._start_search(guide=guide)
+            if run := self._resume(guided, _PATIENCE):
+                return Outcome(Finding.RUN, run)
+            graphs = self._count_messages(guide, guided) or graphs
+        if graphs and graphs.stuck and (outcome := self._refute(graphs)):
+            return outcome
+        return self._search_exhaustively(graphs, guided)
+
+    def _search_exhaustively(self, graphs: LocalGraphs | None, guided: Search | None) -> Outcome:
+        """Run a search that misses no run. It takes ever longer turns with the guided one, if any."""
+        exhaustive = self._start_search(copy_limit=2)
+        patience = _PATIENCE
+        while not exhaustive.is_exhausted:
+            for search in (exhaustive, guided):
+                if search and (run := self._resume(search, patience)):
                     return Outcome(Finding.RUN, run)
-                graphs = self._count_messages(guide, guided) or graphs
-            if graphs.stuck and (outcome := self._refute(graphs)):
-                return outcome
-        exact, patience = self._start(many=2), _PATIENCE
-        while not exact.is_exhausted:
-            for search in filter(None, (exact, guided)):
-                if run := self._resume(search, patience):
-                    return Outcome(Finding.RUN, run)
-            if exact.found:
-                exact = self._start(many=2 * exact.moves.many)
-            if guided and graphs and patience == 4 * _PATIENCE:
+            if exhaustive.found:
+                # The run failed its replay, so copies of messages must be counted further.
+                exhaustive = self._start_search(copy_limit=2 * exhaustive.moves.copy_limit)
+            is_third_turn = patience == 4 * _PATIENCE
+            if guided and graphs and is_third_turn:
                 guided = self._improve_guide(graphs) or guided
             patience *= 2
-        if exact.moves.error:
-            return Outcome(Finding.RANGE_ERROR, error=exact.moves.error)
-        may_go_on = exact.moves.met_end and not self._complete
-        return self._overrun() if may_go_on else Outcome(Finding.NO_RUN)
+
+        if exhaustive.moves.error:
+            return Outcome(Finding.RANGE_ERROR, error=exhaustive.moves.error)
+        if exhaustive.moves.met_end and not self._complete:
+            return self._search_past_ends()
+        return Outcome(Finding.NO_RUN)
 
     def find_run(self, advice: Advice | None = None) -> Replay | None:
         """Look briefly for a run, without trying to prove that there is none."""
         if run := self._follow_advice(advice):
             return run
-        graphs = self._follow(depth=4)
+        graphs = self._build_graphs(depth=4)
         if graphs and graphs.stuck:
             return None
-        return self._resume(self._start(guide=Guide(graphs) if graphs else None), 4 * _PATIENCE)
+        return self._resume(
+            self._start_search(guide=Guide(graphs) if graphs else None), 4 * _PATIENCE
+        )
 
     def find_guide(self, *, interruptions: bool) -> Guide | None:
         """Return a guide to the ends of the logs, if a brief search finds one."""
@@ -146,31 +176,37 @@ class Decider:
         return search.found or search.best
 
     def _follow_advice(self, advice: Advice | None) -> Replay | None:
-        return self._resume(self._start(guide=advice), 2 * _PATIENCE) if advice else None
+        return self._resume(self._start_search(guide=advice), 2 * _PATIENCE) if advice else None
 
-    def _start(
-        self, *, guide: Advice | None = None, many: int = 0, may_overrun: bool = False
+    def _start_search(
+        self, *, guide: Advice | None = None, copy_limit: int = 0, may_overrun: bool = False
     ) -> Search:
         moves = Moves(
-            self._machine, self._timeline, guide=guide, many=many, may_overrun=may_overrun
+            self._machine,
+            self._timeline,
+            guide=guide,
+            copy_limit=copy_limit,
+            may_overrun=may_overrun,
         )
         self._searches.append(Search(moves))
         return self._searches[-1]
 
     def _resume(self, search: Search, patience: int) -> Replay | None:
+        """Continue a search, and return its run if it finds one that a replay confirms."""
         if search.found is None:
-            search.resume(patience, self._most - self.states)
+            search.resume(patience, self._max_states - self.states)
             if search.found is not None:
                 if run := replay(self._machine, self._timeline, search.found):
                     return run
                 search.best = None
-        if self.states >= self._most and not search.is_exhausted:
-            raise Stopped(Stop(Cause.STATE_LIMIT, self._most))
+        if self.states >= self._max_states and not search.is_exhausted:
+            raise Stopped(Stop(Cause.STATE_LIMIT, self._max_states))
         return None
 
-    def _follow(
+    def _build_graphs(
         self, counted: Sequence[Message] = (), depth: float = math.inf
     ) -> LocalGraphs | None:
+        """Follow each node alone. Return None if the nodes cannot be separated, or have too many states."""
         if self._sliced is None or not self._starts:
             return None
         try:
@@ -181,59 +217,66 @@ class Decider:
         return self._graphs
 
     def _count_messages(self, guide: Guide, search: Search) -> LocalGraphs | None:
-        """Return stuck graphs if the search is waiting for a message of which it has used every copy."""
+        """Try to refute the logs by counting the messages that a stalled search has used up.
+
+        Returns local graphs in which a node is stuck, or None if counting shows nothing.
+        """
         if not self._can_count or search.best is None or self._sliced is None:
             return None
-        marks = [mark for point in search.best.list_path() for mark in point.step[2]]
+        marks = [mark for point in search.best.list_path() for mark in point.marks]
         received = set(self._sliced.list_messages(marks, "receive"))
-        scarce = [
-            message for message in guide.list_awaited(search.best.positions) if message in received
-        ]
-        graphs = self._follow(scarce) if scarce else None
+        awaited = guide.list_awaited(search.best.positions)
+        scarce = [message for message in awaited if message in received]
+        if not scarce:
+            return None
+        graphs = self._build_graphs(scarce)
         return graphs if graphs and graphs.stuck else None
 
     def _improve_guide(self, graphs: LocalGraphs) -> Search | None:
         with suppress(TooWideError):
             graphs.complete()
-            return self._start(guide=Guide(graphs))
+            return self._start_search(guide=Guide(graphs))
         return None
 
     def _refute(self, graphs: LocalGraphs) -> Outcome | None:
-        """Conclude from complete graphs in which a node is stuck."""
+        """Return what a node that is stuck in the local graphs proves, if anything."""
         if graphs.is_incomplete:
             return None
-        stuck, size = _describe(graphs), graphs.size
+        dead_end = _record_dead_end(graphs)
         if self._complete:
-            return Outcome(Finding.NO_RUN, stuck=stuck)
+            return Outcome(Finding.NO_RUN, dead_end=dead_end)
+
+        # The node may only wait for a message that another sent after its log ended.
+        size_before = graphs.size
         try:
             graphs.overrun()
         except TooWideError:
-            return Outcome(Finding.ENDS_EARLY, stuck=stuck)
+            return Outcome(Finding.ENDS_EARLY, dead_end=dead_end)
         if graphs.stuck and not graphs.is_incomplete:
-            return Outcome(
-                Finding.NO_RUN, stuck=stuck if graphs.size == size else _describe(graphs)
-            )
-        outcome = self._overrun()
-        return (
-            outcome
-            if outcome.finding is Finding.NO_RUN
-            else Outcome(Finding.ENDS_EARLY, stuck=stuck)
-        )
+            if graphs.size != size_before:
+                dead_end = _record_dead_end(graphs)
+            return Outcome(Finding.NO_RUN, dead_end=dead_end)
 
-    def _overrun(self) -> Outcome:
-        """No run emits exactly the logs. Find out whether one emits more."""
-        search = self._start(many=2, may_overrun=True)
+        outcome = self._search_past_ends()
+        if outcome.finding is Finding.NO_RUN:
+            return outcome
+        return Outcome(Finding.ENDS_EARLY, dead_end=dead_end)
+
+    def _search_past_ends(self) -> Outcome:
+        """Given that no run emits exactly the logs, find out whether one emits further lines too."""
+        search = self._start_search(copy_limit=2, may_overrun=True)
         while True:
-            search.resume(_OVERRUN_STATES, min(self._most - self.states, _OVERRUN_STATES))
+            search.resume(_OVERRUN_STATES, min(self._max_states - self.states, _OVERRUN_STATES))
             if search.found is None or replay(self._machine, self._timeline, search.found):
                 break
+            # The run failed its replay, so copies of messages must be counted further.
             search.best = None
-            search = self._start(many=2 * search.moves.many, may_overrun=True)
+            search = self._start_search(copy_limit=2 * search.moves.copy_limit, may_overrun=True)
         if search.is_exhausted and not search.moves.error:
             return Outcome(Finding.NO_RUN)
         search.best = None  # the report shows where the logs themselves stop fitting
         return Outcome(Finding.ENDS_EARLY)
 
 
-def _describe(graphs: LocalGraphs) -> tuple[Guide, Positions, Positions]:
-    return Guide(graphs), tuple(graphs.fronts), tuple(graphs.blamed)
+def _record_dead_end(graphs: LocalGraphs) -> DeadEnd:
+    return DeadEnd(Guide(graphs), tuple(graphs.fronts), tuple(graphs.blamed))

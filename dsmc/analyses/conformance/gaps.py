@@ -8,9 +8,10 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 from dsmc.analyses.conformance.moves import Moves, Point
+from dsmc.analyses.conformance.raw import RawMark, list_emits
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.search import Search
-from dsmc.analyses.conformance.timeline import Positions, RawMark, Timeline, list_emits
+from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.backends.codec import decode
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import replace
@@ -34,61 +35,86 @@ class Gap(NamedTuple):
     position: int = 0
 
 
+class LostBatch(NamedTuple):
+    """A restart before which buffered lines may be lost, and the time of the node's previous line."""
+
+    restart: Entry
+    since: float
+
+
+class MissingLine(NamedTuple):
+    """A line that a log lacks, and the logged line that follows it."""
+
+    line: Entry
+    following: Entry
+
+
 def fits_with_gaps(
     machine: PythonMachine, timeline: Timeline, gaps: Sequence[Gap], goal: Positions | None = None
 ) -> bool | None:
     """Return whether the lines up to a goal fit, or None if the search gives up."""
     search = _search(machine, timeline, gaps, goal)
-    return True if search.found else False if search.is_exhausted else None
+    if search.found:
+        return True
+    return False if search.is_exhausted else None
 
 
-def find_lost_batches(logs: Logs) -> list[tuple[Entry, float]]:
-    """Return each restart line before which a batch may be lost, and the time of its node's previous line."""
+def find_lost_batches(logs: Logs) -> list[LostBatch]:
+    """Return the restarts in the files that are written in batches."""
     restarts = {file.name: file.restarts for file in logs.files}
     return [
-        (line, before.time or 0)
-        for own in logs.entries.values()
-        for before, line in pairwise(own)
+        LostBatch(line, since=previous.time or 0)
+        for lines in logs.entries.values()
+        for previous, line in pairwise(lines)
         if line.event in restarts[line.file]
     ]
 
 
 def find_lost_lines(
-    machine: PythonMachine, timeline: Timeline, batches: Sequence[tuple[Entry, float]]
-) -> list[tuple[Entry, Entry]]:
-    """Return lines with which the others may fit, each with the restart line that follows its batch."""
-    gaps = {
-        Gap(line.node, line.time or 0, since=since, position=own.index(line)): line
-        for line, since in batches
-        for own in timeline.lines
-        if line in own
-    }
-    last = _search(machine, timeline, list(gaps)).found if gaps and timeline.has_times else None
-    return [
-        (
-            make_line(mark, line, max(_find_latest(timeline, point.parent.positions), gap.since)),
-            line,
-        )
-        for point in (last.list_path() if last else ())
-        for gap, line in gaps.items()
-        if point.parent and point.parent.positions[gap.node] == gap.position
-        for mark in list_emits(point.step[2], gap.node, _MISSING)
-    ]
+    machine: PythonMachine, timeline: Timeline, batches: Sequence[LostBatch]
+) -> list[MissingLine]:
+    """Search for a run that emits extra events in the lost batches, and return those as lines."""
+    restarts: dict[Gap, Entry] = {}
+    for restart, since in batches:
+        for lines in timeline.lines:
+            if restart in lines:
+                gap = Gap(
+                    restart.node,
+                    until=restart.time or 0,
+                    since=since,
+                    position=lines.index(restart),
+                )
+                restarts[gap] = restart
+    if not restarts or not timeline.has_times:
+        return []
+    last = _search(machine, timeline, list(restarts)).found
+    if last is None:
+        return []
+
+    missing = []
+    for before, point in pairwise(last.list_path()):
+        for gap, restart in restarts.items():
+            if before.positions[gap.node] == gap.position:
+                time = max(_find_latest(timeline, before.positions), gap.since)
+                for mark in list_emits(point.marks, gap.node, _MISSING):
+                    missing.append(MissingLine(make_line(mark, restart, time), restart))
+    return missing
 
 
 def make_line(mark: RawMark, following: Entry, time: float | None) -> Entry:
     """Return the entry for an event that a file lacks. Its line is 0."""
     _, values, types, event = mark
     fields = tuple(map(decode, types[1:], values[1:]))
-    return Entry(following.node, event, fields, time, following.file, 0, "")
+    return Entry(following.node, event, fields, time, following.file, line=0, text="")
 
 
-def insert_lines(logs: Logs, pairs: Iterable[tuple[Entry, Entry]]) -> Logs:
-    """Return the logs with the first entry of each pair before the second, in the order of their times."""
-    entries = {node: list(own) for node, own in logs.entries.items()}
-    for line, following in sorted(pairs, key=lambda pair: pair[0].time or 0):
-        entries[line.node].insert(entries[line.node].index(following), line)
-    return replace(logs, entries={node: tuple(own) for node, own in entries.items()})
+def insert_lines(logs: Logs, missing: Iterable[MissingLine]) -> Logs:
+    """Return the logs with the missing lines inserted in the order of their times."""
+    entries = {node: list(lines) for node, lines in logs.entries.items()}
+    for line, following in sorted(missing, key=lambda item: item.line.time or 0):
+        lines = entries[line.node]
+        lines.insert(lines.index(following), line)
+    return replace(logs, entries={node: tuple(lines) for node, lines in entries.items()})
 
 
 def _search(
@@ -100,8 +126,9 @@ def _search(
 
 
 def _find_latest(timeline: Timeline, positions: Positions) -> float:
-    ranks = zip(timeline.ranks, positions, strict=True)
-    return max((own[at - 1] for own, at in ranks if at), default=-math.inf)
+    """Return the highest rank among the lines that have been emitted."""
+    ranks = (timeline.ranks[node][count - 1] for node, count in enumerate(positions) if count)
+    return max(ranks, default=-math.inf)
 
 
 class _GapMoves(Moves):
@@ -114,37 +141,46 @@ class _GapMoves(Moves):
         gaps: Sequence[Gap],
         goal: Positions | None,
     ) -> None:
-        self._gaps, late = gaps, [gap.node for gap in gaps if not gap.position]
-        starts = [(at, some) for at, marks in machine.raw_starts for some in _hide(marks, late)]
+        self._gaps = gaps
+        late_nodes = [gap.node for gap in gaps if gap.position == 0]
+        starts = [
+            (state, variant)
+            for state, marks in machine.raw_starts
+            for variant in _hide_first_events(marks, late_nodes)
+        ]
         actions = enumerate(machine.system.actions)
         omitted = {number for number, action in actions if action.origin.is_interrupted}
-        super().__init__(machine, timeline, many=2, goal=goal, omitted=omitted, starts=starts)
+        super().__init__(machine, timeline, copy_limit=2, goal=goal, omitted=omitted, starts=starts)
 
-    def _list_steps(self, point: Point, runs: Sequence[Any]) -> list[RawStep]:
-        now = _find_latest(self._timeline, point.positions)
-        due = min(own[at] for own, at in zip(self._timeline.ranks, point.positions, strict=True))
-        nodes = [
+    def _list_steps(self, point: Point, actions: Sequence[Any]) -> list[RawStep]:
+        ranks = self._timeline.ranks
+        last_rank = _find_latest(self._timeline, point.positions)
+        next_rank = min(ranks[node][position] for node, position in enumerate(point.positions))
+        nodes_in_gaps = [
             gap.node
             for gap in self._gaps
             if point.positions[gap.node] == gap.position
-            and gap.after <= now <= gap.until
-            and gap.since <= due
+            and gap.after <= last_rank <= gap.until
+            and gap.since <= next_rank
         ]
         return [
-            (number, labels, some, target)
-            for number, labels, marks, target in super()._list_steps(point, runs)
-            for some in _hide(marks, nodes)
+            (number, labels, variant, target)
+            for number, labels, marks, target in super()._list_steps(point, actions)
+            for variant in _hide_first_events(marks, nodes_in_gaps)
         ]
 
 
-def _hide(marks: tuple[RawMark, ...], nodes: Iterable[int]) -> list[tuple[RawMark, ...]]:
-    """Return the marks of a step with each number of the nodes' first events missing."""
-    ways = [marks]
+def _hide_first_events(
+    marks: tuple[RawMark, ...], nodes: Iterable[int]
+) -> list[tuple[RawMark, ...]]:
+    """Return the variants of a step's marks in which each node lacks its first 0, 1, 2, … events."""
+    variants = [marks]
     for node in nodes:
         emits = list_emits(marks, node)
-        ways += [
-            tuple((_MISSING, *m[1:]) if any(m is one for one in emits[:count]) else m for m in way)
-            for way in ways
-            for count in range(1, len(emits) + 1)
-        ]
-    return ways
+        for variant in variants.copy():
+            for emit in emits:
+                _, values, types, event = emit
+                hidden = (_MISSING, values, types, event)
+                variant = tuple(hidden if mark is emit else mark for mark in variant)
+                variants.append(variant)
+    return variants

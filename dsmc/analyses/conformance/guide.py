@@ -18,7 +18,9 @@ from dsmc.ir.system import Action
 
 def weigh(action: Action) -> int:
     """Return the cost of a step. A whole step and then a crash is cheaper than an interrupted one."""
-    return 1 if action.origin.kind.is_own else 5 if action.origin.is_interrupted else 3
+    if action.origin.kind.is_own:
+        return 1
+    return 5 if action.origin.is_interrupted else 3
 
 
 class Advice(Protocol):
@@ -40,18 +42,20 @@ class Guide:
     """Which local states lead to the front of their graph, and which messages they need."""
 
     def __init__(self, graphs: LocalGraphs) -> None:
-        self.nodes, self.ranks = graphs.machine.nodes, graphs.ranks
+        self.nodes = graphs.machine.nodes
+        self.ranks = graphs.ranks
         self._find_receiver = graphs.machine.find_receiver
         #: By node, the least cost from a position and a local state to the front.
         self.distances: list[dict[tuple[int, Local], int]] = []
         uses: dict[Message, set[int]] = defaultdict(set)
         for node in range(len(self.nodes)):
-            distances = _measure(graphs, node)
+            distances = _measure_distances(graphs, node)
             self.distances.append({(v.position, v.local): cost for v, cost in distances.items()})
             for vertex in distances:
                 for target, received, _ in vertex.edges:
                     if received and target in distances:
                         uses[received].add(vertex.position)
+        #: For each message, the positions at which its receipt leads towards the front.
         self._uses = {message: sorted(positions) for message, positions in uses.items()}
 
     def measure(self, node: int, position: int, state: State) -> int | None:
@@ -65,26 +69,29 @@ class Guide:
 
     def is_awaited(self, message: Message, node: int, positions: Positions) -> bool:
         """See `Advice`."""
-        return self._find_receiver(message) == node and positions[node] in self._uses.get(
-            message, ()
-        )
+        if self._find_receiver(message) != node:
+            return False
+        return positions[node] in self._uses.get(message, ())
 
     def list_awaited(self, positions: Positions) -> list[Message]:
         """Return the messages that the nodes can use at their current positions."""
         return [m for m in self._uses if self.is_awaited(m, self._find_receiver(m), positions)]
 
 
-def _measure(graphs: LocalGraphs, node: int) -> dict[Vertex, int]:
-    """Run Dijkstra's algorithm backwards from the front."""
-    weights, sources = list(map(weigh, graphs.machine.slice.system.actions)), defaultdict(list)
+def _measure_distances(graphs: LocalGraphs, node: int) -> dict[Vertex, int]:
+    """Return the least cost from each vertex to a node's furthest layer, by Dijkstra's algorithm."""
+    weights = [weigh(action) for action in graphs.machine.slice.system.actions]
+    sources = defaultdict(list)
     for layer in graphs.layers[node].values():
         poll()
         for vertex in layer.vertices.values():
             for (target, _, _), number in vertex.edges.items():
                 sources[target].append((vertex, weights[number]))
+
     distances: dict[Vertex, int] = {}
-    order = count()
-    heap = [(0, next(order), v) for v in graphs.layers[node][graphs.fronts[node]].vertices.values()]
+    tie_breaker = count()
+    front = graphs.layers[node][graphs.fronts[node]]
+    heap = [(0, next(tie_breaker), vertex) for vertex in front.vertices.values()]
     while heap:
         cost, _, vertex = heapq.heappop(heap)
         if vertex not in distances:
@@ -92,5 +99,5 @@ def _measure(graphs: LocalGraphs, node: int) -> dict[Vertex, int]:
             distances[vertex] = cost
             for source, weight in sources[vertex]:
                 if source not in distances:
-                    heapq.heappush(heap, (cost + weight, next(order), source))
+                    heapq.heappush(heap, (cost + weight, next(tie_breaker), source))
     return distances

@@ -6,8 +6,10 @@ import math
 from collections.abc import Iterable, Sequence
 
 from dsmc.analyses.conformance.gaps import Gap, fits_with_gaps
+from dsmc.analyses.conformance.nodes import list_nodes
+from dsmc.analyses.conformance.raw import list_emits
 from dsmc.analyses.conformance.report import LogReport
-from dsmc.analyses.conformance.timeline import Timeline, list_emits
+from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir import types as t
 
@@ -17,25 +19,29 @@ ADVICE = "give the earlier files, or --complete if there are none"
 
 def find_start_events(machine: PythonMachine, role: t.Role) -> set[str]:
     """Return the events with which the logs of a role begin. It is empty if a node may start silently."""
-    firsts = [
-        list_emits(marks, node)[:1]
-        for _, marks in machine.raw_starts
-        for node in range(role.first, role.first + role.size)
-    ]
-    return {first[0][3] for first in firsts} if all(firsts) else set()
+    events = set()
+    for _, marks in machine.raw_starts:
+        for node in list_nodes(role):
+            emits = list_emits(marks, node)
+            if not emits:
+                return set()
+            _, _, _, event = emits[0]
+            events.add(event)
+    return events
 
 
 def find_late_nodes(
     machine: PythonMachine, timeline: Timeline, roles: Iterable[t.Role]
 ) -> list[int]:
     """Return the nodes whose logs lack the line that they emit when they start."""
-    return [
-        node
-        for role in roles
-        if (events := find_start_events(machine, role))
-        for node in range(role.first, role.first + role.size)
-        if timeline.ends[node] and timeline.lines[node][0].event not in events
-    ]
+    late = []
+    for role in roles:
+        start_events = find_start_events(machine, role)
+        for node in list_nodes(role):
+            lines = timeline.lines[node]
+            if start_events and lines and lines[0].event not in start_events:
+                late.append(node)
+    return late
 
 
 def explain_late_start(
@@ -43,14 +49,17 @@ def explain_late_start(
 ) -> str:
     """Return why logs that do not fit may only lack their beginning, or nothing."""
     if late := find_late_nodes(machine, timeline, machine.system.roles):
-        line = timeline.lines[late[0]][0]
-        where = f"{line.file}:{line.line} is the first line of {names[late[0]]}"
+        node = late[0]
+        where = f"{timeline.lines[node][0].place} is the first line of {names[node]}"
         return f"{LATE}: {where}, but not that of its start; {ADVICE}"
-    firsts = {node: lines[0] for node, lines in enumerate(timeline.lines) if lines}
-    stuck = {(one.file, one.line) for one in report.unexplained}
-    earliest = min(firsts, key=lambda node: timeline.ranks[node][0])
-    if sum(timeline.ends) > 1 and (firsts[earliest].file, firsts[earliest].line) in stuck:
-        gaps = [Gap(node, -math.inf) for node in list_silent_starters(machine) if node in firsts]
+
+    # Otherwise, suspect a late start only if the very first line is unexplained.
+    first_lines = {node: lines[0] for node, lines in enumerate(timeline.lines) if lines}
+    earliest_node = min(first_lines, key=lambda node: timeline.ranks[node][0])
+    unexplained = {line.place for line in report.unexplained}
+    if sum(timeline.ends) > 1 and first_lines[earliest_node].place in unexplained:
+        silent = list_silent_starters(machine)
+        gaps = [Gap(node, until=-math.inf) for node in silent if node in first_lines]
         if gaps and fits_with_gaps(machine, timeline, gaps):
             return f"{LATE}: they fit only after lines that they do not have; {ADVICE}"
     return ""
@@ -59,4 +68,4 @@ def explain_late_start(
 def list_silent_starters(machine: PythonMachine) -> set[int]:
     """Return the nodes whose logs cannot show that they begin at the start."""
     roles = (role for role in machine.system.roles if not find_start_events(machine, role))
-    return {role.first + n for role in roles for n in range(role.size)}
+    return {node for role in roles for node in list_nodes(role)}

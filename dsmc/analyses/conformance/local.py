@@ -12,19 +12,23 @@ import heapq
 import math
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
-from dsmc.analyses.conformance.nodes import Local, Message, SlicedMachine
+from dsmc.analyses.conformance.nodes import NO_CHANNEL, Local, Message, SlicedMachine
+from dsmc.analyses.conformance.raw import RawMark, get_action_number
 from dsmc.analyses.conformance.slicing import POST
-from dsmc.analyses.conformance.timeline import Positions, RawMark, Timeline
+from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.backends.python.machine import RawStep
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 
-#: A new message is offered this many positions back, and forgotten after this many without effect.
-_LOOK_BACK, _IDLE = 2, 8
+#: A new message is offered this many positions back.
+_LOOK_BACK = 2
+#: A message is no longer offered after this many positions without effect.
+_IDLE = 8
 #: The size of one layer at which a node is too unconstrained to be followed alone.
-_MOST_VERTICES, _MOST_SENT = 2000, 500
+_MOST_VERTICES = 2000
+_MOST_SENT = 500
 #: How many steps are tried past the ends of the logs.
 _OVERRUN_STEPS = 100_000
 #: A node is first allowed this many crashes between two lines.
@@ -37,22 +41,35 @@ class TooWideError(Exception):
     """A node has too many possible states at one position."""
 
 
-class Vertex:
-    """`tally` has how often the node sent, and received, each message that is counted.
+class _Traffic(NamedTuple):
+    """How often a node has sent and received a message, up to `_MANY`."""
 
-    `crashes` is the least number of the node's crashes on the way here.
-    """
+    sent: int = 0
+    received: int = 0
+
+
+#: The traffic of each counted message.
+_Tally: TypeAlias = tuple[_Traffic, ...]
+
+
+class Vertex:
+    """A local state of a node at a position in its log."""
 
     __slots__ = ("crashes", "edges", "local", "position", "tally")
 
-    def __init__(self, position: int, local: Local, tally: tuple[int, ...]) -> None:
-        self.position, self.local, self.tally = position, local, tally
+    def __init__(self, position: int, local: Local, tally: _Tally) -> None:
+        self.position = position
+        self.local = local
+        self.tally = tally
+        #: The least number of the node's crashes on the way here.
         self.crashes = math.inf
         #: The target, the message received and the messages sent, each with the number of an action.
         self.edges: dict[tuple[Vertex, Message | None, tuple[Message, ...]], int] = {}
 
 
 class _Layer:
+    """The vertices of one node at one position, and the messages that they may receive."""
+
     __slots__ = (
         "crashes",
         "held",
@@ -65,19 +82,24 @@ class _Layer:
     )
 
     def __init__(self) -> None:
-        self.vertices: dict[tuple[Local, tuple[int, ...]], Vertex] = {}
+        self.vertices: dict[tuple[Local, _Tally], Vertex] = {}
         self.inbox: set[Message] = set()
+        #: The vertices and messages whose steps have not been tried yet.
         self.new_vertices: dict[Vertex, None] = {}
         self.new_messages: list[Message] = []
-        #: What unlogged steps send here, and the earliest time of the steps that lead here.
+        #: The messages that unlogged steps send here.
         self.sent: set[Message] = set()
+        #: The earliest time of the steps that lead here.
         self.since = math.inf
-        #: The least crashes of a vertex, and the further crashes that wait until the layer is widened.
+        #: The least number of crashes among the vertices.
         self.crashes = math.inf
+        #: The crashes that are held back until the layer is widened. Afterwards it is None.
         self.held: list[_Postponed] | None = []
 
 
 class _Postponed(NamedTuple):
+    """A step that is not allowed yet, and may be tried again."""
+
     node: int
     source: Vertex
     step: RawStep
@@ -98,33 +120,45 @@ class LocalGraphs:
         *,
         interruptions: bool = True,
     ) -> None:
-        self.machine, self._timeline, self._interruptions = machine, timeline, interruptions
+        self.machine = machine
+        self._timeline = timeline
+        self._interruptions = interruptions
         count = len(timeline.ends)
         self.layers: list[dict[int, _Layer]] = [{} for _ in range(count)]
-        #: For each node, the highest position with a vertex, and the first line that no step has emitted.
-        self.fronts, self.blamed = [0] * count, [0] * count
+        #: For each node, its *front*: the highest position with a vertex.
+        self.fronts = [0] * count
+        #: For each node, the first line that no step has emitted.
+        self.blamed = [0] * count
         #: For each node and position, when the search first got past it.
         self.ranks: list[list[float]] = [[math.inf] * (end + 1) for end in timeline.ends]
         self.size = 0
         #: For each node, the first position at which a message can arrive, and where it last mattered.
         self._arrivals: list[dict[Message, int]] = [{} for _ in range(count)]
         self._recent: list[dict[Message, int]] = [{} for _ in range(count)]
+        #: A heap with the rank, node and position of each layer that has untried steps.
         self._agenda: list[tuple[float, int, int]] = []
-        self._counted = {message: 2 * n for n, message in enumerate(counted)}
+        #: For each counted message, its index in a tally, and the most copies that can be sent.
+        self._counted = {message: index for index, message in enumerate(counted)}
         self._copies = dict.fromkeys(counted, 0)
+        #: The steps that need a further copy of a message.
         self._starved: list[_Postponed] = []
+        #: The steps that emit past the end of a log, and the time until which that is allowed.
         self._overruns: list[_Postponed] = []
         self._overrun_until: float | None = None
         self._steps_left = math.inf
         for state, positions, marks in starts:
-            sent = tuple(machine.list_messages(marks, "send"))
-            for node, position in enumerate(positions):
-                tally = self._count((0, 0) * len(counted), None, sent)
-                self._add_vertex(
-                    node, position, (machine.nodes[node].project(state), tally), -math.inf, 0
-                )
-            for message in sent:
-                self._send(message, -math.inf)
+            self._add_start(state, positions, marks)
+
+    def _add_start(self, state: State, positions: Positions, marks: Sequence[RawMark]) -> None:
+        """Add each node's part of an initial state, and the messages that are sent at the start."""
+        sent = tuple(self.machine.list_messages(marks, "send"))
+        no_traffic = (_Traffic(),) * len(self._counted)
+        for node, position in enumerate(positions):
+            tally = self._update_tally(no_traffic, None, sent)
+            local = self.machine.nodes[node].project(state)
+            self._add_vertex(node, position, local, tally, time=-math.inf, crashes=0)
+        for message in sent:
+            self._send(message, -math.inf)
 
     @property
     def stuck(self) -> list[int]:
@@ -142,13 +176,16 @@ class LocalGraphs:
         With unlimited depth, the graphs are complete if a node is stuck. Raises `TooWideError`.
         """
         self._saturate()
-        back = 1
-        while self.stuck and back <= depth:
-            fronts = self.fronts.copy()
-            self._widen(back)
-            if self.fronts == fronts and back > max(*fronts, 1):
-                return
-            back = back * 4 if self.fronts == fronts else 1
+        look_back = 1
+        while self.stuck and look_back <= depth:
+            old_fronts = self.fronts.copy()
+            self._widen(look_back)
+            if self.fronts != old_fronts:
+                look_back = 1
+            elif look_back > max(*old_fronts, 1):
+                return  # every layer has been offered every message
+            else:
+                look_back *= 4
 
     def complete(self) -> None:
         """Offer every message wherever it can arrive."""
@@ -162,109 +199,132 @@ class LocalGraphs:
             until = min(self._timeline.latest[node][self.fronts[node]] for node in stuck)
             if until == self._overrun_until:
                 return
-            self._overrun_until, waiting, self._overruns = until, self._overruns, []
-            size = self.size
-            for node, source, step in waiting:
-                self._take(node, source, (step,))
-            if self.size > size or self._agenda:
+            self._overrun_until = until
+            waiting, self._overruns = self._overruns, []
+            size_before = self.size
+            self._retry(waiting)
+            if self.size > size_before or self._agenda:
                 self.follow()
 
-    def _widen(self, back: int) -> bool:
-        """Offer all messages near the fronts, until that adds nothing or a node advances."""
-        fronts, has_grown = self.fronts.copy(), False
-        while self.fronts == fronts:
+    def _widen(self, look_back: int) -> bool:
+        """Offer all messages to each node's last `look_back` layers. Returns whether any was new.
+
+        This repeats until nothing is new or a node advances.
+        """
+        old_fronts = self.fronts.copy()
+        has_grown = False
+        while self.fronts == old_fronts:
             for node, layers in enumerate(self.layers):
-                for position, layer in list(layers.items()):
-                    if position > fronts[node] - back:
-                        arrivals = self._arrivals[node].items()
-                        offered = [
-                            m for m, first in arrivals if first <= position and m not in layer.inbox
-                        ]
-                        self._offer(node, position, offered)
-                        if back > 1:
-                            held, layer.held = layer.held or (), None
-                            for _, source, step in held:
-                                self._take(node, source, (step,))
+                for position in list(layers):
+                    if position > old_fronts[node] - look_back:
+                        self._widen_layer(node, position, allow_crashes=look_back > 1)
             if not self._agenda:
                 break
             self._saturate()
             has_grown = True
         return has_grown
 
+    def _widen_layer(self, node: int, position: int, *, allow_crashes: bool) -> None:
+        """Offer a layer every message that can have arrived, and perhaps take its held crashes."""
+        layer = self.layers[node][position]
+        missing = [
+            message
+            for message, arrival in self._arrivals[node].items()
+            if arrival <= position and message not in layer.inbox
+        ]
+        self._offer(node, position, missing)
+        if allow_crashes and layer.held is not None:
+            held, layer.held = layer.held, None
+            self._retry(held)
+
     def _saturate(self) -> None:
+        """Expand layers until each vertex has tried each message of its layer."""
         while self._agenda:
             _, node, position = heapq.heappop(self._agenda)
-            layer, machine = self.layers[node][position], self.machine.nodes[node]
-            vertices, messages = layer.new_vertices, layer.new_messages
-            layer.new_vertices, layer.new_messages = {}, []
-            old = [v for v in layer.vertices.values() if v not in vertices] if messages else []
-            everything = {"": (), **_group(layer.inbox)} if vertices else {}
-            for group, inbox in ((old, _group(messages)), (vertices, everything)):
-                for vertex in group:
-                    poll()
-                    steps = machine.list_steps(vertex.local, inbox)
-                    self._take(node, vertex, steps)
-                    self._steps_left -= len(steps)
-                    if self._steps_left < 0:
-                        raise TooWideError
+            layer = self.layers[node][position]
+            new_vertices, layer.new_vertices = layer.new_vertices, {}
+            new_messages, layer.new_messages = layer.new_messages, []
+
+            # Read the inbox now, because expanding the old vertices may add to it.
+            whole_inbox = _group_by_channel(layer.inbox) if new_vertices else {}
+            if new_messages:
+                old_vertices = [v for v in layer.vertices.values() if v not in new_vertices]
+                self._expand(node, old_vertices, _group_by_channel(new_messages))
+            self._expand(node, new_vertices, {NO_CHANNEL: (), **whole_inbox})
+
+    def _expand(self, node: int, vertices: Iterable[Vertex], inbox: dict[str, Any]) -> None:
+        """Take the steps of some vertices with the messages of an inbox. Raises `TooWideError`."""
+        machine = self.machine.nodes[node]
+        for vertex in vertices:
+            poll()
+            steps = machine.list_steps(vertex.local, inbox)
+            self._take(node, vertex, steps)
+            self._steps_left -= len(steps)
+            if self._steps_left < 0:
+                raise TooWideError
+
+    def _retry(self, postponed: Iterable[_Postponed]) -> None:
+        for node, source, step in postponed:
+            self._take(node, source, (step,))
 
     def _take(self, node: int, source: Vertex, steps: Iterable[RawStep]) -> None:
-        """Add the edges of the steps that fit the log."""
-        timeline, facts, project = (
-            self._timeline,
-            self.machine.slice.actions,
-            self.machine.nodes[node].project,
-        )
-        start, end, recent = source.position, timeline.ends[node], self._recent[node]
+        """Add an edge for each step that fits the log. Postpone those that may be allowed later."""
+        project = self.machine.nodes[node].project
+        recent = self._recent[node]
+        start = source.position
+        end = self._timeline.ends[node]
         for step in steps:
             number, labels, marks, target = step
-            channel = facts[number].channel
-            if facts[number].is_crash and not self._may_crash(node, source, step):
+            action = self.machine.slice.actions[number]
+            if action.is_crash and not self._may_crash(node, source, step):
                 continue
-            received = (channel, labels[0]) if channel else None
-            position, emitted = start, 0
-            sent: tuple[Message, ...] = ()
-            for mark in marks:
-                if mark[0] == POST:
-                    sent += ((mark[3], mark[1][0]),)
-                elif position == end or timeline.matches(node, position, mark):
-                    position, emitted = position + (position < end), emitted + 1
-                else:
-                    emitted = -1
-                    break
+            fits, position, sent = self._read_marks(node, start, marks)
             local = project(target)
-            if not (emitted or sent or local != source.local or facts[number].has_foreign_effect):
-                continue
-            if received and emitted >= 0 and recent.get(received, -1) < start:
+            if not marks and local == source.local and not action.has_foreign_effect:
+                continue  # the step does nothing
+
+            received = (action.channel, labels[0]) if action.channel else None
+            if received and fits and recent.get(received, -1) < start:
                 recent[received] = start
+
             if received in self._counted and not self._is_available(received, source.tally):
                 self._starved.append(_Postponed(node, source, step))
-            elif emitted < 0:
+            elif not fits:
                 self.blamed[node] = max(self.blamed[node], position)
-            elif emitted > position - start and not self._may_overrun(
-                timeline.earliest[node][start]
-            ):
+            elif position > end and not self._may_overrun(self._timeline.earliest[node][start]):
                 self._overruns.append(_Postponed(node, source, step))
-            elif not (
-                received and not sent and self._is_redundant(node, source, position, local, number)
-            ):
-                self._add_edge(node, source, (position, local, received, sent, number), emitted > 0)
+            else:
+                self._add_edge(node, source, number, position, local, received, sent)
 
-    def _is_redundant(
-        self, node: int, source: Vertex, position: int, local: Local, number: int
-    ) -> bool:
-        """Does a fault that takes no message have the same effect? Most interrupted handlers just crash."""
-        if not self.machine.slice.actions[number].is_fault or position != source.position:
-            return False
-        target = self.layers[node][position].vertices.get((local, source.tally))
-        return (target, None, ()) in source.edges
+    def _read_marks(
+        self, node: int, position: int, marks: Iterable[RawMark]
+    ) -> tuple[bool, int, tuple[Message, ...]]:
+        """Return whether a step's events fit the log, the position that they reach, and what it sends.
+
+        Any event fits past the end of the log, and advances the position too.
+        """
+        sent: tuple[Message, ...] = ()
+        for mark in marks:
+            kind, values, _, channel = mark
+            if kind == POST:
+                sent += ((channel, values[0]),)
+            elif position >= self._timeline.ends[node] or self._timeline.matches(
+                node, position, mark
+            ):
+                position += 1
+            else:
+                return False, position, sent
+        return True, position, sent
 
     def _may_crash(self, node: int, source: Vertex, step: RawStep) -> bool:
-        """Hold back a long series of crashes. It can lead far, as when each crash skips a number."""
-        origin = self.machine.slice.system.actions[step[0]].origin
-        if source.crashes >= self.machine.slice.most_crashes or (
-            origin.is_interrupted and not self._interruptions
-        ):
+        """Return whether a crash is allowed now. One that extends a long series is held for later.
+
+        Such a series can reach many states, as when each crash skips a number.
+        """
+        if source.crashes >= self.machine.slice.most_crashes:
+            return False
+        origin = self.machine.slice.system.actions[get_action_number(step)].origin
+        if origin.is_interrupted and not self._interruptions:
             return False
         layer = self.layers[node][source.position]
         if layer.held is None or source.crashes < layer.crashes + _CRASHES_IN_A_ROW:
@@ -275,69 +335,97 @@ class LocalGraphs:
     def _may_overrun(self, time: float) -> bool:
         return self._overrun_until is not None and time <= self._overrun_until
 
-    def _add_edge(self, node: int, source: Vertex, edge: tuple[Any, ...], is_logged: bool) -> None:
-        position, local, received, sent, number = edge
+    def _add_edge(
+        self,
+        node: int,
+        source: Vertex,
+        number: int,
+        position: int,
+        local: Local,
+        received: Message | None,
+        sent: tuple[Message, ...],
+    ) -> None:
+        """Record that action `number` leads to a position and a local state, and send its messages."""
+        action = self.machine.slice.actions[number]
         layer = self.layers[node][source.position]
-        time = self._timeline.earliest[node][source.position] if is_logged else layer.since
-        tally = self._count(source.tally, received, sent) if self._counted else ()
-        crashes = source.crashes + self.machine.slice.actions[number].is_crash
-        target = self._add_vertex(node, position, (local, tally), time, crashes)
+        emits = position > source.position
+        position = min(position, self._timeline.ends[node])
+        stays_in_layer = position == source.position
+
+        if action.is_fault and received and not sent and stays_in_layer:
+            # Most interrupted handlers only do what a plain crash does without a message.
+            known_target = layer.vertices.get((local, source.tally))
+            if (known_target, None, ()) in source.edges:
+                return
+
+        time = self._timeline.earliest[node][source.position] if emits else layer.since
+        tally = self._update_tally(source.tally, received, sent) if self._counted else ()
+        crashes = source.crashes + 1 if action.is_crash else source.crashes
+        target = self._add_vertex(node, position, local, tally, time, crashes)
         source.edges.setdefault((target, received, sent), number)
+
         for message in sent:
             if message not in layer.sent:
                 self._send(message, time)
-                if position == source.position and time == layer.since:
+                if stays_in_layer and time == layer.since:
                     layer.sent.add(message)
         if len(layer.sent) > _MOST_SENT:
             raise TooWideError
 
     def _add_vertex(
-        self,
-        node: int,
-        position: int,
-        key: tuple[Local, tuple[int, ...]],
-        time: float,
-        crashes: float,
+        self, node: int, position: int, local: Local, tally: _Tally, time: float, crashes: float
     ) -> Vertex:
+        """Find or create a vertex. It is expanded if it is new, or reached with fewer crashes."""
         layer = self.layers[node].get(position) or self._add_layer(node, position)
         if time < layer.since:
+            # The node can be here earlier, so its messages can arrive earlier.
             layer.since = time
             for message in layer.sent:
                 self._send(message, time)
-        vertex = layer.vertices.get(key)
+
+        vertex = layer.vertices.get((local, tally))
         if vertex is None:
             if len(layer.vertices) == _MOST_VERTICES:
                 raise TooWideError
-            vertex = layer.vertices[key] = Vertex(position, *key)
+            vertex = layer.vertices[local, tally] = Vertex(position, local, tally)
             self.size += 1
         if crashes < vertex.crashes:
-            vertex.crashes, layer.crashes = crashes, min(crashes, layer.crashes)
+            vertex.crashes = crashes
+            layer.crashes = min(crashes, layer.crashes)
             self._schedule(node, position, layer)
             layer.new_vertices[vertex] = None
         return vertex
 
     def _add_layer(self, node: int, position: int) -> _Layer:
+        """Record that a node reaches a new position, and offer it the recently useful messages."""
         layer = self.layers[node][position] = _Layer()
         for passed in range(self.fronts[node], position):
             self.ranks[node][passed] = self.size
         self.fronts[node] = max(self.fronts[node], position)
         self.blamed[node] = max(self.blamed[node], position)
-        recent, arrivals = self._recent[node], self._arrivals[node]
-        for message, last in list(recent.items()):
-            if last < position - _IDLE:
+
+        recent = self._recent[node]
+        for message, last_use in list(recent.items()):
+            if last_use < position - _IDLE:
                 del recent[message]
-            elif arrivals[message] <= position:
+            elif self._arrivals[node][message] <= position:
                 layer.inbox.add(message)
         return layer
 
     def _send(self, message: Message, time: float) -> None:
-        node = self.machine.find_receiver(message)
-        first, front = bisect_left(self._timeline.latest[node], time), self.fronts[node]
-        first = self._arrivals[node][message] = min(first, self._arrivals[node].get(message, first))
-        self._recent[node][message] = max(first, front)
-        for position in range(max(first, front - _LOOK_BACK), front + 1):
-            if (layer := self.layers[node].get(position)) and message not in layer.inbox:
-                self._offer(node, position, [message])
+        """Record from which position a message can arrive, and offer it near the receiver's front."""
+        receiver = self.machine.find_receiver(message)
+        arrivals = self._arrivals[receiver]
+        arrival = bisect_left(self._timeline.latest[receiver], time)
+        arrival = min(arrival, arrivals.get(message, arrival))
+        arrivals[message] = arrival
+
+        front = self.fronts[receiver]
+        self._recent[receiver][message] = max(arrival, front)
+        for position in range(max(arrival, front - _LOOK_BACK), front + 1):
+            layer = self.layers[receiver].get(position)
+            if layer and message not in layer.inbox:
+                self._offer(receiver, position, [message])
 
     def _offer(self, node: int, position: int, messages: list[Message]) -> None:
         if messages:
@@ -347,35 +435,39 @@ class LocalGraphs:
             layer.new_messages += messages
 
     def _schedule(self, node: int, position: int, layer: _Layer) -> None:
-        """Layers are processed in the order of their lines, so most messages come before they are needed."""
+        """Put a layer on the agenda. The order of the lines lets most messages come before their use."""
         if not (layer.new_vertices or layer.new_messages):
             ranks = self._timeline.ranks[node]
             rank = ranks[position] if position < len(ranks) - 1 else -math.inf
             heapq.heappush(self._agenda, (rank, node, position))
 
-    def _is_available(self, message: Any, tally: tuple[int, ...]) -> bool:
+    def _is_available(self, message: Any, tally: _Tally) -> bool:
         copies = self._copies[message]
-        return copies == _MANY or tally[self._counted[message] + 1] < copies
+        return copies == _MANY or tally[self._counted[message]].received < copies
 
-    def _count(
-        self, tally: tuple[int, ...], received: Message | None, sent: Sequence[Message]
-    ) -> tuple[int, ...]:
-        counts = list(tally)
+    def _update_tally(
+        self, tally: _Tally, received: Message | None, sent: Sequence[Message]
+    ) -> _Tally:
+        """Return the tally after a step. If a message gains a copy, retry the steps that lacked one."""
+        traffic = list(tally)
         if received in self._counted:
-            place = self._counted[received] + 1
-            counts[place] = min(counts[place] + 1, _MANY)
-        for message in filter(self._counted.__contains__, sent):
-            place = self._counted[message]
-            counts[place] = min(counts[place] + 1, _MANY)
-            if counts[place] > self._copies[message]:
-                self._copies[message] = counts[place]
+            index = self._counted[received]
+            receipts = min(traffic[index].received + 1, _MANY)
+            traffic[index] = traffic[index]._replace(received=receipts)
+        for message in sent:
+            if message not in self._counted:
+                continue
+            index = self._counted[message]
+            copies = min(traffic[index].sent + 1, _MANY)
+            traffic[index] = traffic[index]._replace(sent=copies)
+            if copies > self._copies[message]:
+                self._copies[message] = copies
                 starved, self._starved = self._starved, []
-                for node, source, step in starved:
-                    self._take(node, source, (step,))
-        return tuple(counts)
+                self._retry(starved)
+        return tuple(traffic)
 
 
-def _group(messages: Iterable[Message]) -> dict[str, Any]:
+def _group_by_channel(messages: Iterable[Message]) -> dict[str, Any]:
     channels: dict[str, list[Any]] = {}
     for channel, message in messages:
         channels.setdefault(channel, []).append(message)

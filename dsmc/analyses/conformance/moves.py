@@ -1,4 +1,7 @@
-"""The steps of the whole system that fit the logs, and how promising each is."""
+"""Lists the steps of the whole system that fit the logs, and rates how promising each is.
+
+The node whose line probably comes next is called *due*. Steps that help it to that line cost least.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,14 @@ from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.analyses.conformance.guide import Advice, weigh
 from dsmc.analyses.conformance.nodes import Message
-from dsmc.analyses.conformance.timeline import Positions, RawMark, Timeline
+from dsmc.analyses.conformance.raw import (
+    RawMark,
+    get_action_number,
+    get_labels,
+    get_marks,
+    make_scratch,
+)
+from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.backends.acting import labels
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.engine.machine import State
@@ -19,8 +29,16 @@ from dsmc.ir.names import PLACE
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Kind
 
-#: The costs of a reaction of the node whose line is due, of other unlogged steps, and of a line out of turn.
-_NEAR, UNLOGGED, _OUT_OF_TURN = 1, 2, 3
+#: The cost of an unlogged step that probably helps the due node.
+_NEAR = 1
+#: The cost of any other unlogged step.
+UNLOGGED = 2
+#: The cost of a line of a node that is not due.
+_OUT_OF_TURN = 3
+#: What a fault adds to the cost, and the most that a detour adds to that of a line.
+_PENALTY = 2
+#: Stands for the node of an action that belongs to no node.
+_NO_NODE = -1
 _REACTIONS = (Kind.HANDLER, Kind.STEP, Kind.RECOVERY)
 #: An initial state and its marks.
 Start: TypeAlias = tuple[State, tuple[RawMark, ...]]
@@ -32,8 +50,10 @@ class Point(NamedTuple):
     state: State
     positions: Positions
     parent: Point | None
-    #: The number of the action, its labels and its marks. An initial state has only marks.
-    step: tuple[int, tuple[Any, ...], tuple[RawMark, ...]]
+    #: It is -1 for an initial state, which has only marks.
+    action_number: int
+    labels: tuple[Any, ...]
+    marks: tuple[RawMark, ...]
 
     def list_path(self) -> list[Point]:
         """Return the points from the initial state to this one."""
@@ -42,6 +62,10 @@ class Point(NamedTuple):
             path.append(path[-1].parent)
         return path[::-1]
 
+    def count_steps(self, actions: Container[int]) -> int:
+        """Return how often the path to this point takes one of some actions."""
+        return sum(point.action_number in actions for point in self.list_path())
+
 
 class Move(NamedTuple):
     """A successor. Among moves of equal cost, those of lower `rank` are tried first."""
@@ -49,6 +73,16 @@ class Move(NamedTuple):
     cost: int
     rank: tuple[bool, int]
     point: Point
+
+
+class _Candidate(NamedTuple):
+    """A move, with the facts that order it among the other moves of its node."""
+
+    move: Move
+    node: int
+    is_line_or_fault: bool
+    #: Whether it sends a message that its receiver will need.
+    sends_needed: bool
 
 
 def find_plain_bags(machine: PythonMachine) -> dict[int, str]:
@@ -66,7 +100,7 @@ class Moves:
     """The moves towards the positions `goal`. If it `may_overrun`, nodes go on after their logs end.
 
     A `guide` omits what it finds useless, so the moves prove nothing. Without one, they include every
-    run. To be finite more often they then treat `many` copies of a message as unlimited, which adds runs.
+    run. To be finite more often, they treat `copy_limit` copies of a message as unlimited, which adds runs.
     The actions whose numbers are in `omitted` are never taken, and `starts` replace the initial states.
     A run takes only steps that it `allows`, and ends only at a point that it `accepts`.
     If it `keeps_messages`, the bags are exact.
@@ -78,7 +112,7 @@ class Moves:
         timeline: Timeline,
         *,
         guide: Advice | None = None,
-        many: int = 0,
+        copy_limit: int = 0,
         may_overrun: bool = False,
         goal: Positions | None = None,
         omitted: Container[int] = (),
@@ -87,23 +121,35 @@ class Moves:
         allows: Callable[[RawStep], bool] | None = None,
         keeps_messages: bool = False,
     ) -> None:
-        self.accepts, self._allows = accepts, allows
+        self._timeline = timeline
+        self._guide = guide
+        self.copy_limit = copy_limit
+        self._may_overrun = may_overrun
+        self.goal = goal or timeline.ends
         self._starts = machine.raw_starts if starts is None else starts
-        self._machine, self._timeline, self._guide = machine, timeline, guide
-        self.many, self._may_overrun, self.goal = many, may_overrun, goal or timeline.ends
+        self.accepts = accepts
+        self._allows = allows
         self._ranks = guide.ranks if guide else timeline.ranks
         self._bags = {} if keeps_messages else find_plain_bags(machine)
         self._actions = machine.system.actions
         self._actors = [locate_actor(action) for action in self._actions]
-        self._runs: dict[bool, list[Any]] = {False: [], True: []}
-        for number, (action, run) in enumerate(
-            zip(self._actions, machine.raw_actions, strict=True)
-        ):
-            if number not in omitted and not self._only_discards(action):
-                self._runs[action.origin.kind is Kind.FAULT and not action.origin.role].append(run)
-        self.has_network_faults = bool(self._runs[True])
-        #: Whether a step went past the end of a log, and the first range error.
-        self.met_end, self.error = False, ""
+
+        self._network_faults: list[Any] = []
+        self._other_actions: list[Any] = []
+        for number, compiled in enumerate(machine.raw_actions):
+            action = self._actions[number]
+            if number in omitted or self._only_discards(action):
+                continue
+            if action.origin.kind is Kind.FAULT and not action.origin.role:
+                self._network_faults.append(compiled)
+            else:
+                self._other_actions.append(compiled)
+        self.has_network_faults = bool(self._network_faults)
+
+        #: Whether a step went past the end of a log.
+        self.met_end = False
+        #: The first range error.
+        self.error = ""
 
     def _only_discards(self, action: Action) -> bool:
         """Is it the loss of a message that may just as well stay in flight?"""
@@ -113,135 +159,184 @@ class Moves:
 
     def list_starts(self) -> Iterator[Point]:
         """Yield the initial states whose events fit the logs."""
-        zero = (0,) * len(self.goal)
         for state, marks in self._starts:
-            if positions := self._admit(self._timeline.advance(zero, marks, is_start=True)):
-                yield Point(state, positions, None, (-1, (), marks))
+            progress = self._timeline.advance(self._timeline.beginning, marks, is_start=True)
+            if positions := self._admit(progress):
+                yield Point(state, positions, parent=None, action_number=-1, labels=(), marks=marks)
 
-    def _admit(self, moved: tuple[Positions, bool] | None) -> Positions | None:
-        if moved is None:
+    def _admit(self, progress: tuple[Positions, bool] | None) -> Positions | None:
+        """Return the positions from a result of `Timeline.advance`, if this search allows the step."""
+        if progress is None:
             return None
-        self.met_end |= moved[1]
-        return moved[0] if self._may_overrun or not moved[1] else None
+        positions, overruns = progress
+        if overruns:
+            self.met_end = True
+            if not self._may_overrun:
+                return None
+        return positions
 
     def list_moves(self, point: Point, *, network_faults: bool) -> list[Move]:
         """Return either the faults of the network, which are many and seldom needed, or all other moves."""
         before = point.positions
         pending = (node for node, end in enumerate(self.goal) if before[node] < end)
         due = min(pending, key=lambda node: self._ranks[node][before[node]], default=0)
-        rated, senders = [], set()
-        for step in self._list_steps(point, self._runs[network_faults]):
-            number, values, marks, target = step
-            positions = self._admit(self._timeline.advance(before, marks))
+        actions = self._network_faults if network_faults else self._other_actions
+
+        candidates = []
+        for step in self._list_steps(point, actions):
+            positions = self._admit(self._timeline.advance(before, get_marks(step)))
             if positions is None:
                 continue
-            first, label = self._actors[number]
-            node = first if label is None else first + values[label]
-            kind, is_logged = self._actions[number].origin.kind, positions != before
-            is_fault = kind is Kind.FAULT
-            detour = (
-                self._measure_detour(point, step, positions, node) if self._guide else 2 * is_fault
-            )
-            if detour is None:
-                continue
-            state, gained = self._settle(point.state, target, positions)
-            if not (is_logged or gained) and self._is_idle(point.state, state):
-                continue
-            urgency = None if is_fault or is_logged else self._rate_sends(gained, due, before)
-            if is_logged:
-                cost = (positions[due] == before[due]) * _OUT_OF_TURN + min(detour, 2)
-            elif network_faults:
-                cost = _NEAR if self._strikes_next_message(step, due) else 2 * UNLOGGED
+            if candidate := self._rate_step(point, step, positions, due, network_faults):
+                candidates.append(candidate)
 
-            elif urgency is not None:
-                senders.add(node)
-                cost = 0 if node == due else urgency
-            elif self._guide and not detour:
-                cost = 0 if node == due else UNLOGGED
-            else:
-                cost = _NEAR if node == due and kind in _REACTIONS else UNLOGGED + 2 * is_fault
-            rated.append(
-                (cost, is_logged, node, len(gained), Point(state, positions, point, step[:3]))
-            )
         # A node first sends what others will need, because it may not be able to after a line or a crash.
-        return [
-            Move(
-                cost + (node in senders and (is_logged or self._is_fault(successor))),
-                (not is_logged, -gained),
-                successor,
-            )
-            for cost, is_logged, node, gained, successor in rated
-        ]
+        senders = {candidate.node for candidate in candidates if candidate.sends_needed}
+        moves = []
+        for candidate in candidates:
+            move = candidate.move
+            if candidate.is_line_or_fault and candidate.node in senders:
+                move = move._replace(cost=move.cost + 1)
+            moves.append(move)
+        return moves
 
-    def _is_fault(self, point: Point) -> bool:
-        return self._actions[point.step[0]].origin.kind is Kind.FAULT
+    def _rate_step(
+        self, point: Point, step: RawStep, positions: Positions, due: int, is_network_fault: bool
+    ) -> _Candidate | None:
+        """Give a cost to a step that leads to some positions. Return None if the step is useless."""
+        number, arguments, marks, target = step
+        node = self._actors[number].find_node(arguments)
+        detour = self._measure_detour(point, step, positions, node)
+        if detour is None:
+            return None
+        is_logged = positions != point.positions
+        state, gained = self._trim_bags(point.state, target, positions)
+        if not is_logged and not gained and self._is_idle(point.state, state):
+            return None
 
-    def _list_steps(self, point: Point, runs: Sequence[Any]) -> list[RawStep]:
+        kind = self._actions[number].origin.kind
+        is_line_or_fault = is_logged or kind is Kind.FAULT
+        send_cost = None if is_line_or_fault else self._rate_sends(gained, due, point.positions)
+        if is_logged:
+            cost = min(detour, _PENALTY)
+            if positions[due] == point.positions[due]:
+                cost += _OUT_OF_TURN
+        elif is_network_fault:
+            cost = _NEAR if self._strikes_next_message(step, due) else UNLOGGED + _PENALTY
+        elif send_cost is not None:
+            cost = 0 if node == due else send_cost
+        elif self._guide and not detour:
+            cost = 0 if node == due else UNLOGGED
+        elif kind is Kind.FAULT:
+            cost = UNLOGGED + _PENALTY
+        else:
+            cost = _NEAR if node == due and kind in _REACTIONS else UNLOGGED
+
+        rank = (not is_logged, -len(gained))  # lines first, and then the steps that send most
+        move = Move(cost, rank, Point(state, positions, point, number, arguments, marks))
+        return _Candidate(move, node, is_line_or_fault, sends_needed=send_cost is not None)
+
+    def _list_steps(self, point: Point, actions: Sequence[Any]) -> list[RawStep]:
+        """Return the allowed steps of some compiled actions, and note the first range error."""
         steps: list[RawStep] = []
-        scratch = [(), (), ""]
-        for run in runs:
+        scratch = make_scratch()
+        for add_steps in actions:
             try:
-                run(point.state, steps, scratch)
+                add_steps(point.state, steps, scratch)
             except RangeError as error:
                 self.error = self.error or error.reason
         return list(filter(self._allows, steps)) if self._allows else steps
 
     def _strikes_next_message(self, step: RawStep, due: int) -> bool:
-        """Does a fault strike a message to the node whose line is due, and none that others are ahead of?"""
-        names = (name for name, _ in labels(self._actions[step[0]]))
-        is_first = not dict(zip(names, step[1], strict=True)).get(PLACE)
-        return any(
-            values[1:2] == (due,) and (is_first or kind == "reorder")
-            for kind, values, _, _ in step[2]
+        """Does a fault reorder the messages to the due node, or strike the first in their queue?"""
+        is_first = not name_labels(self._actions[get_action_number(step)], get_labels(step)).get(
+            PLACE
         )
+        for kind, values, _, _ in get_marks(step):
+            receiver = values[1] if len(values) > 1 else None
+            if receiver == due and (is_first or kind == "reorder"):
+                return True
+        return False
 
     def _measure_detour(
         self, point: Point, step: RawStep, positions: Positions, node: int
     ) -> int | None:
         """Return how much longer a step makes its node's way, or None if a node can no longer finish."""
-        assert self._guide is not None
-        measure, action = self._guide.measure, self._actions[step[0]]
-        if node < 0:
-            is_alive = all(measure(n, at, step[3]) is not None for n, at in enumerate(positions))
-            return 1 + (action.origin.kind is Kind.FAULT) if is_alive else None
-        if (after := measure(node, positions[node], step[3])) is None:
+        number, _, _, target = step
+        action = self._actions[number]
+        is_fault = action.origin.kind is Kind.FAULT
+        if self._guide is None:
+            return _PENALTY if is_fault else 0
+
+        measure = self._guide.measure
+        if node == _NO_NODE:
+            if any(
+                measure(other, position, target) is None for other, position in enumerate(positions)
+            ):
+                return None
+            return _PENALTY if is_fault else 1
+
+        distance_after = measure(node, positions[node], target)
+        if distance_after is None:
             return None
-        here = measure(node, point.positions[node], point.state)
-        return max(0, after + weigh(action) - (after if here is None else here))
+        distance_before = measure(node, point.positions[node], point.state)
+        if distance_before is None:
+            return weigh(action)
+        return max(0, weigh(action) + distance_after - distance_before)
 
     def _rate_sends(
         self, gained: Sequence[tuple[Message, int]], due: int, positions: Positions
     ) -> int | None:
         """Return the cost of sending some messages, or None if enough of each are in flight."""
-        if (guide := self._guide) is None:
+        guide = self._guide
+        if guide is None:
             return None
-        wanted = [m for m, copies in gained if copies <= min(2, guide.count_uses(m, positions))]
-        if not wanted:
+        needed = [
+            message
+            for message, copies in gained
+            if copies <= min(2, guide.count_uses(message, positions))
+        ]
+        if not needed:
             return None
-        return 0 if any(guide.is_awaited(message, due, positions) for message in wanted) else _NEAR
+        is_awaited = any(guide.is_awaited(message, due, positions) for message in needed)
+        return 0 if is_awaited else _NEAR
 
-    def _settle(
+    def _trim_bags(
         self, old: Any, new: Any, positions: Positions
     ) -> tuple[State, list[tuple[Message, int]]]:
-        """Return a state with only the messages worth storing, and those it gained with their numbers."""
+        """Return the new state with only the messages worth storing.
+
+        Also return each message that gained copies since the old state, with its number of copies.
+        """
         if not self._bags:
             return new, []
-        parts, gained, guide = list(new), [], self._guide
-        for place, name in self._bags.items():
-            bag, was = new[place], old[place]
-            if guide and bag:
-                bag = tuple([m for m in bag if guide.count_uses((name, m), positions)])
-            if bag != was:
-                had, has = Counter(was), Counter(bag)
-                for message in sorted({message for message, _ in had.items() ^ has.items()}):
-                    if self.many and has[message] and max(had[message], has[message]) >= self.many:
-                        start = bag.index(message)
-                        bag = bag[:start] + (message,) * self.many + bag[start + has[message] :]
-                        has[message] = self.many
-                    if has[message] > had[message]:
-                        gained.append(((name, message), has[message]))
+        parts = list(new)
+        gained: list[tuple[Message, int]] = []
+        for place, channel in self._bags.items():
+            bag = new[place]
+            if self._guide and bag:
+                bag = tuple([m for m in bag if self._guide.count_uses((channel, m), positions)])
+            if bag != old[place]:
+                bag, gained_here = self._limit_copies(channel, old[place], bag)
+                gained += gained_here
             parts[place] = bag
         return tuple(parts), gained
+
+    def _limit_copies(
+        self, channel: str, old_bag: tuple[Any, ...], bag: tuple[Any, ...]
+    ) -> tuple[tuple[Any, ...], list[tuple[Message, int]]]:
+        """Keep each message at `copy_limit` once it gets there. Return the bag and what it gained."""
+        old_counts = Counter(old_bag)
+        counts = Counter(bag)
+        gained = []
+        for message, copies in sorted(counts.items() - old_counts.items()):
+            if self.copy_limit and max(old_counts[message], copies) >= self.copy_limit:
+                start = bag.index(message)  # a bag is sorted, so the copies are adjacent
+                bag = bag[:start] + (message,) * self.copy_limit + bag[start + copies :]
+                copies = self.copy_limit
+            if copies > old_counts[message]:
+                gained.append(((channel, message), copies))
+        return bag, gained
 
     def _is_idle(self, old: Any, new: Any) -> bool:
         """Is nothing changed but the bags? Messages that are only taken may as well stay in flight."""
@@ -250,9 +345,26 @@ class Moves:
         return all(place in self._bags or part == new[place] for place, part in enumerate(old))
 
 
-def locate_actor(action: Action) -> tuple[int, int | None]:
-    """Return the first node that can take an action, or -1, and the label that says which does."""
-    for place, (name, of) in enumerate(labels(action)):
-        if name == action.origin.node and isinstance(of, t.Role):
-            return of.first, place
-    return -1, None
+class ActorLabel(NamedTuple):
+    """The first node of an action's role, and the index of the label that says which node acts."""
+
+    first_node: int
+    place: int | None
+
+    def find_node(self, arguments: Sequence[int]) -> int:
+        """Return the node that takes a step with these labels, or -1 if it belongs to no node."""
+        return _NO_NODE if self.place is None else self.first_node + arguments[self.place]
+
+
+def locate_actor(action: Action) -> ActorLabel:
+    """Return where the steps of an action name their node."""
+    for place, (name, label_type) in enumerate(labels(action)):
+        if name == action.origin.node and isinstance(label_type, t.Role):
+            return ActorLabel(label_type.first, place)
+    return ActorLabel(_NO_NODE, None)
+
+
+def name_labels(action: Action, arguments: Sequence[Any]) -> dict[str, Any]:
+    """Return the labels of a step of an action, by name."""
+    names = (name for name, _ in labels(action))
+    return dict(zip(names, arguments, strict=True))

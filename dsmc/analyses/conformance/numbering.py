@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from itertools import combinations, islice, permutations, product
 
-from dsmc.analyses.conformance.reading import Guess, Logs
+from dsmc.analyses.conformance.reading import Entry, Guess, Logs
+from dsmc.analyses.conformance.timeline import collect_field_types
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -28,81 +29,87 @@ def list_mappings(system: System, guesses: Mapping[Named, Guess]) -> list[Permut
 
     The list stops once it is longer than `MOST_MAPPINGS`.
     """
-    open_types = [of for of, guess in guesses.items() if len(guess.free) > 1]
-    pinned = _count_distinct(system, open_types) if open_types else {}
-    choices = {
-        of: list(islice(_permute(of, guesses[of], pinned.get(of, of.size)), MOST_MAPPINGS + 1))
-        for of in open_types
-    }
-    choices = {of: orders for of, orders in choices.items() if len(orders) > 1}
+    guessed_types = [id_type for id_type, guess in guesses.items() if len(guess.free) > 1]
+    distinct_counts = _count_distinct(system, guessed_types) if guessed_types else {}
+    choices = {}
+    for id_type in guessed_types:
+        distinct = distinct_counts.get(id_type, id_type.size)
+        orders = list(islice(_permute(id_type, guesses[id_type], distinct), MOST_MAPPINGS + 1))
+        if len(orders) > 1:
+            choices[id_type] = orders
     combined = islice(product(*choices.values()), MOST_MAPPINGS + 1)
     return [dict(zip(choices, orders, strict=True)) for orders in combined]
 
 
 def _count_distinct(system: System, types: list[Named]) -> dict[Named, int]:
     """Return how many first values of a type are not interchangeable. If all are distinct, it is left out."""
+    # Each type gets a variable, so that symmetry detection considers it.
+    placeholders = [internal(own(id_type.name), t.Set(id_type)) for id_type in types]
     system = replace(
         system,
-        variables=(*system.variables, *(internal(own(of.name), t.Set(of)) for of in types)),
-        init=s.map_emits(system.init, _store),
-        actions=tuple(replace(a, body=s.map_emits(a.body, _store)) for a in system.actions),
+        variables=(*system.variables, *placeholders),
+        init=s.map_emits(system.init, _replace_emit),
+        actions=tuple(replace(a, body=s.map_emits(a.body, _replace_emit)) for a in system.actions),
         properties=(),
     )
     return count_pinned(symmetry(restore_symmetry(system)).group)
 
 
-def _store(emit: s.Mark) -> s.Block:
-    """Symmetry detection ignores marks, so append the event to a variable of its node instead."""
+def _replace_emit(emit: s.Mark) -> s.Block:
+    """Replace an `emit` by code that reads and writes a log of its node. Symmetry ignores marks."""
     node = emit.args[0]
-    logs = [internal(own("log"), t.Map(node.type, arg.type)) for arg in emit.args]
-    return tuple(
-        assign(log, value, node)
-        for log, arg in zip(logs, emit.args, strict=True)
-        for value in (read(log, node), arg)
-    )
+    code = []
+    for arg in emit.args:
+        log = internal(own("log"), t.Map(node.type, arg.type))
+        code.append(assign(log, read(log, node), node))
+        code.append(assign(log, arg, node))
+    return tuple(code)
 
 
-def _permute(of: Named, guess: Guess, distinct: int) -> Iterator[tuple[int, ...]]:
-    """Yield a permutation for each way to give free ordinals below `distinct` to guessed ids."""
-    special = [n for n in guess.free if n < distinct]
-    alike = [n for n in guess.free if n >= distinct]
-    now = {n: n for n in guess.used if n < distinct}
-    yield tuple(range(of.size))
-    for count in range(
-        max(0, len(guess.used) - len(alike)), min(len(guess.used), len(special)) + 1
-    ):
+def _permute(id_type: Named, guess: Guess, distinct: int) -> Iterator[tuple[int, ...]]:
+    """Yield a permutation for each way to give the special ordinals to guessed ids, the identity first.
+
+    The ordinals below `distinct` are special. The spec treats the others alike, so one order will do.
+    """
+    yield tuple(range(id_type.size))
+
+    special = [ordinal for ordinal in guess.free if ordinal < distinct]
+    alike = [ordinal for ordinal in guess.free if ordinal >= distinct]
+    identity = {ordinal: ordinal for ordinal in guess.used if ordinal < distinct}
+    fewest = max(0, len(guess.used) - len(alike))
+    most = min(len(guess.used), len(special))
+    for count in range(fewest, most + 1):
         for sources in combinations(guess.used, count):
+            # The other ids of the logs come first, so that they get ordinals that are alike.
+            other_sources = sorted(
+                set(guess.free) - set(sources), key=lambda n: n not in guess.used
+            )
             for targets in permutations(special, count):
-                if (moves := dict(zip(sources, targets, strict=True))) != now:
-                    rest = [n for n in (*alike, *special) if n not in targets]
-                    others = sorted(
-                        set(guess.free) - set(sources), key=lambda n: n not in guess.used
-                    )
-                    moves |= zip(others, rest, strict=True)
-                    yield tuple(moves.get(n, n) for n in range(of.size))
+                mapping = dict(zip(sources, targets, strict=True))
+                if mapping != identity:
+                    other_targets = [n for n in (*alike, *special) if n not in targets]
+                    mapping.update(zip(other_sources, other_targets, strict=True))
+                    yield tuple(mapping.get(n, n) for n in range(id_type.size))
 
 
 def renumber(system: System, logs: Logs, mapping: Permutation) -> Logs:
     """Return the logs with their nodes and symbols permuted."""
-    fields = {event.name: [of for _, of in event.fields] for event in system.events}
+    field_types = collect_field_types(system)
 
-    def move(node: int) -> int:
+    def renumber_node(node: int) -> int:
         return int(permuted(t.NodeId(system.roles), node, mapping))
 
-    entries = {
-        move(node): tuple(
-            replace(
-                line,
-                node=move(node),
-                values=tuple(
-                    None if value is None else permuted(of, value, mapping)
-                    for of, value in zip(fields[line.event], line.values, strict=True)
-                ),
-            )
-            for line in lines
+    def renumber_line(line: Entry) -> Entry:
+        values = tuple(
+            None if value is None else permuted(field, value, mapping)
+            for field, value in zip(field_types[line.event], line.values, strict=True)
         )
+        return replace(line, node=renumber_node(line.node), values=values)
+
+    entries = {
+        renumber_node(node): tuple(map(renumber_line, lines))
         for node, lines in logs.entries.items()
     }
-    files = tuple(replace(file, nodes=tuple(map(move, file.nodes))) for file in logs.files)
-    ids = {move(node): id for node, id in logs.ids.items()}
+    files = tuple(replace(file, nodes=tuple(map(renumber_node, file.nodes))) for file in logs.files)
+    ids = {renumber_node(node): id for node, id in logs.ids.items()}
     return replace(logs, entries=entries, ids=ids, files=files)

@@ -5,12 +5,22 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import PurePath
 from typing import Any, NamedTuple, cast
 
 from dsmc.analyses.conformance.moves import Point, find_plain_bags
+from dsmc.analyses.conformance.raw import (
+    RawMark,
+    get_action_number,
+    get_kind,
+    get_labels,
+    get_marks,
+    get_target,
+    make_scratch,
+)
 from dsmc.analyses.conformance.reading import Entry
-from dsmc.analyses.conformance.timeline import Positions, RawMark, Timeline
+from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
@@ -38,7 +48,7 @@ def list_steps(machine: PythonMachine, number: int, state: State) -> list[RawSte
     """Return the steps of one action that come before its first range error."""
     steps: list[RawStep] = []
     with suppress(RangeError):
-        machine.raw_actions[number](state, steps, [(), (), ""])
+        machine.raw_actions[number](state, steps, make_scratch())
     return steps
 
 
@@ -53,22 +63,30 @@ def replay(machine: PythonMachine, timeline: Timeline, last: Point) -> Replay | 
     run = Replay([first.state], [first.positions], [])
     for point in _omit_unneeded(rest, bags):
         poll()
-        step = _repeat(machine, run.states[-1], (*point.step, point.state), bags)
-        moved = step and timeline.advance(run.positions[-1], step[2])
-        if not step or not moved:
+        wanted = (point.action_number, point.labels, point.marks, point.state)
+        step = _repeat(machine, run.states[-1], wanted, bags)
+        if step is None:
             return None
-        run.steps.append((*step[:3], _set_aside(step[3], point.state, bags)))
-        run.states.append(run.steps[-1][3])
-        run.positions.append(moved[0])
+        number, labels, marks, target = step
+        progress = timeline.advance(run.positions[-1], marks)
+        if progress is None:
+            return None
+
+        positions, _ = progress
+        state = _set_aside(target, point.state, bags)
+        run.steps.append((number, labels, marks, state))
+        run.states.append(state)
+        run.positions.append(positions)
     return run if run.positions[-1] == last.positions else None
 
 
 def restore_end(machine: PythonMachine, run: Replay) -> State:
     """Return the last state of a run, with the messages that were set aside."""
-    bags, state = find_plain_bags(machine), run.states[0]
+    bags = find_plain_bags(machine)
+    state = run.states[0]
     for step in run.steps:
         poll()
-        state = (_repeat(machine, state, step, bags) or step)[3]
+        state = get_target(_repeat(machine, state, step, bags) or step)
     return state
 
 
@@ -76,20 +94,27 @@ def _repeat(
     machine: PythonMachine, state: State, step: RawStep, bags: dict[int, str]
 ) -> RawStep | None:
     """Return the same step from a state that may have other messages in its bags."""
-    wanted = (step[1], without_joins(step[2]), without_bags(step[3], bags))
-    steps = list_steps(machine, step[0], state)
-    same = (s for s in steps if (s[1], without_joins(s[2]), without_bags(s[3], bags)) == wanted)
-    return next(same, None)
+    number, labels, marks, target = step
+    wanted_marks = without_joins(marks)
+    wanted_target = without_bags(target, bags)
+    for candidate in list_steps(machine, number, state):
+        if (
+            get_labels(candidate) == labels
+            and without_joins(get_marks(candidate)) == wanted_marks
+            and without_bags(get_target(candidate), bags) == wanted_target
+        ):
+            return candidate
+    return None
 
 
 def _omit_unneeded(points: Sequence[Point], bags: dict[int, str]) -> list[Point]:
     """Leave out the unlogged steps that only send messages which are never received."""
-    needed: Counter[Any] = Counter()
+    needed: Counter[Any] = Counter()  # the messages that later steps take, and have not sent
     kept = []
     for point in reversed(points):
         assert point.parent is not None
-        marks = without_joins(point.step[2])
-        only_sends = all(mark[0] == "send" and not needed[mark[1]] for mark in marks)
+        marks = without_joins(point.marks)
+        only_sends = all(kind == "send" and not needed[values] for kind, values, _, _ in marks)
         if only_sends and without_bags(point.state, bags) == without_bags(point.parent.state, bags):
             continue
         kept.append(point)
@@ -103,7 +128,7 @@ def _omit_unneeded(points: Sequence[Point], bags: dict[int, str]) -> list[Point]
 
 def without_joins(marks: Sequence[RawMark]) -> list[RawMark]:
     """Return the marks that do not depend on which messages are set aside."""
-    return [mark for mark in marks if mark[0] not in _JOINS]
+    return [mark for mark in marks if get_kind(mark) not in _JOINS]
 
 
 def without_bags(state: Any, bags: dict[int, str]) -> object:
@@ -112,41 +137,50 @@ def without_bags(state: Any, bags: dict[int, str]) -> object:
 
 
 def _set_aside(state: Any, stored: Any, bags: dict[int, str]) -> State:
+    """Return a state without the messages that are absent from the state that the search stored."""
     if not bags:
         return cast("State", state)
-    return tuple(
-        tuple(filter(set(stored[place]).__contains__, part)) if place in bags else part
-        for place, part in enumerate(state)
-    )
+    parts = list(state)
+    for place in bags:
+        kept = set(stored[place])
+        parts[place] = tuple([message for message in state[place] if message in kept])
+    return tuple(parts)
 
 
 def find_violations(machine: PythonMachine, run: Replay) -> Iterator[tuple[y.Property, int]]:
     """Yield each invariant, transition property and assertion that the run violates, with the step."""
-    steps = list(enumerate(run.steps, 1))
     for number, prop in enumerate(machine.system.properties):
         poll()
-        found = -1
-        if isinstance(prop, y.Invariant):
-            found = machine.state_deciders[number](run.states)
-        elif isinstance(prop, y.Transition):
-            decide = machine.step_deciders[number]
-            found = next((n for n, s in steps if decide(run.states[n - 1], [s[3]]) >= 0), -1)
-        elif isinstance(prop, y.Assertion):
-            failure = ("assert", str(prop.number))
-            found = next((n for n, s in steps if any((m[0], m[3]) == failure for m in s[2])), -1)
-        if found >= 0:
-            yield prop, found
+        length = _locate_violation(machine, run, number)
+        if length >= 0:
+            yield prop, length
+
+
+def _locate_violation(machine: PythonMachine, run: Replay, number: int) -> int:
+    """Return after how many steps a run violates the property with a number, or -1 if it does not."""
+    prop = machine.system.properties[number]
+    if isinstance(prop, y.Invariant):
+        return int(machine.state_deciders[number](run.states))
+    if isinstance(prop, y.Transition):
+        find_bad_successor = machine.step_deciders[number]
+        for length, (before, after) in enumerate(pairwise(run.states), 1):
+            if find_bad_successor(before, [after]) >= 0:
+                return length
+    elif isinstance(prop, y.Assertion):
+        for length, step in enumerate(run.steps, 1):
+            for kind, _, _, text in get_marks(step):
+                if kind == "assert" and text == str(prop.number):
+                    return length
+    return -1
 
 
 def list_unexercised(system: y.System, steps: Iterable[RawStep]) -> list[y.Origin]:
     """Return the handlers, actions and timeouts that a run never takes, even interrupted."""
-    taken = {system.actions[step[0]].origin.span for step in steps}
+    taken = {system.actions[get_action_number(step)].origin.span for step in steps}
     kinds = (y.Kind.HANDLER, y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
     origins = {a.origin.span: a.origin for a in system.actions if a.origin.written_kind in kinds}
-    return sorted(
-        (o for span, o in origins.items() if span.text and span not in taken),
-        key=lambda o: o.span.line,
-    )
+    untaken = [origin for span, origin in origins.items() if span.text and span not in taken]
+    return sorted(untaken, key=lambda origin: origin.span.line)
 
 
 def draw(
@@ -155,13 +189,14 @@ def draw(
     """Return the trace of the first `length` steps. Each emitted event cites its line."""
     steps = [machine.decode_step(step) for step in run.steps[:length]]
     trace = trace_path(machine, prop, run.states[0], steps)
-    before = [(0,) * len(timeline.ends), *run.positions]
+    advances = pairwise([timeline.beginning, *run.positions])
     cited = []
-    for step, old, new in zip(trace.steps, before, run.positions, strict=False):
-        lines = [one for n, lines in enumerate(timeline.lines) for one in lines[old[n] : new[n]]]
-        if len(lines) == len(step.emits) and len({line.node for line in lines}) == 1:
+    for step, (before, after) in zip(trace.steps, advances, strict=False):
+        lines = timeline.list_lines_between(before, after)
+        is_one_node = len({line.node for line in lines}) == 1
+        if is_one_node and len(lines) == len(step.emits):
             pairs = zip(step.emits, lines, strict=True)
-            step = replace(step, emits=tuple(f"{e} [{_cite(one)}]" for e, one in pairs))
+            step = replace(step, emits=tuple(f"{event} [{_cite(line)}]" for event, line in pairs))
         cited.append(step)
     return replace(trace, steps=tuple(cited))
 

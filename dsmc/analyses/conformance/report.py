@@ -17,7 +17,8 @@ from dsmc.traces.render.text import render_steps
 #: How many steps of a trace the text shows.
 _PRINTED_STEPS = 10
 #: How many items of a list of names the text shows, and the JSON data.
-_PRINTED_NAMES, _LISTED_NAMES = 5, 100
+_PRINTED_NAMES = 5
+_LISTED_NAMES = 100
 
 NO_EVENTS = "no line of the logs is an event of the spec"
 
@@ -77,15 +78,20 @@ class IdCounts(Frozen):
             "conform": self.conforming,
             "diverge": self.diverging,
             "unfinished": self.unfinished,
-            "skipped (began before the logs)": self.skipped,
-            "undecided": self.undecided,
         }
-        shown = (f"{n:,} {word}" for at, (word, n) in enumerate(counts.items()) if n or at < 3)
+        if self.skipped:
+            counts["skipped (began before the logs)"] = self.skipped
+        if self.undecided:
+            counts["undecided"] = self.undecided
+        shown = (f"{count:,} {label}" for label, count in counts.items())
         return f"{_count(sum(counts.values()), 'id')} of `{self.type}`: {', '.join(shown)}"
 
 
 class LogReport(Frozen):
-    """`unexplained` has the earliest line first, and `trace` is the end of a run up to that line."""
+    """The result of checking logs.
+
+    `unexplained` has the earliest line first, and `trace` is the end of a run up to that line.
+    """
 
     spec: str
     verdict: LogVerdict
@@ -141,33 +147,48 @@ class LogReport(Frozen):
 
     def describe_scope(self) -> list[str]:
         """Return what became of the ids, and what the verdict assumes."""
-        places = self.ids.last_lines if self.ids else {}
-        names = _join_first([f"{id} (last at {place})" for id, place in places.items()])
-        lines = [str(self.ids or ""), names and f"unfinished: {names}", self.sharing]
-        return [*filter(None, lines), *(f"assumed: {a}" for a in self.assumptions)]
+        lines = []
+        if self.ids:
+            lines.append(str(self.ids))
+            unfinished = [f"{id} (last at {place})" for id, place in self.ids.last_lines.items()]
+            if unfinished:
+                lines.append(f"unfinished: {_join_first(unfinished)}")
+        if self.sharing:
+            lines.append(self.sharing)
+        lines += (f"assumed: {assumption}" for assumption in self.assumptions)
+        return lines
 
     def describe_lines(self) -> list[str]:
         """Return the first unexplained line with its reasons, and the places of the others."""
         if not self.unexplained:
             return []
         first, *others = self.unexplained
-        verb = "cannot emit" if self.verdict is LogVerdict.DIVERGES else "is not yet shown to emit"
-        verb = "has yet to emit" if first.is_missing else verb
+        if first.is_missing:
+            verb = "has yet to emit"
+        elif self.verdict is LogVerdict.DIVERGES:
+            verb = "cannot emit"
+        else:
+            verb = "is not yet shown to emit"
+
         lines = [f"{first.place}: {first.node} {verb} {first.event}", f"  | {first.text}"]
-        lines += (f"  {name} is {id}" for name, id in (self.ids.names if self.ids else {}).items())
+        if self.ids:
+            lines += (f"  {name} is {id}" for name, id in self.ids.names.items())
         lines += (f"  {reason}" for reason in first.reasons)
-        lines += ["", "The other nodes were followed up to:"] if others else []
-        return [*lines, *(f"  {one.place}: {one.node}, {one.event}" for one in others)]
+        if others:
+            lines += ["", "The other nodes were followed up to:"]
+            lines += (f"  {other.place}: {other.node}, {other.event}" for other in others)
+        return lines
 
     def describe_inputs(self) -> list[str]:
         """Return what was read, and what the logs leave untested."""
         lines = []
         for file in self.files:
-            names = _join_first(file.undeclared)
-            names = names and f" (not events of the spec: {names})"
-            lines.append(
-                f"{file.name}: {_count(file.matched, 'line')} matched, {file.skipped:,} skipped{names}"
+            summary = (
+                f"{file.name}: {_count(file.matched, 'line')} matched, {file.skipped:,} skipped"
             )
+            if names := _join_first(file.undeclared):
+                summary += f" (not events of the spec: {names})"
+            lines.append(summary)
             lines += (f"{file.name}: {note}" for note in file.notes)
         clocks = "ignored" if self.skew is None else f"within {self.skew:g} s of each other"
         if self.skew is not None and not self.has_times:
@@ -187,14 +208,15 @@ class LogReport(Frozen):
         parts = [[f"{self.spec}: {self.headline}"], self.describe_scope(), self.describe_lines()]
         if self.trace is not None and self.verdict is LogVerdict.DIVERGES:
             parts.append(["The run up to that line:", *_list_steps(self.trace)])
-        for one in self.violations:
-            title = f"warning: this run violates {one.name}" + (
-                f" at {one.place}" if one.place else ""
-            )
-            parts.append(
-                [title, *(f"  {text}" for text in one.trace.reasons), *_list_steps(one.trace)]
-            )
-        head, *rest = ("\n".join(part) for part in (*parts, self.describe_inputs()) if part)
+        for violation in self.violations:
+            title = f"warning: this run violates {violation.name}"
+            if violation.place:
+                title += f" at {violation.place}"
+            reasons = [f"  {reason}" for reason in violation.trace.reasons]
+            parts.append([title, *reasons, *_list_steps(violation.trace)])
+        parts.append(self.describe_inputs())
+
+        head, *rest = ("\n".join(part) for part in parts if part)
         text = "\n\n".join([head, *(textwrap.indent(part, "  ") for part in rest)])
         return escape_workflow_commands(show_controls(text))
 
@@ -203,43 +225,51 @@ class LogReport(Frozen):
 
     def as_data(self) -> dict[str, Any]:
         """Return the report as JSON data."""
+        unexplained = [
+            _pick(line, "file", "line", "node", "event", "text", "reasons", "is_missing")
+            for line in self.unexplained
+        ]
+        violations = [
+            _pick(violation, "name", "place") | {"trace": _load_trace(violation.trace)}
+            for violation in self.violations
+        ]
+        trace = _load_trace(self.trace) if self.trace else None
+        ids = _pick(self.ids, *IdCounts.__match_args__) if self.ids else None
         return {
             "spec": self.spec,
             "verdict": self.verdict.value,
             "reason": self.reason or None,
-            "files": [
-                _pick(file, "name", "matched", "skipped", "notes")
-                | {"undeclared": file.undeclared[:_LISTED_NAMES]}
-                | {"undeclared_omitted": max(0, len(file.undeclared) - _LISTED_NAMES)}
-                for file in self.files
-            ],
+            "files": list(map(_encode_file, self.files)),
             "nodes": self.nodes,
             "skew": self.skew,
             "has_times": self.has_times,
-            "unexplained": [
-                _pick(u, "file", "line", "node", "event", "text", "reasons", "is_missing")
-                for u in self.unexplained
-            ],
-            "trace": self.trace and _load_trace(self.trace),
-            "violations": [
-                _pick(one, "name", "place") | {"trace": _load_trace(one.trace)}
-                for one in self.violations
-            ],
+            "unexplained": unexplained,
+            "trace": trace,
+            "violations": violations,
             **_pick(self, "unseen_events", "unexercised", "steps", "states"),
-            "ids": self.ids and _pick(self.ids, *IdCounts.__match_args__),
+            "ids": ids,
             "sharing": self.sharing or None,
             "assumptions": self.assumptions,
             "seconds": round(self.seconds, 3),
         }
 
 
+def _encode_file(file: LogFile) -> dict[str, Any]:
+    return {
+        **_pick(file, "name", "matched", "skipped", "notes"),
+        "undeclared": file.undeclared[:_LISTED_NAMES],
+        "undeclared_omitted": max(0, len(file.undeclared) - _LISTED_NAMES),
+    }
+
+
 def _count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'s' * (number != 1)}"
+    return f"1 {noun}" if number == 1 else f"{number:,} {noun}s"
 
 
 def _join_first(names: Sequence[str]) -> str:
+    shown = ", ".join(names[:_PRINTED_NAMES])
     others = len(names) - _PRINTED_NAMES
-    return ", ".join(names[:_PRINTED_NAMES]) + f" and {others:,} more" * (others > 0)
+    return f"{shown} and {others:,} more" if others > 0 else shown
 
 
 def _pick(source: object, *names: str) -> dict[str, Any]:
@@ -252,4 +282,5 @@ def _load_trace(trace: Trace) -> Any:
 
 def _list_steps(trace: Trace) -> list[str]:
     shown = trace.steps[-_PRINTED_STEPS:]
-    return [*(["     ..."] if len(shown) < len(trace.steps) else []), *render_steps(trace, shown)]
+    ellipsis = ["     ..."] if len(shown) < len(trace.steps) else []
+    return [*ellipsis, *render_steps(trace, shown)]

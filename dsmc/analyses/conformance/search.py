@@ -32,13 +32,15 @@ class Search:
         self._heaps: dict[int, list[tuple[int, int, Point, bool]]] = defaultdict(list)
         self._levels: list[int] = []
         self._seen: set[tuple[State, Positions]] = set()
-        self._order, self._random = count(0, -1), random.Random(0)  # noqa: S311
+        self._order = count(0, -1)  # among equal costs, the latest point comes first
+        self._random = random.Random(0)  # noqa: S311
+        #: How many states have been visited since the last new level.
         self._stalled = 0
         self.found: Point | None = None
         #: The first point of the deepest level.
         self.best: Point | None = None
         for point in reversed(list(moves.list_starts())):
-            self._push(0, 0, point)
+            self._push(level=0, cost=0, point=point)
 
     @property
     def states(self) -> int:
@@ -50,51 +52,74 @@ class Search:
         """Has every point been visited in vain?"""
         return not self._levels and self.found is None
 
-    def resume(self, patience: int, most: float) -> None:
-        """Search for at most `most` states, and until `patience` states have brought no new level."""
-        limit, most = self._stalled + patience, self.states + most
-        while self._levels and self.found is None and self._stalled < limit and self.states < most:
-            back = 0 if self._stalled < _PERSISTENCE else int(1 / (1 - self._random.random())) - 1
-            index = -1 - back % len(self._levels)
-            level, best = self._levels[index], self.best
-            cost, _, point, is_back = heapq.heappop(self._heaps[level])
-            if not self._heaps[level]:
-                del self._levels[index]
-            following = self._expand(cost, point, network_faults=True) if is_back else point
-            while following is not None and self.states < most:
-                following = self._visit(cost, following)
-            if following is not None:
-                self._push(level, cost, following)
-            if self.best is not best:
-                limit = patience
+    def resume(self, patience: int, max_states: float) -> None:
+        """Search for at most `max_states`, and until `patience` states have brought no new level."""
+        stall_limit = self._stalled + patience
+        state_limit = self.states + max_states
+        while self._levels and self.found is None:
+            if self._stalled >= stall_limit or self.states >= state_limit:
+                return
+            old_best = self.best
+            self._descend(self._choose_level(), state_limit)
+            if self.best is not old_best:
+                stall_limit = patience  # the count has restarted at zero
+
+    def _choose_level(self) -> int:
+        """Return the index of the level to work on: the deepest, until the search stalls there."""
+        if self._stalled < _PERSISTENCE:
+            return -1
+        # It goes back k levels or more with probability 1 / (k + 1).
+        back = int(1 / (1 - self._random.random())) - 1
+        return -1 - back % len(self._levels)
+
+    def _descend(self, level_index: int, state_limit: float) -> None:
+        """Take the cheapest point of a level, and follow the moves that cost nothing from there."""
+        level = self._levels[level_index]
+        cost, _, point, for_network_faults = heapq.heappop(self._heaps[level])
+        if not self._heaps[level]:
+            del self._levels[level_index]
+
+        following = self._expand(cost, point, network_faults=True) if for_network_faults else point
+        while following is not None and self.states < state_limit:
+            following = self._visit(cost, following)
+        if following is not None:
+            self._push(level, cost, following)
 
     def _visit(self, cost: int, point: Point) -> Point | None:
-        """Return a successor that costs nothing, if the point is new and has one."""
-        if point[:2] in self._seen:
+        """Visit a point unless it is known. Return a successor that costs nothing, if it has one."""
+        key = (point.state, point.positions)
+        if key in self._seen:
             return None
-        self._seen.add(point[:2])
+        self._seen.add(key)
         self._stalled += 1
         level = sum(point.positions)
         if self.best is None or level > sum(self.best.positions):
-            self.best, self._stalled = point, 0
+            self.best = point
+            self._stalled = 0
+
         if all(map(operator.ge, point.positions, self.moves.goal)) and self.moves.accepts(point):
             self.found = point
             return None
         if self.moves.has_network_faults:
-            self._push(level, cost + UNLOGGED, point, is_back=True)
+            self._push(level, cost + UNLOGGED, point, for_network_faults=True)
         return self._expand(cost, point, network_faults=False)
 
     def _expand(self, cost: int, point: Point, *, network_faults: bool) -> Point | None:
+        """Queue the new successors of a point. If the best costs nothing, return it instead."""
         poll()
         moves = self.moves.list_moves(point, network_faults=network_faults)
-        moves = [move for move in moves if move.point[:2] not in self._seen]
-        moves.sort(key=lambda move: move[:2], reverse=True)
+        moves = [
+            move for move in moves if (move.point.state, move.point.positions) not in self._seen
+        ]
+        moves.sort(key=lambda move: (move.cost, move.rank), reverse=True)
         free = moves.pop().point if moves and moves[-1].cost == 0 else None
         for move in moves:
             self._push(sum(point.positions), cost + move.cost, move.point)
         return free
 
-    def _push(self, level: int, cost: int, point: Point, *, is_back: bool = False) -> None:
+    def _push(
+        self, level: int, cost: int, point: Point, *, for_network_faults: bool = False
+    ) -> None:
         if not self._heaps[level]:
             insort(self._levels, level)
-        heapq.heappush(self._heaps[level], (cost, next(self._order), point, is_back))
+        heapq.heappush(self._heaps[level], (cost, next(self._order), point, for_network_faults))

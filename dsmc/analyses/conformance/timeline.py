@@ -9,21 +9,23 @@ from __future__ import annotations
 import copy
 import math
 from bisect import bisect_left
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import accumulate
 from typing import Any, NamedTuple, TypeAlias
 
+from dsmc.analyses.conformance.raw import RawMark, find_emitter, get_kind, list_emits
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.backends.acting import nodes
 from dsmc.backends.codec import decode, encode
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import System
-from dsmc.ir.types import Value
+from dsmc.ir.types import Type, Value
 
 Positions: TypeAlias = tuple[int, ...]
-#: A mark as generated code reports it: its kind, encoded arguments, their types, and its text.
-RawMark: TypeAlias = tuple[str, tuple[Any, ...], tuple[Any, ...], str]
+#: The earliest time after minus infinity.
 _LONG_AGO = math.nextafter(-math.inf, 0)
+#: The most digits that a number at the end of a file may have lost.
+_MOST_LOST_DIGITS = 18
 
 
 class Selection(NamedTuple):
@@ -41,10 +43,12 @@ class Timeline:
     """
 
     def __init__(self, system: System, logs: Logs, skew: float | None, count: int = 0) -> None:
-        self.logs, self.skew, self._allow_cuts = logs, skew, False
+        self.logs = logs
+        self.skew = skew
+        self._allow_cuts = False
         self._set_lines(system, [logs.entries.get(n, ()) for n in range(count or nodes(system))])
         #: The last line of each node's log, also if only some lines are selected.
-        self.lasts = [lines[-1] if lines else None for lines in self.lines]
+        self.last_lines = [lines[-1] if lines else None for lines in self.lines]
         self.has_times = all(line.time is not None for lines in self.lines for line in lines)
         #: By node and position: the line is not before `earliest`, and precedes whatever is after `latest`.
         #: The last position stands for the events that would follow the log.
@@ -58,49 +62,72 @@ class Timeline:
             self.earliest.append(earliest)
             self.latest.append([time + (skew or 0) for time in latest])
         #: A guess at the real order of the lines, by node and position. No verdict depends on it.
-        self.ranks = [self._rank(lines, len(logs.files) == 1) for lines in self.lines]
+        self.ranks = [self._rank(lines, is_one_file=len(logs.files) == 1) for lines in self.lines]
 
-    def _set_lines(self, system: System, lines: list[Sequence[Entry]]) -> None:
-        fields = {event.name: [of for _, of in event.fields] for event in system.events}
-        self.lines = lines
-        self.ends: Positions = tuple(map(len, lines))
-        self._expected = [[_encode_line(line, fields[line.event]) for line in own] for own in lines]
+    def _set_lines(self, system: System, lines_by_node: list[Sequence[Entry]]) -> None:
+        self.lines = lines_by_node
+        #: The positions before any line, and after all lines.
+        self.beginning: Positions = (0,) * len(lines_by_node)
+        self.ends: Positions = tuple(map(len, lines_by_node))
+        fields = collect_field_types(system)
+        self._expected = [
+            [_encode_line(line, fields[line.event]) for line in lines] for lines in lines_by_node
+        ]
 
     def select(self, system: System, parts: Sequence[Selection]) -> Timeline:
         """Return some lines for each node of a system. The other lines still bound their times."""
-        made = copy.copy(self)
-        made._set_lines(system, [part.lines for part in parts])
-        made.lasts = [self.lasts[part.node] for part in parts]
-        made.earliest, made.latest, made.ranks = (
-            [[times[part.node][at] for at in (*part.positions, -1)] for part in parts]
-            for times in (self.earliest, self.latest, self.ranks)
-        )
-        return made
+
+        def select_times(times: list[list[float]]) -> list[list[float]]:
+            # The last time is that of the events after the log.
+            return [[times[part.node][at] for at in (*part.positions, -1)] for part in parts]
+
+        timeline = copy.copy(self)
+        timeline._set_lines(system, [part.lines for part in parts])
+        timeline.last_lines = [self.last_lines[part.node] for part in parts]
+        timeline.earliest = select_times(self.earliest)
+        timeline.latest = select_times(self.latest)
+        timeline.ranks = select_times(self.ranks)
+        return timeline
 
     def allow_cuts(self) -> Timeline:
         """Return a copy in which a number at the very end of a file may have had more digits."""
-        made = copy.copy(self)
-        made._allow_cuts = True
-        return made
+        timeline = copy.copy(self)
+        timeline._allow_cuts = True
+        return timeline
 
     def ignore_clocks(self) -> Timeline:
         """Return a copy in which the times order nothing."""
-        made = copy.copy(self)
-        made.skew = None
-        made.earliest = [[-math.inf] * (end + 1) for end in self.ends]
-        made.latest = [[math.inf] * (end + 1) for end in self.ends]
-        return made
+        timeline = copy.copy(self)
+        timeline.skew = None
+        timeline.earliest = [[-math.inf] * (end + 1) for end in self.ends]
+        timeline.latest = [[math.inf] * (end + 1) for end in self.ends]
+        return timeline
 
-    def constrain(self, first: int | None = None) -> Timeline:
-        """Return a copy that admits only the guessed order, or only the orders that begin with one node."""
-        made = copy.copy(self)
-        if first is None:
-            made.earliest = made.latest = self.ranks
-        else:
-            made.earliest = [[max(time, _LONG_AGO) for time in own] for own in self.earliest]
-            made.latest = list(map(list, self.latest))
-            made.earliest[first][0] = made.latest[first][0] = -math.inf
-        return made
+    def force_guessed_order(self) -> Timeline:
+        """Return a copy that admits the lines only in the order of their ranks."""
+        timeline = copy.copy(self)
+        timeline.earliest = timeline.latest = self.ranks
+        return timeline
+
+    def force_first_node(self, node: int) -> Timeline:
+        """Return a copy in which the first line of a node precedes all other lines."""
+        timeline = copy.copy(self)
+        timeline.earliest = [[max(time, _LONG_AGO) for time in times] for times in self.earliest]
+        timeline.latest = [times.copy() for times in self.latest]
+        timeline.earliest[node][0] = timeline.latest[node][0] = -math.inf
+        return timeline
+
+    def list_lines(self) -> list[Entry]:
+        """Return all lines, node by node."""
+        return [line for lines in self.lines for line in lines]
+
+    def list_lines_between(self, before: Positions, after: Positions) -> list[Entry]:
+        """Return the lines that lead from some positions to others, node by node."""
+        return [
+            line
+            for node, lines in enumerate(self.lines)
+            for line in lines[before[node] : after[node]]
+        ]
 
     def list_precedences(self) -> tuple[int, ...]:
         """Return the order that the clocks impose: for each line, how many of each node precede it."""
@@ -115,30 +142,43 @@ class Timeline:
 
     def list_values(self) -> list[Value]:
         """Return the values in the lines. A cut number adds the bounds of its completions."""
-        lines = [line for own in self.lines for line in own]
-        cuts = (e.values[e.cut] for e in lines if self._allow_cuts and e.cut is not None)
-        longer = (int(f"{n}{digit * k}") for n in cuts for digit in "09" for k in range(1, 19))
-        return [*(line.values for line in lines), *longer]
+        lines = self.list_lines()
+        values: list[Value] = [line.values for line in lines]
+        for line in lines:
+            if self._allow_cuts and line.cut is not None:
+                for digit in "09":
+                    for count in range(1, _MOST_LOST_DIGITS + 1):
+                        values.append(int(f"{line.values[line.cut]}{digit * count}"))
+        return values
 
-    def _rank(self, lines: Sequence[Entry], is_merged: bool) -> list[float]:
-        guesses = (
-            (line.time or 0) if self.has_times else line.line if is_merged else n / len(lines)
-            for n, line in enumerate(lines)
-        )
+    def _rank(self, lines: Sequence[Entry], *, is_one_file: bool) -> list[float]:
+        """Return increasing numbers that guess where a node's lines fall among those of the others."""
+        if self.has_times:
+            guesses: list[float] = [line.time or 0 for line in lines]
+        elif is_one_file:
+            guesses = [line.line for line in lines]
+        else:
+            guesses = [position / len(lines) for position in range(len(lines))]
         return [*accumulate(guesses, max), math.inf]
 
     def matches(self, node: int, position: int, mark: RawMark) -> bool:
-        """Does an `emit` produce this line?"""
-        event, values, is_partial = self._expected[node][position]
-        if mark[3] != event:
+        """Does an `emit` produce this line? A field that the line leaves open matches any value."""
+        logged_event, logged, has_open_fields = self._expected[node][position]
+        _, arguments, types, event = mark
+        if event != logged_event:
             return False
-        if self._allow_cuts and (cut := (line := self.lines[node][position]).cut) is not None:
-            emitted = decode(mark[2][cut + 1], mark[1][cut + 1])
-            if str(emitted).startswith(str(line.values[cut])):
-                values, is_partial = (*values[:cut], None, *values[cut + 1 :]), True
-        if not is_partial:
-            return mark[1][1:] == values
-        return all(want in (None, got) for want, got in zip(values, mark[1][1:], strict=True))
+        emitted = arguments[1:]  # without the node
+
+        if self._allow_cuts:
+            # A number that may have lost digits need only be a prefix of the emitted one.
+            line = self.lines[node][position]
+            if line.cut is not None:
+                number = decode(types[1 + line.cut], emitted[line.cut])
+                if str(number).startswith(str(line.values[line.cut])):
+                    logged = (*logged[: line.cut], emitted[line.cut], *logged[line.cut + 1 :])
+        if not has_open_fields:
+            return emitted == logged
+        return all(wanted in (None, value) for wanted, value in zip(logged, emitted, strict=True))
 
     def advance(
         self, positions: Positions, marks: Sequence[RawMark], *, is_start: bool = False
@@ -147,23 +187,29 @@ class Timeline:
 
         Returns None if the step contradicts a line or the clocks. Nodes start independently of the clocks.
         """
-        moved, overruns, date = None, False, math.inf
+        moved = None  # most steps emit nothing, so the positions are copied on demand
+        overruns = False
+        step_time = math.inf
         for mark in marks:
-            if mark[0] == EMIT:
-                node = mark[2][0].first + mark[1][0]
-                position = (moved or positions)[node]
-                if position < self.ends[node] and not self.matches(node, position, mark):
-                    return None
-                moved = moved or list(positions)
-                date = min(date, self.earliest[node][position])
-                moved[node] += position < self.ends[node]
-                overruns |= position == self.ends[node]
+            if get_kind(mark) != EMIT:
+                continue
+            moved = moved or list(positions)
+            node = find_emitter(mark)
+            position = moved[node]
+            if position == self.ends[node]:
+                overruns = True
+            elif self.matches(node, position, mark):
+                moved[node] += 1
+            else:
+                return None
+            step_time = min(step_time, self.earliest[node][position])
         if moved is None:
             return positions, False
-        if not is_start and any(
-            latest[position] < date for latest, position in zip(self.latest, positions, strict=True)
-        ):
-            return None
+
+        if not is_start:
+            for node, position in enumerate(positions):
+                if self.latest[node][position] < step_time:
+                    return None  # that node's next line must come first
         return tuple(moved), overruns
 
     def count_matching(self, node: int, position: int, marks: Sequence[RawMark]) -> int:
@@ -173,12 +219,13 @@ class Timeline:
         return next(wrong, len(emits))
 
 
-def list_emits(marks: Iterable[RawMark], node: int, kind: str = EMIT) -> list[RawMark]:
-    """Return the events of one node."""
-    return [mark for mark in marks if mark[0] == kind and mark[2][0].first + mark[1][0] == node]
+def collect_field_types(system: System) -> dict[str, list[Type]]:
+    """Return the types of each event's fields, by the name of the event."""
+    return {event.name: [field for _, field in event.fields] for event in system.events}
 
 
 def _encode_line(line: Entry, types: Sequence[Any]) -> tuple[str, tuple[Any, ...], bool]:
+    """Return the event of a line, its encoded values, and whether it leaves any open."""
     pairs = zip(types, line.values, strict=True)
     values = tuple(None if value is None else encode(of, value) for of, value in pairs)
     return line.event, values, None in values
@@ -188,12 +235,14 @@ def _bound_times(times: Sequence[float | None]) -> tuple[list[float], list[float
     """Return two increasing bounds on a node's times, which may be missing or jump backwards."""
     lower = _accumulate_known(times[::-1], min)[::-1]
     upper = _accumulate_known(times, max)
+    # A line without a time takes the bounds of its neighbours. So does the position after the log.
     earliest = accumulate((-math.inf if time is None else time for time in (*lower, None)), max)
     latest = accumulate((math.inf if time is None else time for time in (None, *upper[::-1])), min)
     return list(earliest), list(latest)[::-1]
 
 
 def _accumulate_known(times: Sequence[float | None], choose: Any) -> list[float | None]:
+    """Return the running minimum or maximum of some times. Missing ones stay None."""
     known = accumulate((time for time in times if time is not None), choose)
     return [None if time is None else next(known) for time in times]
 

@@ -5,17 +5,19 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Callable, Container, Hashable, Sequence
 from contextlib import suppress
+from itertools import pairwise
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.assumptions import list_assumptions, remove_unlogged_crashes
 from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.decide import Decider, Finding, Outcome
 from dsmc.analyses.conformance.explain import NO_MESSAGE, Explainer, show_event
-from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
+from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.guide import Advice, Guide
 from dsmc.analyses.conformance.late import explain_late_start, find_late_nodes
 from dsmc.analyses.conformance.moves import Point
-from dsmc.analyses.conformance.nodes import SlicedMachine
+from dsmc.analyses.conformance.nodes import SlicedMachine, list_nodes
+from dsmc.analyses.conformance.raw import get_marks
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import Replay, draw, find_violations, list_unexercised, replay
 from dsmc.analyses.conformance.report import (
@@ -41,13 +43,14 @@ from dsmc.frontend.project import Job
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
-from dsmc.traces.model import CULPRIT, Tag
+from dsmc.traces.model import CULPRIT, Tag, Trace
 from dsmc.traces.replay import lanes
 from dsmc.traces.story.tail import take_tail
 from dsmc.traces.wording.titles import place
 
 #: The default limit of states, and what each logged event adds to it.
-BASE_STATES, STATES_PER_EVENT = 100_000, 20
+BASE_STATES = 100_000
+STATES_PER_EVENT = 20
 #: How many steps a diagram shows.
 _DRAWN_STEPS = 30
 
@@ -79,8 +82,10 @@ def lower_for_logs(program: Program, *, complete: bool, omitted: Container[str] 
     program = replace(program, properties=safety, promises=(), within=x.TRUE, cuts_at_emits=True)
     program = replace(program, watches_deadlines=False)  # a log cannot show an endless cycle
     system = lower(program)
-    if complete and (logged := remove_unlogged_crashes(program, system)).faults != program.faults:
-        return Lowered(logged, lower(logged))
+    if complete:
+        restricted = remove_unlogged_crashes(program, system)
+        if restricted.faults != program.faults:
+            return Lowered(restricted, lower(restricted))
     return Lowered(program, system)
 
 
@@ -97,7 +102,9 @@ class SystemChecker:
     """
 
     def __init__(self, job: Job, *, complete: bool, lowered: Lowered | None = None) -> None:
-        self.job, self.complete, self.choices = job, complete, Choices()
+        self.job = job
+        self.complete = complete
+        self.choices = Choices()
         self._program, system = lowered or lower_for_logs(unchosen(job), complete=complete)
         #: The system with its wide choices as written, and as the searches use it.
         self.lowered = system
@@ -133,9 +140,9 @@ class SystemChecker:
         sliced = slice_system(self._program, self.system, self._relaxed)
         if sliced is None:
             return None
-        made = SlicedMachine(sliced)
-        self.choices.attach(made.machine)
-        return made
+        machine = SlicedMachine(sliced)
+        self.choices.attach(machine.machine)
+        return machine
 
     def check(self, logs: Logs, skew: float | None, max_states: int | None) -> LogReport:
         """Return the report on logs that were read for this system."""
@@ -146,99 +153,126 @@ class SystemChecker:
     def check_timeline(
         self, report: LogReport, timeline: Timeline, max_states: int | None
     ) -> LogReport:
-        """Add the verdict. It is unknown if the clocks or a late start may be the only obstacle."""
+        """Add the verdict to a report. It is unknown if the clocks or a late start may be at fault."""
         report, run, _ = self.decide(report, timeline, max_states)
         if run and report.conforms and self.complete and self.finish:
             with catch_stop() as caught:
                 return self.finish(self, report, timeline, run)
             return report.retract(caught.reason)
-        if timeline.skew is not None and not (report.conforms or isinstance(report.reason, Stop)):
+
+        has_failed = not report.conforms and not isinstance(report.reason, Stop)
+        if has_failed and timeline.skew is not None:
             with suppress(LimitReached, Stopped, MemoryError):
                 if self.find_run(timeline.ignore_clocks()):
                     return blame_clocks(report)
-        if (
-            report.unexplained
-            and not self.complete
-            and cause_of(report.reason) in (None, Cause.STATE_LIMIT)
-        ):
+
+        may_go_on = cause_of(report.reason) in (None, Cause.STATE_LIMIT)
+        if report.unexplained and not self.complete and may_go_on:
             with catch_stop() as caught:
-                if reason := explain_late_start(
-                    self.machine, self.offer(timeline), report, self.names
-                ):
+                self.offer_values(timeline)
+                if reason := explain_late_start(self.machine, timeline, report, self.names):
                     return report.retract(reason)
             if caught.reason:
                 return report.retract(caught.reason)
         return report
 
-    def find_lost_lines(self, logs: Logs, skew: float | None) -> list[tuple[Entry, Entry]]:
-        """Return the lines that lost batches may have had, each with the line that follows its batch."""
-        timeline = self.offer(Timeline(self.system, logs, skew))
+    def find_lost_lines(self, logs: Logs, skew: float | None) -> list[MissingLine]:
+        """Return the lines that lost batches may have had."""
+        timeline = Timeline(self.system, logs, skew)
+        self.offer_values(timeline)
         return find_lost_lines(self.machine, timeline, find_lost_batches(logs))
 
-    def offer(self, timeline: Timeline) -> Timeline:
-        """Let the wide choices take the values in some lines, and return these."""
+    def offer_values(self, timeline: Timeline) -> None:
+        """Let the wide choices take the values in some lines. Call it before a search for them."""
         self.choices.offer(timeline.list_values())
-        return timeline
 
     def summarise(self, timeline: Timeline) -> Hashable:
-        """Return all that the verdict on some lines depends on."""
-        lines = (line for own in timeline.lines for line in own)
-        events = self.choices.rename(self.system, [(line.event, line.values) for line in lines])
-        cuts = tuple(line.cut for own in timeline.lines for line in own)
+        """Return a key that has all that the verdict on some lines depends on."""
+        lines = timeline.list_lines()
+        events = self.choices.normalise(self.system, [(line.event, line.values) for line in lines])
+        cuts = tuple(line.cut for line in lines)
         return timeline.ends, events, cuts, timeline.list_precedences()
 
     def begin_report(self, timeline: Timeline) -> LogReport:
         """Return a report that describes only the input."""
-        logs, logged = timeline.logs, {line.event for lines in timeline.lines for line in lines}
+        logs = timeline.logs
+        lines = timeline.list_lines()
+        logged = {line.event for line in lines}
+        unseen = tuple(event.name for event in self.system.events if event.name not in logged)
+        node_ids = {self.names[node]: name for node, name in sorted(logs.ids.items())}
         return LogReport(
             self.name,
             LogVerdict.UNKNOWN,
             "" if logged else NO_EVENTS,
             files=logs.files,
             skew=timeline.skew,
-            has_times=any(line.time is not None for lines in timeline.lines for line in lines),
-            nodes={self.names[node]: name for node, name in sorted(logs.ids.items())},
-            unseen_events=tuple(e.name for e in self.system.events if e.name not in logged),
+            has_times=any(line.time is not None for line in lines),
+            nodes=node_ids,
+            unseen_events=unseen,
         )
 
     def decide(
-        self, report: LogReport, timeline: Timeline, most: int | None, *, draws: bool = True
+        self,
+        report: LogReport,
+        timeline: Timeline,
+        max_states: int | None,
+        *,
+        explains: bool = True,
     ) -> Result:
-        """Add the verdict to a report. Unless it `draws`, it has no traces, reasons or assumptions."""
-        decider, run, ends_early = self._make_decider(self.offer(timeline), most), None, False
+        """Add the verdict to a report. Unless it `explains`, it has no traces, reasons or assumptions."""
+        self.offer_values(timeline)
+        decider = self._make_decider(timeline, max_states)
+        run = None
+        ends_early = False
         with catch_stop() as caught:
             outcome = decider.decide(self.advise(self, timeline))
-            may_lack_values = not (outcome.run or self.choices.is_exact)
+            # A run may need a value of a wide choice that no line has.
+            may_lack_values = not outcome.run and not self.choices.is_exact
             if may_lack_values and self.choices.can_offer_all:
                 may_lack_values = False
                 self.choices.offer_all()
-                outcome = (decider := self._make_decider(timeline, most)).decide()
-            if run := outcome.run:
+                decider = self._make_decider(timeline, max_states)
+                outcome = decider.decide()
+
+            run = outcome.run
+            if run:
                 report = replace(report, verdict=LogVerdict.CONFORMS)
-                report = self._describe_run(report, timeline, run) if draws else report
-            elif may_lack_values:
-                report = self._describe_failure(report, timeline, decider, outcome, draws=draws)
-                report = report.retract(_UNTRIED_VALUES)
+                if explains:
+                    report = self._describe_run(report, timeline, run)
             else:
-                cuts = self._blame_cuts(timeline, most) if outcome.finding is Finding.NO_RUN else ""
-                report = self._describe_failure(report, timeline, decider, outcome, draws=draws)
-                report = report.retract(cuts) if cuts else report
-                ends_early = outcome.finding is Finding.ENDS_EARLY
+                doubt = ""
+                if may_lack_values:
+                    doubt = _UNTRIED_VALUES
+                elif outcome.finding is Finding.NO_RUN:
+                    doubt = self._describe_cut_numbers(timeline, max_states)
+                report = self._describe_failure(
+                    report, timeline, decider, outcome, explains=explains
+                )
+                if doubt:
+                    report = report.retract(doubt)
+                else:
+                    ends_early = outcome.finding is Finding.ENDS_EARLY
+
         if caught.reason:
             stuck = self._list_stuck(timeline, decider.fronts)
-            report = replace(
-                report.retract(caught.reason), unexplained=tuple(map(self._cite, stuck))
-            )
+            report = report.retract(caught.reason)
+            report = replace(report, unexplained=tuple(map(self._cite, stuck)))
         return Result(replace(report, states=decider.states), run, ends_early)
 
-    def _make_decider(self, timeline: Timeline, most: int | None) -> Decider:
-        most = most or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
+    def _make_decider(self, timeline: Timeline, max_states: int | None) -> Decider:
+        max_states = max_states or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
         can_count = not any(fault.name == "duplicate" for fault in self._program.faults)
         return Decider(
-            self.machine, self.sliced, timeline, most, can_count=can_count, complete=self.complete
+            self.machine,
+            self.sliced,
+            timeline,
+            max_states,
+            can_count=can_count,
+            complete=self.complete,
         )
 
     def _describe_run(self, report: LogReport, timeline: Timeline, run: Replay) -> LogReport:
+        """Add to the report on a conforming run the properties that it violates, and its steps."""
         violations = []
         with overtime():
             for prop, length in find_violations(self.machine, run):
@@ -272,75 +306,84 @@ class SystemChecker:
         decider: Decider,
         outcome: Outcome,
         *,
-        draws: bool,
+        explains: bool,
     ) -> LogReport:
         """Find the lines to blame, and explain them as far as the limits allow."""
-        last = None if outcome.stuck else decider.furthest
-        fronts, blamed = (
-            outcome.stuck[1:]
-            if outcome.stuck
-            else (decider.fronts, self._find_blamed(timeline, last))
-        )
+        dead_end = outcome.dead_end
+        if dead_end:
+            fronts = dead_end.fronts
+            blamed = dead_end.blamed
+        else:
+            fronts = decider.fronts
+            blamed = self._find_blamed(timeline, decider.furthest)
         stuck = self._list_stuck(timeline, blamed)
         report = replace(report, unexplained=tuple(map(self._cite, stuck)))
         if outcome.finding is Finding.NO_RUN:
             report = replace(report, verdict=LogVerdict.DIVERGES)
         else:
-            report = replace(report, reason=self._describe_gap(timeline, fronts, outcome))
-        if not draws:
+            report = replace(report, reason=self._describe_unknown(timeline, fronts, outcome))
+        if not explains or not stuck:
             return report
+
         with suppress(LimitReached, MemoryError), overtime():
-            if outcome.stuck and stuck:
-                last = decider.find_prefix(outcome.stuck[0], _find_goal(timeline, fronts, stuck[0]))
-            if stuck and last and (run := replay(self.machine, timeline, last)):
-                report = self._explain(report, timeline, run, fronts, stuck)
+            if dead_end:
+                last = decider.find_prefix(dead_end.guide, _find_goal(timeline, fronts, stuck[0]))
+            else:
+                last = decider.furthest
+            if last and (run := replay(self.machine, timeline, last)):
+                unexplained = self._explain_lines(timeline, run, fronts, stuck)
+                trace = self._draw_failure(timeline, run, unexplained[0], report.verdict)
+                report = replace(report, unexplained=unexplained, trace=trace, steps=len(run.steps))
         return report
 
-    def _blame_cuts(self, timeline: Timeline, most: int | None) -> str:
+    def _describe_cut_numbers(self, timeline: Timeline, max_states: int | None) -> str:
         """Return a reason if the logs may only diverge because a file ends within a number."""
-        cuts = [
-            f"{e.file}:{e.line}" for lines in timeline.lines for e in lines if e.cut is not None
-        ]
+        cuts = [line.place for line in timeline.list_lines() if line.cut is not None]
         if not cuts:
             return ""
         timeline = timeline.allow_cuts()
         if self.choices.is_exact:
-            self.offer(timeline)
-        if self._make_decider(timeline, most).decide().finding is Finding.NO_RUN:
+            self.offer_values(timeline)
+        if self._make_decider(timeline, max_states).decide().finding is Finding.NO_RUN:
             return ""
         return f"a log may end early: the last number may lack digits at {' and '.join(cuts)}"
 
     def find_run(self, timeline: Timeline) -> Replay | None:
         """Search briefly for a run."""
-        return self._make_decider(self.offer(timeline), None).find_run(self.advise(self, timeline))
+        self.offer_values(timeline)
+        return self._make_decider(timeline, None).find_run(self.advise(self, timeline))
 
     def find_guide(self, timeline: Timeline, *, interruptions: bool) -> Guide | None:
         """Follow each node alone to the end of its lines, briefly."""
-        return self._make_decider(self.offer(timeline), None).find_guide(
-            interruptions=interruptions
-        )
+        self.offer_values(timeline)
+        return self._make_decider(timeline, None).find_guide(interruptions=interruptions)
 
     def _find_blamed(self, timeline: Timeline, last: Point | None) -> Positions:
-        """Skip the lines that a step emits before it contradicts the log."""
-        positions = last.positions if last else (0,) * len(timeline.ends)
-        steps = (
-            [s[2] for s in self.machine.list_raw_steps(last.state)]
-            if last
-            else [m for _, m in self.machine.raw_starts]
-        )
-        if last is None and (late := find_late_nodes(self.machine, timeline, self.system.roles)):
+        """Return the position of each node's first wrong line, given the furthest point of a search.
+
+        A step may emit some right lines before it contradicts the log. Those are not to blame.
+        """
+        if last:
+            positions = last.positions
+            next_marks = [get_marks(step) for step in self.machine.list_raw_steps(last.state)]
+        elif late := find_late_nodes(self.machine, timeline, self.system.roles):
             return tuple(0 if node in late else end for node, end in enumerate(timeline.ends))
-        failing = [m for m in steps if timeline.advance(positions, m, is_start=True) is None]
-        reached = (
-            (at + timeline.count_matching(node, at, marks) for marks in failing)
-            for node, at in enumerate(positions)
-        )
-        return tuple(
-            max((one for one in own if one < end), default=at)
-            for at, end, own in zip(positions, timeline.ends, reached, strict=True)
-        )
+        else:
+            positions = timeline.beginning
+            next_marks = [marks for _, marks in self.machine.raw_starts]
+
+        blamed = list(positions)
+        for marks in next_marks:
+            if timeline.advance(positions, marks, is_start=True) is not None:
+                continue  # it contradicts no line, if the clocks are ignored
+            for node, position in enumerate(positions):
+                reached = position + timeline.count_matching(node, position, marks)
+                if reached < timeline.ends[node]:
+                    blamed[node] = max(blamed[node], reached)
+        return tuple(blamed)
 
     def _list_stuck(self, timeline: Timeline, positions: Positions) -> list[Entry]:
+        """Return the next line of each node that has one, the earliest first."""
         nodes = [node for node, end in enumerate(timeline.ends) if positions[node] < end]
         nodes.sort(key=lambda node: timeline.ranks[node][positions[node]])
         return [timeline.lines[node][positions[node]] for node in nodes]
@@ -349,50 +392,52 @@ class SystemChecker:
         event = show_event(self.system, line.event, line.values)
         return Unexplained(line.file, line.line, self.names[line.node], event, line.text)
 
-    def _describe_gap(self, timeline: Timeline, fronts: Positions, outcome: Outcome) -> str:
+    def _describe_unknown(self, timeline: Timeline, fronts: Positions, outcome: Outcome) -> str:
+        """Return why logs for which no run was found may still be right."""
         if outcome.finding is Finding.RANGE_ERROR:
             return f"a step of the spec has a range error ({outcome.error}), which may hide the run"
-        emitting = {
-            r.first + n for event in self.system.events for r in event.roles for n in range(r.size)
-        }
-        ended = [
-            f"the log of {self.names[node]} ends at {last.file}:{last.line}"
-            if last
-            else f"{self.names[node]} has no log"
-            for node, last in enumerate(timeline.lasts)
-            if node in emitting and fronts[node] == timeline.ends[node]
-        ]
+        roles = {role for event in self.system.events for role in event.roles}
+        emitting = {node for role in roles for node in list_nodes(role)}
+        ended = []
+        for node, last in enumerate(timeline.last_lines):
+            if node in emitting and fronts[node] == timeline.ends[node]:
+                name = self.names[node]
+                ended.append(
+                    f"the log of {name} ends at {last.place}" if last else f"{name} has no log"
+                )
         return f"a log may end early: {', and '.join(ended) or 'it stops in the middle of a step'}"
 
-    def _explain(
-        self,
-        report: LogReport,
-        timeline: Timeline,
-        run: Replay,
-        fronts: Positions,
-        stuck: Sequence[Entry],
-    ) -> LogReport:
-        self.offer(timeline)
-        explainer = Explainer(self.machine, self.choices.fix(self._relaxed), run)
-        reached = run.positions[-1]
-        found = []
-        for line, cited in zip(stuck, report.unexplained, strict=True):
-            lines = timeline.lines[line.node]
-            step = lines[reached[line.node] : lines.index(line) + 1]
-            is_there = reached[line.node] >= fronts[line.node] and step
-            distance, reasons = explainer.explain(step) if is_there else (0, [])
-            moment = timeline.ranks[line.node][lines.index(line)] if timeline.has_times else 0
+    def _explain_lines(
+        self, timeline: Timeline, run: Replay, fronts: Positions, stuck: Sequence[Entry]
+    ) -> tuple[Unexplained, ...]:
+        """Say why each stuck line cannot follow a run. The most likely culprit comes first."""
+        self.offer_values(timeline)
+        explainer = Explainer(self.machine, self.choices.freeze_offers(self._relaxed), run)
+        sort_keys: dict[Unexplained, tuple[float, bool]] = {}
+        for line in stuck:
+            reached = run.positions[-1][line.node]
+            position = timeline.lines[line.node].index(line)
+            cited = self._cite(line)
+            distance = 0
+            if fronts[line.node] <= reached <= position:
+                lines_of_step = timeline.lines[line.node][reached : position + 1]
+                distance, reasons = explainer.explain(lines_of_step)
+                cited = replace(cited, reasons=tuple(reasons))
+            moment = timeline.ranks[line.node][position] if timeline.has_times else 0
             # A node that only lacks a message may be the victim of another.
-            found.append(((moment, distance <= NO_MESSAGE), replace(cited, reasons=tuple(reasons))))
-        found.sort(key=lambda pair: pair[0])
-        first = found[0][1]
+            sort_keys[cited] = (moment, distance <= NO_MESSAGE)
+        return tuple(sorted(sort_keys, key=lambda cited: sort_keys[cited]))
+
+    def _draw_failure(
+        self, timeline: Timeline, run: Replay, first: Unexplained, verdict: LogVerdict
+    ) -> Trace:
+        """Return the end of a run as a trace, tagged with the line that cannot follow it."""
         lane = self.names.index(first.node)
-        trace = draw(
-            self.machine, timeline, run, y.Scenario("next_line", (), False), len(run.steps)
-        )
-        trace = replace(
+        scenario = y.Scenario("next_line", (), False)
+        trace = draw(self.machine, timeline, run, scenario, len(run.steps))
+        return replace(
             take_tail(trace, _DRAWN_STEPS),
-            verdict="impossible" if report.verdict is LogVerdict.DIVERGES else "unexplained",
+            verdict="impossible" if verdict is LogVerdict.DIVERGES else "unexplained",
             headline=f"{first.place}: {first.node} cannot emit {first.event} next",
             reasons=first.reasons,
             subject="the next log line",
@@ -400,9 +445,6 @@ class SystemChecker:
                 Tag(None, lane, f"line {first.line}", CULPRIT),
                 Tag(None, lane, first.event, CULPRIT),
             ),
-        )
-        return replace(
-            report, unexplained=tuple(one for _, one in found), trace=trace, steps=len(run.steps)
         )
 
 
@@ -418,9 +460,10 @@ def _find_goal(timeline: Timeline, fronts: Positions, line: Entry) -> Positions:
 
 
 def _find_last_line(timeline: Timeline, run: Replay, length: int) -> str:
-    before = [(0,) * len(timeline.ends), *run.positions]
-    for old, new in reversed(list(zip(before, run.positions[: length + 1], strict=False))):
+    """Return the place of the last line that the first `length` steps emit, or the empty string."""
+    advances = list(pairwise([timeline.beginning, *run.positions[: length + 1]]))
+    for before, after in reversed(advances):
         for node, lines in enumerate(timeline.lines):
-            if old[node] < new[node]:
-                return f"{lines[new[node] - 1].file}:{lines[new[node] - 1].line}"
+            if before[node] < after[node]:
+                return lines[after[node] - 1].place
     return ""

@@ -1,4 +1,4 @@
-"""Tells the ids that began before the logs did from those that diverge.
+"""Distinguishes the ids that began before the logs did from those that diverge.
 
 The logs start late if a node's first line is not that of its start, or if ids at their very beginning lack
 their first lines. Only then is an id skipped, and only if it appears early and fits after earlier lines.
@@ -8,12 +8,15 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Hashable, Iterator, Sequence
+from itertools import chain
+from typing import NamedTuple
 
-from dsmc.analyses.conformance.gaps import Gap, fits_with_gaps, insert_lines, make_line
+from dsmc.analyses.conformance.gaps import Gap, MissingLine, fits_with_gaps, insert_lines, make_line
 from dsmc.analyses.conformance.ids.splitting import COMMON, Split
 from dsmc.analyses.conformance.late import list_silent_starters
+from dsmc.analyses.conformance.raw import list_emits
 from dsmc.analyses.conformance.reading import Logs
-from dsmc.analyses.conformance.timeline import Positions, list_emits
+from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir import stmt as s
@@ -21,10 +24,21 @@ from dsmc.ir import stmt as s
 
 def add_start_lines(machine: PythonMachine, logs: Logs, nodes: Sequence[int]) -> Logs:
     """Return the logs with the events that some nodes emit at their start."""
-    firsts = {node: own[0] for node, own in logs.entries.items()}
-    time = min((line.time for line in firsts.values() if line.time is not None), default=None)
-    marks = ((mark, firsts[n]) for n in nodes for mark in list_emits(machine.raw_starts[0][1], n))
-    return insert_lines(logs, ((make_line(mark, line, time), line) for mark, line in marks))
+    first_lines = {node: lines[0] for node, lines in logs.entries.items()}
+    time = min((line.time for line in first_lines.values() if line.time is not None), default=None)
+    _, start_marks = machine.raw_starts[0]
+    missing = []
+    for node in nodes:
+        first_line = first_lines[node]
+        for mark in list_emits(start_marks, node):
+            missing.append(MissingLine(make_line(mark, first_line, time), first_line))
+    return insert_lines(logs, missing)
+
+
+class _RankedEvent(NamedTuple):
+    rank: float
+    lane: int
+    event: str
 
 
 class Beginning:
@@ -33,105 +47,166 @@ class Beginning:
     def __init__(
         self, checker: SystemChecker, split: Split, fitting: Collection[int], late: Sequence[int]
     ) -> None:
-        self._checker, self._split, self._is_late, whole = checker, split, bool(late), split.whole
-        files: dict[str, float] = {}
-        for lines, ranks in zip(whole.lines, whole.ranks, strict=True):
-            for line, rank in zip(lines, ranks, strict=False):
-                files[line.file] = min(rank, files.get(line.file, rank))
-        self._start = min(files.values())
-        #: By lane, the rank at which its log begins.
-        self._starts = [files[own[0].file] if own else self._start for own in whole.lines]
-        lanes, nodes = split.list_lanes([COMMON]), list_silent_starters(checker.machine)
-        if late:  # then a line that a start emits may be that of a later step, such as a restart
-            code = (one for action in checker.system.actions for one in s.walk(action.body))
-            events = {one.text for one in code if s.is_emit(one)}
-            nodes.update(
-                late, (n for n in lanes if {e.event for e in whole.lines[n][:1]} <= events)
-            )
-        self._nodes = [n for n in lanes if n in nodes or n == split.own_node]
-        self._shows_start = any(whole.ends[n] and n not in self._nodes for n in lanes)
-        self._first_fitting = min((split.spans[id][0] for id in fitting), default=math.inf)
-        #: By event, twice the longest time that a conforming id took to reach it.
-        self._reaches: dict[str, float] = {}
-        for id in fitting:
-            for rank, _, event in self._list_lines(id):
-                reach = 2 * (rank - split.spans[id][0])
-                self._reaches[event] = max(reach, self._reaches.get(event, 0))
-        self._reach = max(self._reaches.values(), default=math.inf)
+        self._checker = checker
+        self._split = split
+        self._is_late = bool(late)
         self._known: dict[Hashable, bool | None] = {}
 
-    def sort(self, failing: Sequence[int], faulty: Sequence[int]) -> tuple[set[int], set[int]]:
+        file_starts = _find_file_starts(split.whole)
+        #: The rank at which the logs begin, and at which the log of each lane does.
+        self._start = min(file_starts.values())
+        self._starts = [
+            file_starts[lines[0].file] if lines else self._start for lines in split.whole.lines
+        ]
+        self._open_nodes = self._list_open_nodes(late)
+        #: Whether some log is known to begin at the start of its node.
+        self._shows_start = any(
+            split.whole.ends[lane] and lane not in self._open_nodes
+            for lane in split.list_lanes([COMMON])
+        )
+
+        self._first_fitting = min((split.spans[id].first for id in fitting), default=math.inf)
+        #: The *reach* of an event is twice the longest time that a conforming id took to get to it.
+        self._reaches: dict[str, float] = {}
+        for id in fitting:
+            for line in self._list_lines(id):
+                reach = 2 * (line.rank - split.spans[id].first)
+                self._reaches[line.event] = max(reach, self._reaches.get(line.event, 0))
+        self._longest_reach = max(self._reaches.values(), default=math.inf)
+
+    def _list_open_nodes(self, late: Sequence[int]) -> list[int]:
+        """Return the nodes that may have emitted events before their logs begin."""
+        lanes = self._split.list_lanes([COMMON])
+        nodes = {*list_silent_starters(self._checker.machine), *late, self._split.own_node}
+        if late:
+            # A line that looks like a start may then come from a later step, such as a restart.
+            code = (st for action in self._checker.system.actions for st in s.walk(action.body))
+            later_events = {statement.text for statement in code if s.is_emit(statement)}
+            for lane in lanes:
+                lines = self._split.whole.lines[lane]
+                if not lines or lines[0].event in later_events:
+                    nodes.add(lane)
+        return [lane for lane in lanes if lane in nodes]
+
+    def classify(self, failing: Sequence[int], faulty: Sequence[int]) -> tuple[set[int], set[int]]:
         """Return the ids to skip, and those that may have begun earlier although little suggests it.
 
         The `faulty` ids conform, but only with a crash that hides a line.
         """
-        if not self._nodes or sum(self._split.whole.ends) < 2:
+        if not self._open_nodes or sum(self._split.whole.ends) < 2:
             return set(), set()
-        if not (self._is_late or self._lacks_first_lines(failing)):
-            return set(), {id for id in failing if self._fit_early(id, self._reach, 0)}
-        skipped, skew = set(), self._split.whole.skew
-        for id in (*failing, *faulty):
-            reach = self._reaches.get(min(self._list_lines(id))[2], self._reach)
-            gaps, first = self._fit_early(id, reach, skew or 0), self._split.spans[id][0]
-            later = [gap._replace(after=max(gap.after, first)) for gap in gaps]
-            if gaps and (not self._opens(id) or self._fits(id, later)):
-                skipped.add(id)
-        return skipped, {id for id in failing if id not in skipped and self._may_fit(id)}
+        if self._is_late or self._lacks_first_lines(failing):
+            skipped = {id for id in (*failing, *faulty) if self._began_earlier(id)}
+            doubtful = {id for id in failing if id not in skipped and self._may_fit(id)}
+        else:
+            skipped = set()
+            doubtful = {
+                id for id in failing if self._find_fitting_gaps(id, self._longest_reach, margin=0)
+            }
+        return skipped, doubtful
 
-    def _list_lines(self, id: int) -> Iterator[tuple[float, int, str]]:
-        """Yield the rank, lane and event of the id's own lines."""
+    def _began_earlier(self, id: int) -> bool:
+        """Does the id appear soon after the logs begin, and fit once earlier lines are added?"""
+        first_line = min(self._list_lines(id))
+        reach = self._reaches.get(first_line.event, self._longest_reach)
+        gaps = self._find_fitting_gaps(id, reach, margin=self._split.whole.skew or 0)
+        if not gaps:
+            return False
+        if not self._looks_new(id):
+            return True
+        # The logs show the id's beginning, so only lines after that can be missing.
+        later_gaps = [gap._replace(after=max(gap.after, first_line.rank)) for gap in gaps]
+        return bool(self._fits(id, later_gaps))
+
+    def _list_lines(self, id: int) -> Iterator[_RankedEvent]:
         whole = self._split.whole
-        for lane, own in self._split.positions[id].items():
-            yield from ((whole.ranks[lane][at], lane, whole.lines[lane][at].event) for at in own)
+        for lane, positions in self._split.positions[id].items():
+            for at in positions:
+                yield _RankedEvent(whole.ranks[lane][at], lane, whole.lines[lane][at].event)
 
     def _lacks_first_lines(self, failing: Sequence[int]) -> bool:
         """Does the very first id lack its first lines, or do two early ones?"""
+        if self._shows_start:
+            return False
         count = 0
-        for id in () if self._shows_start else failing:
-            first = self._split.spans[id][0]
-            gaps = [Gap(node, math.nextafter(first, -math.inf)) for node in self._nodes]
-            if first <= self._start + self._reach and self._fits(id, gaps) and not self._opens(id):
+        for id in failing:
+            first_rank = self._split.spans[id].first
+            is_early = first_rank <= self._start + self._longest_reach
+            just_before = math.nextafter(first_rank, -math.inf)
+            gaps = [Gap(node, until=just_before) for node in self._open_nodes]
+            if is_early and self._fits(id, gaps) and not self._looks_new(id):
                 count += 1
-                if count == 2 or first <= self._first_fitting:
+                if count == 2 or first_rank <= self._first_fitting:
                     return True
         return False
 
     def _list_gaps(self, id: int, margin: float) -> list[Gap]:
+        """Return a gap before each log that may start late. It lasts `margin` past the log's start."""
         lanes = self._split.list_lanes([id])
-        return [Gap(node, self._starts[lanes[node]] + margin) for node in self._nodes]
+        return [Gap(node, until=self._starts[lanes[node]] + margin) for node in self._open_nodes]
 
-    def _fit_early(self, id: int, reach: float, margin: float) -> list[Gap]:
-        """Return the gaps if the id fits with earlier lines of only the logs that begin within its reach."""
-        first = self._split.spans[id][0]
-        gaps = [
-            gap if first <= gap.until + reach else gap._replace(after=math.inf)
-            for gap in self._list_gaps(id, margin)
-        ]
-        return gaps if any(gap.after < math.inf for gap in gaps) and self._fits(id, gaps) else []
+    def _find_fitting_gaps(self, id: int, reach: float, margin: float) -> list[Gap]:
+        """Return the gaps before the logs if the id fits with lines in them, or else an empty list.
+
+        A gap that ends more than `reach` before the id's first line is closed to all steps.
+        """
+        gaps = []
+        has_open_gap = False
+        for gap in self._list_gaps(id, margin):
+            if self._split.spans[id].first <= gap.until + reach:
+                gaps.append(gap)
+                has_open_gap = True
+            else:
+                gaps.append(gap._replace(after=math.inf))
+        return gaps if has_open_gap and self._fits(id, gaps) else []
 
     def _may_fit(self, id: int) -> bool:
-        """Could the id fit with any earlier lines? If it appears early, that must be refuted."""
-        skew, gaps = self._split.whole.skew, self._list_gaps(id, self._split.whole.skew or 0)
+        """Could the id fit with any earlier lines? An early id gets the benefit of the doubt."""
+        skew = self._split.whole.skew
+        gaps = self._list_gaps(id, margin=skew or 0)
         fits = self._fits(id, gaps)
-        if fits or self._split.spans[id][0] > max(gap.until for gap in gaps) + self._reach:
-            return bool(fits)
-        return fits is None or bool(skew is None and self._fits(id, self._list_gaps(id, math.inf)))
+        if fits:
+            return True
+        latest_start = max(gap.until for gap in gaps)
+        if self._split.spans[id].first > latest_start + self._longest_reach:
+            return False
+        if fits is None:
+            return True
+        # If the clocks are ignored, a log may have begun at any time.
+        return skew is None and bool(self._fits(id, self._list_gaps(id, margin=math.inf)))
 
-    def _opens(self, id: int) -> bool:
+    def _looks_new(self, id: int) -> bool:
         """Is the id's first line one that a new id can emit? Then the logs show its beginning."""
-        _, lane, _ = min(self._list_lines(id))
-        first = self._split.positions[id][lane][0]
-        parts = self._split.select_lines(id)
-        goal = tuple(own.index(first) + 1 if node == lane else 0 for node, own, _ in parts)
-        gaps = [Gap(n, -math.inf, math.inf) for n in self._nodes if n != self._split.own_node]
-        return bool(self._fits(id, gaps, goal))
+        lane = min(self._list_lines(id)).lane
+        first_position = self._split.positions[id][lane][0]
+        after_first_line = tuple(
+            part.positions.index(first_position) + 1 if part.node == lane else 0
+            for part in self._split.select_lines(id)
+        )
+        # These gaps hide only the events of the initial state.
+        gaps = [
+            Gap(node, until=-math.inf, after=math.inf)
+            for node in self._open_nodes
+            if node != self._split.own_node
+        ]
+        return bool(self._fits(id, gaps, after_first_line))
 
     def _fits(self, id: int, gaps: Sequence[Gap], goal: Positions | None = None) -> bool | None:
+        """Call `fits_with_gaps` for an id. Ids whose lines and gaps are alike share the answer."""
         timeline = self._split.select(id)
-        ranks = [-math.inf, *(rank for own in timeline.ranks for rank in own)]
-        cuts = (tuple(gap.after <= rank <= gap.until for rank in ranks) for gap in gaps)
-        key = self._checker.summarise(timeline), goal, *cuts
+        ranks = [-math.inf, *chain.from_iterable(timeline.ranks)]
+        ranks_in_gaps = [tuple(gap.after <= rank <= gap.until for rank in ranks) for gap in gaps]
+        key = (self._checker.summarise(timeline), goal, *ranks_in_gaps)
         if key not in self._known:
-            checker = self._checker
-            self._known[key] = fits_with_gaps(checker.machine, checker.offer(timeline), gaps, goal)
+            self._checker.offer_values(timeline)
+            self._known[key] = fits_with_gaps(self._checker.machine, timeline, gaps, goal)
         return self._known[key]
+
+
+def _find_file_starts(timeline: Timeline) -> dict[str, float]:
+    """Return the lowest rank of a line in each file."""
+    starts: dict[str, float] = {}
+    for lines, ranks in zip(timeline.lines, timeline.ranks, strict=True):
+        for line, rank in zip(lines, ranks, strict=False):
+            starts[line.file] = min(rank, starts.get(line.file, rank))
+    return starts

@@ -10,7 +10,7 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple, cast
 
-from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
+from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
 from dsmc.analyses.conformance.ids.finishing import (
     assume_in_progress,
@@ -24,6 +24,7 @@ from dsmc.analyses.conformance.ids.resizing import IdType, resize
 from dsmc.analyses.conformance.ids.scripting import Script, Scripter
 from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
 from dsmc.analyses.conformance.late import ADVICE, LATE, find_late_nodes
+from dsmc.analyses.conformance.raw import get_action_number
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import find_violations
 from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Violation
@@ -35,6 +36,7 @@ from dsmc.analyses.conformance.whole import (
     blame_clocks,
     lower_for_logs,
 )
+from dsmc.backends.python.machine import RawStep
 from dsmc.base.caching import cached_property
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
@@ -46,11 +48,14 @@ from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import types as t
 from dsmc.ir.show import show
 
-#: The most ids that are checked together to confirm a suspicion, and to decide all of the logs.
-_MOST_SUSPECTS, _MOST_TOGETHER = 4, 64
+#: The most ids that are checked together to confirm a suspicion.
+_MOST_SUSPECTS = 4
+#: The most ids that are checked together to decide all of the logs.
+_MOST_TOGETHER = 64
 #: The limit of states for a suspicion.
 #: It also applies once an id is undecided, and halves with each further one.
-_FEW_STATES, _FEWEST_STATES = 20_000, 1000
+_FEW_STATES = 20_000
+_FEWEST_STATES = 1000
 #: A role with at most this many nodes is a fixed cluster, unless the logs have more than it declares.
 _CLUSTER = 8
 
@@ -64,20 +69,21 @@ class IdChecker:
     def __init__(
         self,
         job: Job,
-        of: IdType,
+        id_type: IdType,
         omitted: Collection[str],
         is_owned: Mapping[str, bool],
         *,
         complete: bool,
     ) -> None:
-        self.declaration, self._job = of, job
-        single = resize(job, of, 1)
+        self.declaration = id_type
+        self._job = job
+        single = resize(job, id_type, 1)
         lowered = lower_for_logs(unchosen(single), complete=complete, omitted=omitted)
         self.single = SystemChecker(single, complete=complete, lowered=lowered)
         self.single.advise = guide_one_id
         self._groups: dict[int, SystemChecker] = {}
         self.lowered = self.single.lowered
-        self.type = cast("t.Role | t.Symbols", of.find(self.single.system))
+        self.type = cast("t.Role | t.Symbols", id_type.find(self.single.system))
         self.ownership = Ownership(self.single.system, self.type, is_owned)
         #: What the logs are read for, and the type of its ids.
         self.system, self.wide = widen(self.single.system, self.type)
@@ -86,19 +92,24 @@ class IdChecker:
         """Return the report on logs that were read for `system`."""
         return _Check(self, logs, skew, max_states).run()
 
-    def find_lost_lines(self, logs: Logs, skew: float | None) -> list[tuple[Entry, Entry]]:
-        """Return the lines that lost batches may have had, each with the line that follows its batch."""
-        single, batches, lost = self.single, find_lost_batches(logs), []
-        split = Split(single.system, self.type, logs, skew)
-        scripter = Scripter(single, self.ownership, split)
-        for id in split.ids if scripter.find(COMMON) else ():
+    def find_lost_lines(self, logs: Logs, skew: float | None) -> list[MissingLine]:
+        """Return the lines that lost batches may have had, for the ids that have no run without them."""
+        split = Split(self.single.system, self.type, logs, skew)
+        scripter = Scripter(self.single, self.ownership, split)
+        if not scripter.find(COMMON):
+            return []
+        batches = find_lost_batches(logs)
+        missing = []
+        for id in split.ids:
             if not scripter.find(id):
-                found = find_lost_lines(single.machine, single.offer(split.select(id)), batches)
-                lost += [(split.assign(line, id), following) for line, following in found]
-        return lost
+                timeline = split.select(id)
+                self.single.offer_values(timeline)
+                for line, following in find_lost_lines(self.single.machine, timeline, batches):
+                    missing.append(MissingLine(split.assign(line, id), following))
+        return missing
 
     def compile(self, size: int) -> SystemChecker:
-        """Return the checker of the whole system with so many ids."""
+        """Return the checker of the whole system with `size` ids."""
         if size not in self._groups:
             job = resize(self._job, self.declaration, size)
             self._groups[size] = SystemChecker(job, complete=self.single.complete)
@@ -110,8 +121,8 @@ class IdChecker:
     def declared(self) -> int:
         """The number of nodes or symbols that the spec declares, or 0 if it does not compile with them."""
         program = check_spec(self._job.files, self._job.instance).program
-        found = program and self.declaration.find(program)
-        return found.size if found else 0
+        id_type = program and self.declaration.find(program)
+        return id_type.size if id_type else 0
 
 
 class _Failure(NamedTuple):
@@ -129,112 +140,149 @@ class _Failure(NamedTuple):
 class _Check:
     """One check of some logs. Each id gets a script or a failure, or is skipped."""
 
-    def __init__(self, spec: IdChecker, logs: Logs, skew: float | None, most: int | None) -> None:
-        self._spec, self._single, self._logs = spec, spec.single, logs
-        self._limit = self._most = most
+    def __init__(
+        self, spec: IdChecker, logs: Logs, skew: float | None, max_states: int | None
+    ) -> None:
+        self._spec = spec
+        self._single = spec.single
+        self._logs = logs
+        self._max_states = max_states
+        self._states_per_id = max_states
+        #: The logs as they were read, and with the start lines of the late nodes added.
         self._as_read = self._split = Split(self._single.system, spec.type, logs, skew)
         self._report = self._single.begin_report(self._split.whole)
         guess = logs.guesses.get(spec.wide)
         self._names = dict(zip(guess.used, guess.ids, strict=True)) if guess else {}
         self._scripts: dict[int, Script] = {}
         self._failures: dict[int, _Failure] = {}
+        #: The nodes whose logs lack their start lines.
         self._late: list[int] = []
+        #: The ids that began before the logs, and those that may have.
         self._skipped: set[int] = set()
         self._doubtful: set[int] = set()
         self._unfinished: set[int] = set()
+        #: The results of full searches and their lines, by the summary of those lines.
         self._decided: dict[Hashable, tuple[Result, Timeline]] = {}
-        self._states, self._has_verdicts = 0, self._single.complete
+        self._states = 0
+        #: Whether the failures are final. Until then, a late start or the clocks may excuse them.
+        self._has_verdicts = self._single.complete
 
     def run(self) -> LogReport:
-        ids, spec = sorted(self._split.ids), self._spec
+        """Return the report. A divergence that was proved before a limit was reached still counts."""
         if not any(self._split.whole.ends):
             return self._report
-        is_cluster = isinstance(spec.type, t.Role) and len(ids) <= spec.declared <= _CLUSTER
+        ids = sorted(self._split.ids)
+        is_cluster = (
+            isinstance(self._spec.type, t.Role) and len(ids) <= self._spec.declared <= _CLUSTER
+        )
         if is_cluster or self._split.has_open_ids:
             return self._check_as_declared(ids)
+
         with catch_stop() as caught:
             report = self._check_alone()
         if caught.reason:
             report = self._report.retract(caught.reason)
-            diverging = [one for one in self._failures.values() if one.diverges]
+            diverging = [failure for failure in self._failures.values() if failure.diverges]
             if diverging and self._has_verdicts and not caught.is_interrupt:
                 with overtime():
-                    report = self._describe(min(diverging, key=lambda one: one.rank))
+                    report = self._describe_failure(
+                        min(diverging, key=lambda failure: failure.rank)
+                    )
         names = report.ids.names if report.ids else {}
-        return replace(report, ids=replace(self._count(), names=names), states=self._states)
+        return replace(report, ids=replace(self._count_ids(), names=names), states=self._states)
 
     def _check_as_declared(self, ids: Sequence[int]) -> LogReport:
+        """Check all ids together, adding unlogged ones up to the number that the spec declares."""
         size = max(self._spec.declared, len(ids), 1)
         unused = (id for id in range(size) if id not in ids)
         group = sorted([*ids, *unused][:size])
         checker = self._spec.compile(size)
         timeline = self._split.select_group(checker.system, group)
-        report = checker.check_timeline(self._report, timeline, self._most)
+        report = checker.check_timeline(self._report, timeline, self._max_states)
+
         if isinstance(self._spec.type, t.Role):
-            names = {k: id for k, id in self._name_ids(group).items() if k != id}
+            names = {name: id for name, id in self._name_ids(group).items() if name != id}
             return replace(report, nodes=report.nodes | names)
         title = self._spec.declaration.title
-        return replace(
-            report, sharing=f"the ids of `{title}` are checked together, because a line has none"
-        )
+        sharing = f"the ids of `{title}` are checked together, because a line has none"
+        return replace(report, sharing=sharing)
 
     # ------------------------------------------------------------ each id
 
     def _check_alone(self) -> LogReport:
+        """Decide each id alone, and then combine the results."""
         self._decide_each()
-        if self._is_common_at_fault and self._late:
-            reason = f"{LATE}: the lines without an id do not fit from the start; {ADVICE}"
-            return self._describe(self._failures[COMMON]).retract(reason)
         if self._is_common_at_fault:
-            late = self._find_late_nodes()  # the first line of such a node is the one to blame
-            timeline = self._split.select(self._split.owners[late[0]][0] if late else COMMON)
-            return self._single.check_timeline(self._report, timeline, self._limit)
+            return self._describe_common_failure()
         self._add_witnesses()
-        if self._doubtful or (self._skipped and len(self._scripts) == 1):
-            id = min(self._doubtful or self._skipped, key=self._split.spans.__getitem__)
-            report = self._describe(_Failure(0, [id], Result(self._report)))
-            report = report.retract(
-                f"{LATE}: {self._name_id(id)} may have begun before them; {ADVICE}"
-            )
+
+        is_all_skipped = self._skipped and len(self._scripts) == 1  # only the common one is left
+        if self._doubtful or is_all_skipped:
+            id = min(self._doubtful or self._skipped, key=lambda id: self._split.spans[id])
+            reason = f"{LATE}: {self._name_id(id)} may have begun before them; {ADVICE}"
+            report = self._describe_group([id]).retract(reason)
         elif not self._failures:
-            report = self._merge()
+            report = self._merge()  # this may add a failure
         if self._failures:
-            first = min(self._failures.values(), key=lambda one: (not one.diverges, one.rank))
-            report = self._describe(first)
-        may_go_on = not report.conforms and cause_of(report.reason) in (None, Cause.STATE_LIMIT)
+            first = min(
+                self._failures.values(), key=lambda failure: (not failure.diverges, failure.rank)
+            )
+            report = self._describe_failure(first)
+
+        if report.conforms:
+            return self._blame_unfinished(report) if self._single.complete else report
+        may_go_on = cause_of(report.reason) in (None, Cause.STATE_LIMIT)
         if self._report.skew is not None and may_go_on and self._fits_without_clocks():
             self._has_verdicts = False
             return blame_clocks(report)
-        return (
-            self._blame_unfinished(report) if report.conforms and self._single.complete else report
-        )
+        return report
+
+    def _describe_common_failure(self) -> LogReport:
+        """Return the report on logs in which the lines without an id do not fit."""
+        if self._late:
+            reason = f"{LATE}: the lines without an id do not fit from the start; {ADVICE}"
+            return self._describe_failure(self._failures[COMMON]).retract(reason)
+        id = COMMON
+        if late_nodes := self._find_late_nodes():
+            # The first line of such a node is the one to blame, so include the lines of its id.
+            id = self._split.owners[late_nodes[0]][0]
+        return self._single.check_timeline(self._report, self._split.select(id), self._max_states)
 
     def _blame_unfinished(self, report: LogReport) -> LogReport:
-        """Complete logs fail if an id has work left that is not optional."""
-        finisher, split = self._scripter.finisher, self._split
-        ends = (
-            (id, self._scripts[id].run.states[-1]) for id in split.ids if id in self._unfinished
-        )
-        pending = {id: mark for id, end in ends if (mark := finisher.find_next(end))}
-        final = split.whole.sort_lines()[-1]
-        for id in [id for id in pending if split.find_last_line(id) == final]:
-            del pending[id]
-            report = assume_in_progress(report, self._name_id(id))
-        if not pending:
+        """Fail complete logs in which an id has work left that is not optional."""
+        finisher = self._scripter.finisher
+        split = self._split
+        final_line = split.whole.sort_lines()[-1]
+        next_events = {}
+        for id in split.ids:
+            if id in self._unfinished and (
+                event := finisher.find_next(self._scripts[id].run.states[-1])
+            ):
+                if split.find_last_line(id) == final_line:
+                    report = assume_in_progress(report, self._name_id(id))
+                else:
+                    next_events[id] = event
+        if not next_events:
             return assume_values_suffice(report, self._single)
-        suspects = islice(pending, _MOST_SUSPECTS)
+
+        # Prefer an id for which it can be proved that no other run finishes it.
+        suspects = list(next_events)[:_MOST_SUSPECTS]
         proved = next((id for id in suspects if finisher.cannot_finish(split.select(id))), None)
-        id = next(iter(pending)) if proved is None else proved
+        id = suspects[0] if proved is None else proved
         report = replace(report, ids=IdCounts("", names=self._name_ids([id])))
-        name, last = self._name_id(id), split.find_last_line(id)
-        return finisher.blame(report, name, last, pending[id], is_proved=proved is not None)
+        last_line = split.find_last_line(id)
+        return finisher.blame(
+            report, self._name_id(id), last_line, next_events[id], is_proved=proved is not None
+        )
 
     def _decide_each(self) -> None:
-        single, split = self._single, self._split
+        """Record a script or a failure for each id, and then skip those that began before the logs."""
+        single = self._single
         self._late = [] if single.complete else self._find_late_nodes()
         if self._late:
             logs = add_start_lines(single.machine, self._logs, self._late)
-            self._split = Split(single.system, self._spec.type, logs, split.whole.skew)
+            self._split = Split(single.system, self._spec.type, logs, self._split.whole.skew)
+
         scripter = self._scripter
         for id in (COMMON, *self._split.ids):
             poll()
@@ -264,58 +312,79 @@ class _Check:
         return failure is not None and (failure.diverges or bool(self._late))
 
     def _fits_without_clocks(self) -> bool:
-        """One id may fit with other clocks where all of them do not."""
+        """Do brief searches show that the logs conform if their times are ignored?"""
         with suppress(LimitReached, Stopped, MemoryError):
             for id in islice(self._failures, _MOST_SUSPECTS):
                 if not self._single.find_run(self._split.select(id).ignore_clocks()):
                     return False
-            other = _Check(self._spec, self._logs, None, _FEW_STATES)
-            other._decide_each()
-            if not (other._failures or other._doubtful):
-                if Merger(other._scripter, other._scripts).merge() is None:
-                    return True
-                ids = other._split.ids
-                if 1 < len(ids) <= _MOST_SUSPECTS:
-                    checker = self._spec.compile(len(ids))
-                    timeline = other._split.select_group(checker.system, ids)
-                    return other._search(checker, timeline, _FEW_STATES).report.conforms
+            # Single ids may fit with other clocks where all of them together do not.
+            return _Check(
+                self._spec, self._logs, skew=None, max_states=_FEW_STATES
+            ).conforms_quickly()
         return False
 
-    def _decide(self, id: int) -> Script | None:
-        """Search in earnest, with all common lines."""
-        timeline = self._split.select(id)
-        key = self._single.summarise(timeline)
-        result, other = self._decided.get(key, (None, timeline))
-        if result is None or (result.run and other.list_values() != timeline.list_values()):
-            result, other = self._search(self._single, timeline, self._most), timeline
-            self._decided[key] = result, timeline
-            if isinstance(result.report.reason, Stop):
-                most = self._most or 2 * _FEW_STATES
-                self._most = min(most, max(most // 2, _FEWEST_STATES), _FEW_STATES)
-        if result.run:
-            run = self._single.find_run(timeline.constrain()) or result.run
-            return Script(
-                self._scripter.finish(run, timeline, None, set()),
-                self._split.select_lines(id),
-                is_whole=True,
-            )
-        self._failures[id] = _Failure(_find_rank(result.report, other, timeline), [id], result)
-        return None
+    def conforms_quickly(self) -> bool:
+        """Is a run for all ids found by merging their scripts or, for a few ids, by a short search?"""
+        self._decide_each()
+        if self._failures or self._doubtful:
+            return False
+        if Merger(self._scripter, self._scripts).merge() is None:
+            return True
+        ids = self._split.ids
+        if not 1 < len(ids) <= _MOST_SUSPECTS:
+            return False
+        checker = self._spec.compile(len(ids))
+        timeline = self._split.select_group(checker.system, ids)
+        return self._search(checker, timeline, _FEW_STATES).report.conforms
 
-    def _search(self, checker: SystemChecker, timeline: Timeline, most: int | None) -> Result:
-        """Raises `Stopped` at any limit but that of states."""
-        result = checker.decide(self._report, timeline, most, draws=False)
+    def _decide(self, id: int) -> Script | None:
+        """Run a full search for an id and all common lines. Return its script, or record its failure."""
+        timeline = self._split.select(id)
+        result, searched = self._search_or_recall(timeline)
+        if not result.run:
+            rank = _find_rank(result.report, searched, timeline)
+            self._failures[id] = _Failure(rank, [id], result)
+            return None
+        # Runs that keep to the order of the ranks are the easiest to interleave.
+        run = self._single.find_run(timeline.force_guessed_order()) or result.run
+        run = self._scripter.finish(run, timeline, starts=None, omitted=set())
+        return Script(run, self._split.select_lines(id), is_whole=True)
+
+    def _search_or_recall(self, timeline: Timeline) -> tuple[Result, Timeline]:
+        """Return the result for an id's lines, and the equivalent lines for which it was computed."""
+        key = self._single.summarise(timeline)
+        if key in self._decided:
+            result, searched = self._decided[key]
+            # A failure carries over to other wide values, but a run does not.
+            if not result.run or searched.list_values() == timeline.list_values():
+                return result, searched
+
+        result = self._search(self._single, timeline, self._states_per_id)
+        self._decided[key] = result, timeline
+        if isinstance(result.report.reason, Stop):
+            # Spend less on the remaining ids, which are likely to be as hard.
+            limit = self._states_per_id or 2 * _FEW_STATES
+            halved = max(limit // 2, _FEWEST_STATES)
+            self._states_per_id = min(limit, halved, _FEW_STATES)
+        return result, timeline
+
+    def _search(self, checker: SystemChecker, timeline: Timeline, max_states: int | None) -> Result:
+        """Decide some lines without explaining them. Raises `Stopped` at any limit but that of states."""
+        result = checker.decide(self._report, timeline, max_states, explains=False)
         self._states += result.report.states
-        if isinstance(stop := result.report.reason, Stop) and stop.cause is not Cause.STATE_LIMIT:
+        stop = result.report.reason
+        if isinstance(stop, Stop) and stop.cause is not Cause.STATE_LIMIT:
             raise Stopped(stop)
         return result
 
     def _skip_earlier(self) -> None:
-        fitting, faulty = [id for id in self._scripts if id != COMMON], self._list_interrupted()
+        """Find the ids that may have begun before the logs, and discard their results."""
+        fitting = [id for id in self._scripts if id != COMMON]
+        faulty = self._list_interrupted()
         failing = [id for id in self._failures if id != COMMON]
         if failing or (self._late and faulty):
             beginning = Beginning(self._single, self._as_read, fitting, self._late)
-            self._skipped, self._doubtful = beginning.sort(failing, faulty)
+            self._skipped, self._doubtful = beginning.classify(failing, faulty)
         for id in self._skipped | self._doubtful:
             self._failures.pop(id, None)
             self._scripts.pop(id, None)
@@ -324,79 +393,109 @@ class _Check:
     def _list_interrupted(self) -> list[int]:
         """Return the ids that conform only if a crash interrupts one of their steps."""
         actions = self._single.system.actions
-        return [
-            id
-            for id, (run, _, is_whole) in self._scripts.items()
-            if is_whole and id != COMMON
-            if any(actions[step[0]].origin.is_interrupted for step in run.steps)
-        ]
+        interrupted = []
+        for id, script in self._scripts.items():
+            if script.is_whole and id != COMMON:
+                numbers = map(get_action_number, script.run.steps)
+                if any(actions[number].origin.is_interrupted for number in numbers):
+                    interrupted.append(id)
+        return interrupted
 
     # ------------------------------------------------------------ several ids
 
     def _add_witnesses(self) -> None:
-        """Check the ids that need a line past the end of a log again, until one stays unfinished."""
-        for id, failure in sorted(self._failures.items(), key=lambda item: item[1].rank):
-            if failure.result.ends_early:
-                if not (found := self._refute([id], self._list_witnesses(id))):
+        """Recheck each id whose log may end early, together with ids that show that the log went on.
+
+        This stops at the first id that is not shown to diverge.
+        """
+        for id in sorted(self._failures, key=lambda id: self._failures[id].rank):
+            if self._failures[id].result.ends_early:
+                divergence = self._refute([id], self._list_witnesses(id))
+                if divergence is None:
                     return
-                self._blame(id, found)
+                self._blame(id, divergence)
 
     def _list_witnesses(self, id: int) -> list[int]:
         """Return the ids of the last lines. They may show that a node went on logging after the id."""
         split = self._split
-        lasts = [split.owners[lane][-1] for lane in split.list_lanes([id]) if lane in split.owners]
-        ids = split.ids if len(split.ids) <= _MOST_SUSPECTS else lasts
-        return [one for one in ids if one not in self._skipped and one not in self._doubtful]
+        if len(split.ids) <= _MOST_SUSPECTS:
+            ids = split.ids
+        else:
+            ids = [
+                split.owners[lane][-1] for lane in split.list_lanes([id]) if lane in split.owners
+            ]
+        return [
+            other for other in ids if other not in self._skipped and other not in self._doubtful
+        ]
 
     def _refute(self, suspects: Sequence[int], witnesses: Sequence[int] = ()) -> _Failure | None:
-        """Return the failure if a few ids diverge together."""
+        """Return the failure if a few ids diverge together. If a log may end early, add witnesses once."""
         group = [id for id in dict.fromkeys((*suspects, *witnesses)) if id != COMMON]
         if len(group) < 2:
             return None
         checker = self._spec.compile(len(group))
         timeline = self._split.select_group(checker.system, group)
-        result = self._search(checker, timeline, min(self._most or _FEW_STATES, _FEW_STATES))
+        result = self._search(
+            checker, timeline, min(self._states_per_id or _FEW_STATES, _FEW_STATES)
+        )
         failure = _Failure(_find_rank(result.report, timeline, timeline), group, result)
         if result.ends_early and not witnesses:
             return self._refute(group, self._list_witnesses(group[0]) or group)
         return failure if failure.diverges else None
 
     def _find_owner(self, report: LogReport, group: Sequence[int]) -> int:
-        first = report.unexplained[0]
-        owners = (
-            id
-            for lane, ids in self._split.owners.items()
-            for id, line in zip(ids, self._split.whole.lines[lane], strict=True)
-            if (line.file, line.line) == (first.file, first.line) and id in group
-        )
-        return next(owners, group[0])
+        """Return the id of the first unexplained line, or the group's first id if that line is common."""
+        place = report.unexplained[0].place
+        for lane, ids in self._split.owners.items():
+            for id, line in zip(ids, self._split.whole.lines[lane], strict=True):
+                if id in group and line.place == place:
+                    return id
+        return group[0]
 
     def _merge(self) -> LogReport:
-        """Each id conforms. Find out whether they do so in one run."""
-        whole, ids = self._split.whole, [id for id in self._scripts if id != COMMON]
+        """Given that each id conforms, find out whether they do so in one run."""
         merger = Merger(self._scripter, self._scripts)
-        if (stuck := merger.merge()) is None:
-            ends = [end or node == self._split.own_node for node, end in enumerate(whole.ends)]
-            report = self._single.describe_steps(self._report, merger.steps, tuple(ends))
-            assumptions = (*self._list_assumptions(), *report.assumptions)
-            return replace(report, violations=self._find_violations(), assumptions=assumptions)
+        stuck = merger.merge()
+        if stuck is None:
+            return self._describe_merged(merger.steps)
+
+        # Try to show cheaply that the most suspicious few ids contradict each other.
+        ids = [id for id in self._scripts if id != COMMON]
         suspects = [id for id in dict.fromkeys(reversed(merger.suspects)) if id != COMMON]
-        for size in range(2, min(len(suspects), len(ids) - 1, _MOST_SUSPECTS) + 1):
-            if found := self._refute(suspects[:size]):
-                self._blame(self._find_owner(found.result.report, found.group), found)
+        largest_group = min(len(suspects), len(ids) - 1, _MOST_SUSPECTS)
+        for size in range(2, largest_group + 1):
+            if failure := self._refute(suspects[:size]):
+                self._blame(self._find_owner(failure.result.report, failure.group), failure)
                 return self._report
-        line = whole.lines[stuck[0]][stuck[1]]
+        return self._check_together(ids, self._split.whole.lines[stuck.lane][stuck.position])
+
+    def _describe_merged(self, steps: Sequence[RawStep]) -> LogReport:
+        """Return the report on a run that emits the lines of all ids."""
+        ends = list(self._split.whole.ends)
+        if self._split.own_node >= 0:
+            ends[self._split.own_node] = (
+                1  # it is not silent: its lines are in the lanes of the ids
+            )
+        report = self._single.describe_steps(self._report, steps, tuple(ends))
+        assumptions = (*self._list_assumptions(), *report.assumptions)
+        return replace(report, violations=self._find_violations(), assumptions=assumptions)
+
+    def _check_together(self, ids: Sequence[int], stuck: Entry) -> LogReport:
+        """Search the system with all ids, if they are few enough. Merging their scripts got `stuck`."""
         reason = (
-            f"each id conforms alone, but no run was found for all of them past {line.file}:{line.line};"
+            f"each id conforms alone, but no run was found for all of them past {stuck.place};"
             " they may need more faults than the spec allows, or different ones"
         )
         if len(ids) > max(_MOST_TOGETHER, self._spec.declared):
             return self._report.retract(reason)
-        self._limit = self._limit or _FEW_STATES + STATES_PER_EVENT * sum(whole.ends)
-        report = self._describe(_Failure(0, ids, Result(self._report)))
+        if not self._max_states:
+            self._max_states = _FEW_STATES + STATES_PER_EVENT * sum(self._split.whole.ends)
+
+        report = self._describe_group(ids)
         self._states += report.states
         if report.verdict is LogVerdict.DIVERGES:
-            self._blame(self._find_owner(report, ids or [COMMON]), _Failure(0, ids, Result(report)))
+            culprit = self._find_owner(report, ids or [COMMON])
+            self._blame(culprit, _Failure(rank=0, group=ids, result=Result(report)))
         elif cause_of(report.reason) is Cause.STATE_LIMIT:
             return report.retract(f"{reason} ({report.reason})")
         return report
@@ -416,33 +515,45 @@ class _Check:
 
     # ------------------------------------------------------------ the report
 
-    def _describe(self, failure: _Failure) -> LogReport:
+    def _describe_failure(self, failure: _Failure) -> LogReport:
         """Check the lines of a failure again, to explain and draw it."""
-        if failure.result.report.trace:
-            return failure.result.report
-        group = failure.group or [COMMON]
-        checker = self._spec.compile(len(group)) if len(group) > 1 else self._single
-        timeline = self._split.select_group(checker.system, group)
-        stop = failure.result.report.reason
-        most = _FEWEST_STATES if isinstance(stop, Stop) else self._limit
-        report = checker.decide(self._report, timeline, most).report
-        if isinstance(stop, Stop):
-            report = report.retract(stop)
+        original = failure.result.report
+        if original.trace:
+            return original
+        if isinstance(original.reason, Stop):
+            report = self._decide_group(failure.group, _FEWEST_STATES).retract(original.reason)
+        else:
+            report = self._decide_group(failure.group, self._max_states)
         if failure.diverges and report.verdict is not LogVerdict.DIVERGES:
-            report = failure.result.report  # a limit was reached this time
+            report = original  # a limit was reached this time
+        return self._add_names(report, failure.group)
+
+    def _describe_group(self, group: Sequence[int]) -> LogReport:
+        """Check some ids together, and return the report with its explanations and traces."""
+        return self._add_names(self._decide_group(group, self._max_states), group)
+
+    def _decide_group(self, group: Sequence[int], max_states: int | None) -> LogReport:
+        checker = self._spec.compile(len(group)) if len(group) > 1 else self._single
+        timeline = self._split.select_group(checker.system, group or [COMMON])
+        return checker.decide(self._report, timeline, max_states).report
+
+    def _add_names(self, report: LogReport, group: Sequence[int]) -> LogReport:
+        """Add the logged ids of a group that fails. Of many, add only those in the blamed event."""
         names = self._name_ids(group) if report.unexplained else {}
-        shown = " ".join(one.event for one in report.unexplained[:1])
         if len(names) > _MOST_SUSPECTS:
+            event = report.unexplained[0].event
             names = {
-                name: id for name, id in names.items() if re.search(rf"{re.escape(name)}\b", shown)
+                name: id for name, id in names.items() if re.search(rf"{re.escape(name)}\b", event)
             }
         return replace(report, ids=IdCounts("", names=names))
 
     def _name_ids(self, group: Sequence[int]) -> dict[str, str]:
         """Return the id in the logs for each name in the system of a group."""
-        of = replace(self._spec.type, size=len(group))
+        id_type = replace(self._spec.type, size=len(group))
         return {
-            show(of, n): self._name_id(id) for n, id in enumerate(group) if id in self._split.spans
+            show(id_type, n): self._name_id(id)
+            for n, id in enumerate(group)
+            if id in self._split.spans
         }
 
     def _name_id(self, id: int) -> str:
@@ -450,44 +561,56 @@ class _Check:
 
     def _find_violations(self) -> tuple[Violation, ...]:
         """Return the first violation of each property. A run from the start is found to draw it."""
-        found: dict[str, Violation] = {}
+        # Similar ids share one run, which is checked only for the first of them.
+        first_owners = {id(script.run): owner for owner, script in reversed(self._scripts.items())}
+        violations: dict[str, Violation] = {}
         tried: set[str] = set()
-        runs = {
-            id(script.run): (key, script.run) for key, script in reversed(self._scripts.items())
-        }
-        for key, run in reversed(runs.values()):
-            if names := {p.name for p, _ in find_violations(self._single.machine, run)} - tried:
-                tried |= names
-                for one in self._describe(_Failure(0, [key], Result(self._report))).violations:
-                    found.setdefault(one.name, one)
-        return tuple(found.values())
+        for owner in reversed(first_owners.values()):
+            run = self._scripts[owner].run
+            violated = {prop.name for prop, _ in find_violations(self._single.machine, run)}
+            if violated - tried:
+                tried |= violated
+                for violation in self._describe_group([owner]).violations:
+                    violations.setdefault(violation.name, violation)
+        return tuple(violations.values())
 
-    def _count(self) -> IdCounts:
-        failures = [failure for id, failure in self._failures.items() if id != COMMON]
-        diverging = sum(one.diverges for one in failures) * self._has_verdicts
-        unfinished = self._unfinished | {
-            id for id, one in self._failures.items() if id != COMMON and one.result.ends_early
-        }
+    def _count_ids(self) -> IdCounts:
+        """Count the ids by their outcome, and cite the last line of each unfinished one."""
         conforming = len(self._scripts.keys() - self._unfinished - {COMMON})
-        counts = conforming, diverging, len(unfinished), len(self._skipped)
-        lasts = ((id, self._split.find_last_line(id)) for id in self._split.ids if id in unfinished)
+        diverging = 0
+        unfinished = set(self._unfinished)
+        for id, failure in self._failures.items():
+            if id == COMMON:
+                continue
+            if failure.diverges and self._has_verdicts:
+                diverging += 1
+            if failure.result.ends_early:
+                unfinished.add(id)
+
+        decided = conforming + diverging + len(unfinished) + len(self._skipped)
+        last_lines = {
+            self._name_id(id): self._split.find_last_line(id).place
+            for id in self._split.ids
+            if id in unfinished
+        }
         return IdCounts(
             self._spec.declaration.title,
-            *counts,
-            len(self._split.ids) - sum(counts),
-            last_lines={self._name_id(id): f"{last.file}:{last.line}" for id, last in lasts},
+            conforming=conforming,
+            diverging=diverging,
+            unfinished=len(unfinished),
+            skipped=len(self._skipped),
+            undecided=len(self._split.ids) - decided,
+            last_lines=last_lines,
         )
 
 
 def _find_rank(report: LogReport, checked: Timeline, alike: Timeline) -> float:
-    """Return the rank of the first unexplained line, in a timeline that has the same shape."""
-    places = {(one.file, one.line) for one in report.unexplained}
-    return min(
-        (
-            alike.ranks[node][at]
-            for node, lines in enumerate(checked.lines)
-            for at, line in enumerate(lines)
-            if (line.file, line.line) in places
-        ),
-        default=math.inf,
+    """Return the rank that the first unexplained line of `checked` has in a timeline of the same shape."""
+    unexplained = {line.place for line in report.unexplained}
+    ranks = (
+        alike.ranks[node][position]
+        for node, lines in enumerate(checked.lines)
+        for position, line in enumerate(lines)
+        if line.place in unexplained
     )
+    return min(ranks, default=math.inf)

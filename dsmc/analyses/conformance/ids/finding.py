@@ -41,80 +41,121 @@ class Refusal(NamedTuple):
 
 
 def choose_checker(job: Job, *, complete: bool) -> tuple[IdChecker | SystemChecker, list[Refusal]]:
-    """Return the checker for the first type whose ids are independent, or else that of all ids, and why."""
+    """Return the checker for the first type whose ids are independent.
+
+    If there is none, return the checker of the whole spec, and why each type was rejected.
+    """
     lower_as_written = functools.cache(lambda: lower_for_logs(unchosen(job), complete=complete))
     refusals = []
-    for of in list_id_types(job):
-        is_role = isinstance(of.declaration, ast.Role)
-        use = find_total_use(job, of)
-        total = f"line {use.span.line} uses all of them at once" if use else ""
-        if total and is_role:
-            refusals.append(Refusal(of.title, total, is_notable=False))
-            continue
-        try:
-            found = _lower_footprints(job, of, complete=complete)
-            found = found or _lower(job, of, lower_as_written, complete=complete)
-        except Mistakes:
-            continue  # compiling the spec as written reports them
-        if found is None:
-            continue
-        system, type = found
-        sharing = Sharing(system, type)
-        is_indexed = any(
-            isinstance(part, t.Map | t.Set | t.Bag) and sharing.has_id(t.parts(part)[0])
-            for variable in Purpose.DECLARED.select(system.variables).values()
-            for part in t.inside(variable.type)
-        )
-        try:
-            sharing.prove_independence()
-            if total or isinstance(type, t.Int):
-                raise SharingError(total or "the spec uses them as numbers")
-        except SharingError as error:
-            refusals.append(Refusal(of.title, str(error), is_indexed and not is_role))
-            continue
-        if is_indexed or is_role or any(sharing.has_id(v.type) for v in system.variables):
-            omitted = {p.name for p in system.properties if not sharing.concerns_each_id(p)}
-            return IdChecker(job, of, omitted, sharing.classify_variables(), complete=complete), []
+    for candidate in list_id_types(job):
+        outcome = _try_type(job, candidate, lower_as_written, complete=complete)
+        if isinstance(outcome, IdChecker):
+            return outcome, []
+        if outcome is not None:
+            refusals.append(outcome)
     return _compile_together(job, lower_as_written(), complete=complete), refusals
+
+
+def _try_type(
+    job: Job, candidate: IdType, lower_as_written: Callable[[], Lowered], *, complete: bool
+) -> IdChecker | Refusal | None:
+    """Return a checker if a type's values are independent ids, or why not. None means they are no ids."""
+    is_role = isinstance(candidate.declaration, ast.Role)
+    total_use = find_total_use(job, candidate)
+    objection = f"line {total_use.span.line} uses all of them at once" if total_use else ""
+    if objection and is_role:
+        return Refusal(candidate.title, objection, is_notable=False)
+
+    try:
+        lowered = _lower_footprints(job, candidate, complete=complete)
+        if lowered is None:
+            lowered = _lower_two_ids(job, candidate, lower_as_written, complete=complete)
+    except Mistakes:
+        return None  # compiling the spec as written reports them
+    if lowered is None:
+        return None
+
+    system, id_type = lowered
+    sharing = Sharing(system, id_type)
+    try:
+        sharing.prove_independence()
+    except SharingError as error:
+        objection = str(error)
+    if not objection and isinstance(id_type, t.Int):
+        objection = "the spec uses them as numbers"
+    if objection:
+        return Refusal(
+            candidate.title,
+            objection,
+            is_notable=not is_role and _is_indexed_by_id(system, sharing),
+        )
+
+    if not is_role and not any(sharing.has_id(variable.type) for variable in system.variables):
+        return None
+    omitted = {prop.name for prop in system.properties if not sharing.concerns_each_id(prop)}
+    return IdChecker(job, candidate, omitted, sharing.classify_variables(), complete=complete)
+
+
+def _is_indexed_by_id(system: System, sharing: Sharing) -> bool:
+    """Does a declared variable have a map from ids, or a set or bag of them?"""
+    for variable in Purpose.DECLARED.select(system.variables).values():
+        for part in t.inside(variable.type):
+            match part:
+                case t.Map(key) | t.Set(key) | t.Bag(key) if sharing.has_id(key):
+                    return True
+    return False
 
 
 def _compile_together(job: Job, lowered: Lowered, *, complete: bool) -> SystemChecker:
     """Return the checker of the spec as written. Its first symbols that look like ids guide the search."""
     checker = SystemChecker(job, complete=complete, lowered=lowered)
     checker.finish = functools.partial(finish_together, job)
-    if of := next(
-        (of for of in list_id_types(job) if isinstance(of.declaration, ast.Symbols)), None
-    ):
+    symbols = [
+        candidate
+        for candidate in list_id_types(job)
+        if isinstance(candidate.declaration, ast.Symbols)
+    ]
+    if not symbols:
+        return checker
 
-        @functools.cache
-        def compile_single() -> SystemChecker | None:
-            with suppress(Mistakes):
-                return SystemChecker(resize(job, of, 1), complete=complete)
-            return None
+    @functools.cache
+    def compile_single() -> SystemChecker | None:
+        with suppress(Mistakes):
+            return SystemChecker(resize(job, symbols[0], size=1), complete=complete)
+        return None
 
-        checker.advise = functools.partial(guide_by_id, compile_single, of.name)
+    checker.advise = functools.partial(guide_by_id, compile_single, symbols[0].name)
     return checker
 
 
-def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | None:
+def _lower_footprints(
+    job: Job, candidate: IdType, *, complete: bool
+) -> tuple[System, t.Type] | None:
     """Lower the spec with the footprints of its components, if the ids can be inside one of them."""
     simpler = use_footprints(job)
-    program = simpler and check_spec(resize(simpler, of, 2).files, job.instance).program
-    if not (program and (type := of.find(program))):
+    if simpler is None:
         return None
-    inner = (v.type for v in program.variables if is_in_footprint(v))
-    if not any(isinstance(type, t.Role) or type in t.inside(one) for one in inner):
+    program = check_spec(resize(simpler, candidate, size=2).files, job.instance).program
+    id_type = candidate.find(program) if program else None
+    if program is None or id_type is None:
         return None
+    stored_types = (variable.type for variable in program.variables if is_in_footprint(variable))
+    if not any(
+        isinstance(id_type, t.Role) or id_type in t.inside(stored) for stored in stored_types
+    ):
+        return None
+
     # A transaction defers the updates of ghosts. That does not change whose entries they write.
-    variables = tuple(
-        replace(v, storage=Storage.STABLE if v.owner else Storage.SHARED)
-        if v.storage is Storage.GHOST
-        else v
-        for v in program.variables
-    )
-    program = map_all(replace(program, variables=variables), _update_at_once)
+    variables = []
+    for variable in program.variables:
+        if variable.storage is Storage.GHOST:
+            variable = replace(
+                variable, storage=Storage.STABLE if variable.owner else Storage.SHARED
+            )
+        variables.append(variable)
+    program = map_all(replace(program, variables=tuple(variables)), _update_at_once)
     program = replace(program, specialises=False)  # in a footprint, every assignment counts
-    return lower_for_logs(program, complete=complete).system, type
+    return lower_for_logs(program, complete=complete).system, id_type
 
 
 def _update_at_once(block: s.Block) -> s.Block:
@@ -122,23 +163,35 @@ def _update_at_once(block: s.Block) -> s.Block:
     return filter_block(block, lambda st: not (isinstance(st, s.Mark) and st.kind == s.ON_COMMIT))
 
 
-def _lower(
-    job: Job, of: IdType, lower_as_written: Callable[[], Lowered], *, complete: bool
+def _lower_two_ids(
+    job: Job, candidate: IdType, lower_as_written: Callable[[], Lowered], *, complete: bool
 ) -> tuple[System, t.Type] | None:
     """Return the system with two ids, and their type. Integers that cannot be symbols stay as they are."""
-    if program := check_spec(resize(job, of, 2).files, job.instance).program:
-        type = of.find(program)
-        return (lower_for_logs(program, complete=complete).system, type) if type else None
-    if program := check_spec(job.files, job.instance).program:
-        names = {
-            (item.name.text, field.name.text)
-            for parsed in job.files
-            for item in parsed.file.items
-            if isinstance(item, ast.EventDeclaration)
-            for field in item.fields
-            if field.type.span.text == of.title
-        }
-        fields = (one for e in program.events for name, one in e.fields if (e.name, name) in names)
-        if numbers := next((one for one in fields if isinstance(one, t.Int)), None):
-            return lower_as_written().system, numbers
+    if program := check_spec(resize(job, candidate, size=2).files, job.instance).program:
+        id_type = candidate.find(program)
+        if id_type is None:
+            return None
+        return lower_for_logs(program, complete=complete).system, id_type
+    if integers := _find_logged_range(job, candidate):
+        return lower_as_written().system, integers
+    return None
+
+
+def _find_logged_range(job: Job, candidate: IdType) -> t.Int | None:
+    """Return the range of integers that a type stands for in the events of the spec as written."""
+    program = check_spec(job.files, job.instance).program
+    if program is None:
+        return None
+    items = (item for parsed in job.files for item in parsed.file.items)
+    declarations = (item for item in items if isinstance(item, ast.EventDeclaration))
+    id_fields = {
+        (declaration.name.text, field.name.text)
+        for declaration in declarations
+        for field in declaration.fields
+        if field.type.span.text == candidate.title
+    }
+    for event in program.events:
+        for name, field_type in event.fields:
+            if (event.name, name) in id_fields and isinstance(field_type, t.Int):
+                return field_type
     return None

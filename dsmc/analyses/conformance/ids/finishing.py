@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from dsmc.analyses.conformance.explain import show_event
 from dsmc.analyses.conformance.gaps import make_line
 from dsmc.analyses.conformance.ids.resizing import list_id_fields
 from dsmc.analyses.conformance.moves import Moves, Point, find_plain_bags
+from dsmc.analyses.conformance.raw import RawMark, find_emitter, get_action_number, list_all_emits
 from dsmc.analyses.conformance.reading import Entry
 from dsmc.analyses.conformance.replay import Replay, list_steps, restore_end, without_bags
 from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained
 from dsmc.analyses.conformance.search import Search
-from dsmc.analyses.conformance.timeline import RawMark, Timeline
+from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
@@ -21,26 +23,32 @@ from dsmc.engine.machine import State
 from dsmc.frontend.project import Job
 from dsmc.ir.faults import Trait, list_faults
 from dsmc.ir.show import show
-from dsmc.ir.stmt import EMIT
-from dsmc.ir.system import Kind
+from dsmc.ir.system import Kind, System
 
-#: The steps that an id may have left, and the states of the proof that it cannot have finished.
-_STEPS_LEFT, _MOST_STATES = 300, 5000
+#: After this many steps, an id is taken to go on forever.
+_STEPS_LEFT = 300
+#: The limit of states for the proof that an id cannot have finished.
+_MOST_STATES = 5000
 
 
 class Finisher:
-    """Continues a run without faults. The events of the steps in `own` are work if they `count`."""
+    """Continues a run without faults, to see whether an id has work left.
+
+    Work is an event that one of the `id_actions` emits, and that `is_work` accepts.
+    """
 
     def __init__(
         self,
         checker: SystemChecker,
-        own: Collection[int],
-        count: Callable[[RawMark], bool] = lambda _: True,
+        id_actions: Collection[int],
+        is_work: Callable[[RawMark], bool] = lambda _: True,
     ) -> None:
-        self._count = count
+        self._checker = checker
+        self._machine = checker.machine
+        self._id_actions = id_actions
+        self._is_work = is_work
         #: The states from which the run did not stop.
         self.endless: set[State] = set()
-        self._checker, self._machine, self._own = checker, checker.machine, own
         self._origins = [action.origin for action in checker.system.actions]
         self._bags = find_plain_bags(self._machine)
         self._next: dict[tuple[State, bool], RawMark | None] = {}
@@ -58,30 +66,30 @@ class Finisher:
         Messages that are left but would change no variable count as lost, if the spec loses any.
         """
         if (state, may_request) not in self._next:
-            numbers = [
-                number
-                for number, origin in enumerate(self._origins)
-                if origin.kind is Kind.RECOVERY
-                or (number in self._own and origin.kind.is_work)
-                or (number in self._own and origin.kind is Kind.REQUEST and may_request)
-            ]
+            numbers = []
+            for number, origin in enumerate(self._origins):
+                may_run = origin.kind.is_work or (origin.kind is Kind.REQUEST and may_request)
+                if origin.kind is Kind.RECOVERY or (number in self._id_actions and may_run):
+                    numbers.append(number)
             self._next[state, may_request] = self._walk(state, numbers)
         return self._next[state, may_request]
 
-    def _walk(self, state: State, numbers: Sequence[int]) -> RawMark | None:
-        rng, first, start = random.Random(0), None, state  # noqa: S311
-        variables = without_bags(state, self._bags)
+    def _walk(self, start: State, numbers: Sequence[int]) -> RawMark | None:
+        """Take random steps of some actions until none is enabled, and return the first work event."""
+        rng = random.Random(0)  # noqa: S311
+        first_event = None
+        state = start
         for _ in range(_STEPS_LEFT):
             poll()
             steps = [step for n in numbers for step in list_steps(self._machine, n, state)]
             if not steps:
-                is_idle = self._is_lossy and without_bags(state, self._bags) == variables
-                return None if is_idle else first
+                is_unchanged = without_bags(state, self._bags) == without_bags(start, self._bags)
+                return None if self._is_lossy and is_unchanged else first_event
             # Receiving first keeps retries from filling the network.
-            handlers = [step for step in steps if self._origins[step[0]].receives]
+            handlers = [step for step in steps if self._origins[get_action_number(step)].receives]
             number, _, marks, state = rng.choice(handlers or steps)
-            if number in self._own:
-                first = first or next((m for m in marks if m[0] == EMIT and self._count(m)), None)
+            if first_event is None and number in self._id_actions:
+                first_event = next(filter(self._is_work, list_all_emits(marks)), None)
         self.endless.add(start)
         return None
 
@@ -93,16 +101,18 @@ class Finisher:
     def search_end(self, timeline: Timeline, like: Replay | None = None) -> Search:
         """Search for a run without work left, and with no more faults than the run that it is `like`."""
         faults = {n for n, origin in enumerate(self._origins) if origin.kind is Kind.FAULT}
-        most = sum(step[0] in faults for step in like.steps) if like else None
+        max_faults = sum(get_action_number(step) in faults for step in like.steps) if like else None
 
         def accepts(last: Point) -> bool:
-            is_allowed = not most or sum(p.step[0] in faults for p in last.list_path()) <= most
-            return is_allowed and not self.find_next(last.state)
+            if max_faults and last.count_steps(faults) > max_faults:
+                return False
+            return not self.find_next(last.state)
 
+        self._checker.offer_values(timeline)
         moves = Moves(
             self._machine,
-            self._checker.offer(timeline),
-            omitted=faults if most == 0 else (),
+            timeline,
+            omitted=faults if max_faults == 0 else (),
             accepts=accepts,
             keeps_messages=True,
         )
@@ -114,10 +124,10 @@ class Finisher:
         self, report: LogReport, id: str, last: Entry, mark: RawMark, *, is_proved: bool
     ) -> LogReport:
         """Return the report on complete logs in which the event `mark` should follow an id's last line."""
-        line, (_, (node, *_), (role, *_), _) = make_line(mark, last, None), mark
+        line = make_line(mark, last, time=None)
         event = show_event(self._checker.system, line.event, line.values)
         why = f"this is the last line of {id}, although the logs are complete"
-        name = self._checker.names[role.first + node]
+        name = self._checker.names[find_emitter(mark)]
         missing = Unexplained(last.file, last.line, name, event, last.text, (why,), is_missing=True)
         report = replace(report, unexplained=(missing,), assumptions=(), unexercised=())
         if is_proved:
@@ -134,54 +144,84 @@ def assume_in_progress(report: LogReport, id: str) -> LogReport:
 def assume_values_suffice(report: LogReport, checker: SystemChecker) -> LogReport:
     """State the doubt if the work left of an id could need a wide value that was not tried."""
     actions = zip(checker.system.actions, checker.lowered.actions, strict=True)
-    is_narrowed = any(one != written for one, written in actions if one.origin.kind.is_work)
+    is_narrowed = any(
+        action != written for action, written in actions if action.origin.kind.is_work
+    )
     if checker.choices.is_exact or not is_narrowed:
         return report
     assumed = "no id has work left that needs an untried value of a wide choice"
     return replace(report, assumptions=(*report.assumptions, assumed))
 
 
+class _LoggedId(NamedTuple):
+    """An id in a line. The name is empty if the line leaves it open."""
+
+    type: str
+    name: str
+
+
+class _WorkFilter:
+    """Decides which further events are work for the logged ids, and notes the events that it excuses."""
+
+    def __init__(
+        self, system: System, id_fields: Mapping[tuple[str, str], str], lines: Sequence[Entry]
+    ) -> None:
+        self._id_fields = id_fields
+        self._fields = {event.name: event.fields for event in system.events}
+        self._final_line = lines[-1]
+        self.last_lines = {id: line for line in lines for id in self._list_ids(line)}
+        #: Whether a line or a further event names no id.
+        self.has_anonymous = any(not id.name for id in self.last_lines)
+        #: The id of the very last line, if it has work left.
+        self.in_progress = ""
+
+    def is_work(self, emit: RawMark) -> bool:
+        """Is the event for logged ids, and not only for those of the very last line?"""
+        ids = self.list_emitted_ids(emit)
+        if not ids:
+            self.has_anonymous = True
+            return False
+        if all(self.last_lines.get(id) is self._final_line for id in ids):
+            self.in_progress = ids[0].name
+            return False
+        return all(id in self.last_lines for id in ids)
+
+    def list_emitted_ids(self, emit: RawMark) -> list[_LoggedId]:
+        return self._list_ids(make_line(emit, self._final_line, time=None))
+
+    def _list_ids(self, line: Entry) -> list[_LoggedId]:
+        _, _, unqualified_event = line.event.rpartition(".")
+        ids = []
+        for (field, field_type), value in zip(self._fields[line.event], line.values, strict=True):
+            if title := self._id_fields.get((unqualified_event, field)):
+                ids.append(_LoggedId(title, "" if value is None else show(field_type, value)))
+        return ids
+
+
 def finish_together(
     job: Job, checker: SystemChecker, report: LogReport, timeline: Timeline, run: Replay
 ) -> LogReport:
     """Fail complete logs, whose ids were checked together, if one of these has work left."""
-    titles = list_id_fields(job)
-    if not titles:
+    id_fields = list_id_fields(job)
+    if not id_fields:
         return report
-    fields = {event.name: event.fields for event in checker.system.events}
+    work = _WorkFilter(checker.system, id_fields, timeline.sort_lines())
+    finisher = Finisher(checker, range(len(checker.system.actions)), work.is_work)
 
-    def list_ids(line: Entry) -> list[tuple[str, str]]:
-        """Return the type and the name of each id in a line. The name is empty if the line omits it."""
-        return [
-            (title, "" if value is None else show(of, value))
-            for (field, of), value in zip(fields[line.event], line.values, strict=True)
-            if (title := titles.get((line.event.rpartition(".")[2], field)))
-        ]
-
-    lines = timeline.sort_lines()
-    lasts = {id: line for line in lines for id in list_ids(line)}
-    has_doubt, latest = not all(name for _, name in lasts), ""
-
-    def is_for_logged_ids(mark: RawMark) -> bool:
-        nonlocal has_doubt, latest
-        ids = list_ids(make_line(mark, lines[-1], None))
-        has_doubt |= not ids
-        if ids and all(lasts.get(id) is lines[-1] for id in ids):
-            latest = ids[0][1]
-            return False
-        return bool(ids) and all(id in lasts for id in ids)
-
-    finisher = Finisher(checker, range(len(checker.system.actions)), is_for_logged_ids)
     end = restore_end(checker.machine, run)
-    if mark := finisher.find_next(end):
-        if not (found := finisher.search_end(timeline, run).found):
-            id = list_ids(make_line(mark, lines[-1], None))[0]
+    if event := finisher.find_next(end):
+        # This run has work left, but another one with the same lines may not.
+        other_end = finisher.search_end(timeline, like=run).found
+        if other_end is None:
+            id = work.list_emitted_ids(event)[0]
             is_proved = finisher.cannot_finish(timeline)
-            return finisher.blame(report, id[1], lasts[id], mark, is_proved=is_proved)
-        end = found.state
-    report = assume_in_progress(report, latest) if latest else report
-    if end in finisher.endless or has_doubt:
-        why = "some events name no id" if has_doubt else "the spec goes on after the logs"
+            return finisher.blame(report, id.name, work.last_lines[id], event, is_proved=is_proved)
+        end = other_end.state
+
+    if work.in_progress:
+        report = assume_in_progress(report, work.in_progress)
+    if end in finisher.endless or work.has_anonymous:
+        why = "some events name no id" if work.has_anonymous else "the spec goes on after the logs"
         assumed = f"no id has work left; that is undecided, because {why}"
         return replace(report, assumptions=(*report.assumptions, assumed))
     return assume_values_suffice(report, checker)

@@ -1,4 +1,7 @@
-"""Replaces the standard components of a spec by their footprints, for the proof of independence."""
+"""Replaces the standard components of a spec by their footprints, for the proof of independence.
+
+A *footprint* is a simple stand-in that shows only which entries each operation reads and writes.
+"""
 
 from __future__ import annotations
 
@@ -17,21 +20,23 @@ _FILE = "footprints.dsm"
 
 
 def use_footprints(job: Job) -> Job | None:
-    """Return the job in which components keep only their constants, or None if none has a footprint."""
+    """Return the job with footprints in place of its components, or None if none has a footprint."""
+    files = []
+    for parsed in job.files:
+        if is_prelude(parsed.source):
+            items = tuple(map(_replace_component, parsed.file.items))
+            parsed = replace(parsed, file=replace(parsed.file, items=items))
+        files.append(parsed)
+    return None if tuple(files) == job.files else replace(job, files=tuple(files))
 
-    def rewrite(item: ast.Declaration) -> ast.Declaration:
-        if not (isinstance(item, ast.Component) and (other := _load().get(item.name.text))):
-            return item
-        constants = (member for member in item.members if isinstance(member, ast.Const))
-        return replace(item, members=(*constants, *other.members))
 
-    files = tuple(
-        replace(parsed, file=replace(parsed.file, items=tuple(map(rewrite, parsed.file.items))))
-        if is_prelude(parsed.source)
-        else parsed
-        for parsed in job.files
-    )
-    return None if files == job.files else replace(job, files=files)
+def _replace_component(item: ast.Declaration) -> ast.Declaration:
+    """Give a component the members of its footprint, if it has one. It keeps its constants."""
+    if not isinstance(item, ast.Component) or item.name.text not in _load_footprints():
+        return item
+    constants = (member for member in item.members if isinstance(member, ast.Const))
+    footprint = _load_footprints()[item.name.text]
+    return replace(item, members=(*constants, *footprint.members))
 
 
 def is_in_footprint(node: Node) -> bool:
@@ -41,11 +46,11 @@ def is_in_footprint(node: Node) -> bool:
 
 def has_footprint(source: Source) -> bool:
     """Is it the file of a standard component that has a footprint?"""
-    return source.name in (COMPONENTS[name].source_name for name in _load())
+    return source.name in (COMPONENTS[name].source_name for name in _load_footprints())
 
 
 @functools.cache
-def _load() -> dict[str, ast.Component]:
+def _load_footprints() -> dict[str, ast.Component]:
     text = resources.files("dsmc.frontend.prelude").joinpath(_FILE).read_text(encoding="utf-8")
     items = parse(Source(f"prelude/{_FILE}", text)).file.items
     return {item.name.text: item for item in items if isinstance(item, ast.Component)}

@@ -12,37 +12,55 @@ import heapq
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import islice
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple
 
 from dsmc.analyses.conformance.ids.ownership import Slot
 from dsmc.analyses.conformance.ids.scripting import Script, Scripter
 from dsmc.analyses.conformance.ids.splitting import COMMON
 from dsmc.analyses.conformance.moves import find_plain_bags, locate_actor
+from dsmc.analyses.conformance.raw import (
+    get_action_number,
+    get_labels,
+    get_marks,
+    get_target,
+    list_all_emits,
+)
 from dsmc.analyses.conformance.replay import list_steps, without_bags, without_joins
-from dsmc.analyses.conformance.timeline import RawMark
 from dsmc.backends.codec import mask
 from dsmc.backends.python.machine import RawStep
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.system import Origin
 
-#: A lane and a position in it.
-Line: TypeAlias = tuple[int, int]
 #: The states after which the search for the end of a thread's run gives up.
 _MOST_EXIT_STATES = 200
 
 
+class Line(NamedTuple):
+    """The place of a line in the whole logs."""
+
+    lane: int
+    position: int
+
+
 @dataclass(eq=False, slots=True)
 class _Task:
-    """A step of a script. It is obsolete once the line `until` is emitted."""
+    """A step of a script that is still to be taken."""
 
+    #: The state from which the script takes the step.
     before: State
     step: RawStep
     node: int
+    #: The lines that the step emits.
     lines: list[Line]
+    #: The step is obsolete once this line is emitted.
     until: Line | None
     slot: Slot | None
+    origin: Origin
+    #: Whether the step is for no particular id.
+    is_common: bool
 
 
 @dataclass(eq=False, slots=True)
@@ -53,40 +71,52 @@ class _Actor:
     state: State
     tasks: list[_Task]
 
+    def find_next_task(self, node: int) -> _Task | None:
+        return next((task for task in self.tasks if task.node == node), None)
+
 
 class Merger:
     """Takes the steps of the scripts in the order of the lines. `scripts` includes the common one."""
 
     def __init__(self, scripter: Scripter, scripts: dict[int, Script]) -> None:
-        checker, self._ownership, of = scripter.checker, scripter.ownership, scripter.type
-        self._machine, self._choices, self._split = checker.machine, checker.choices, scripter.split
-        self._scripter, self._scripts, self._whole = scripter, dict(scripts), scripter.split.whole
-        system, layout = checker.system, checker.machine.layout
+        self._scripter = scripter
+        self._scripts = dict(scripts)
+        self._ownership = scripter.ownership
+        self._machine = scripter.checker.machine
+        self._split = scripter.split
+        self._whole = scripter.split.whole
+
+        system = scripter.checker.system
+        layout = self._machine.layout
         owned = self._ownership.variables
-        self._mask = sum(mask(of) << offset for name, of, offset in layout.packed if name in owned)
-        self._is_owned = [name in owned for name, _ in layout.boxed]
-        self._actions, self._bags = system.actions, find_plain_bags(checker.machine)
-        self._actors = list(map(locate_actor, system.actions))
-        self._is_common = [n not in self._ownership.actions for n in range(len(system.actions))]
-        self._writes_ids = [bool(s.assigned(action.body) & owned) for action in system.actions]
-        self._own_role = of.name if isinstance(of, t.Role) else ""
-        self._has_common_choices = any(
-            isinstance(inner, s.Pick | s.Choose)
-            for statement in system.init
-            if not (isinstance(statement, s.For) and statement.type == of)
-            for inner in s.walk((statement,))
+        #: The packed bits and the boxed variables of a state that belong to the id.
+        self._owned_bits = sum(
+            mask(of) << offset for name, of, offset in layout.packed if name in owned
         )
-        self._shared = self._start = scripts[COMMON].run.states[0]
-        self._positions = [0] * len(self._whole.ends)
-        latest = enumerate(self._whole.latest)
-        deadlines = ((time, lane, at) for lane, own in latest for at, time in enumerate(own))
-        self._deadlines = sorted(deadlines, reverse=True)
+        self._is_box_owned = [name in owned for name, _ in layout.boxed]
+        self._bags = find_plain_bags(self._machine)
+        self._actions = system.actions
+        self._actor_labels = list(map(locate_actor, system.actions))
+        self._writes_ids = [bool(s.assigned(action.body) & owned) for action in system.actions]
+        self._id_role = scripter.type.name if isinstance(scripter.type, t.Role) else ""
+        self._has_common_choices = _has_common_choices(system.init, scripter.type)
+        self._list_busy = functools.cache(functools.partial(self._ownership.list_busy, layout))
+        self._find_exit = functools.cache(self._search_exit)
+
+        self._start = scripts[COMMON].run.states[0]
+        #: The latest state. Only its shared part counts.
+        self._shared = self._start
+        self._positions = list(self._whole.beginning)
+        #: The latest time, lane and position of each line, the most urgent last.
+        self._deadlines = [
+            (time, lane, position)
+            for lane, times in enumerate(self._whole.latest)
+            for position, time in enumerate(times)
+        ]
+        self._deadlines.sort(reverse=True)
         self._active: dict[int, _Actor] = {}
         #: The id that last took a step on each thread.
         self._holders: dict[Slot, _Actor] = {}
-        self._insists = False
-        self._list_busy = functools.cache(functools.partial(self._ownership.list_busy, layout))
-        self._find_exit = functools.cache(self._search_exit)
         self.steps: list[RawStep] = []
         #: The ids that got stuck or that needed faults, the most suspicious last.
         self.suspects: list[int] = []
@@ -96,103 +126,138 @@ class Merger:
         if stuck := self._emit_starts():
             return stuck
         ranks = self._whole.ranks
-        due = sorted((ranks[lane][at], lane) for lane, at in enumerate(self._positions))
-        blocked: list[tuple[float, int]] = []
-        while due or blocked:
+        # A heap of the lanes by the rank of their next line, and those tried since the last progress.
+        waiting = sorted((ranks[lane][at], lane) for lane, at in enumerate(self._positions))
+        tried: list[int] = []
+        while waiting or tried:
             poll()
-            if due:
-                rank, lane = heapq.heappop(due)
+            if waiting:
+                _, lane = heapq.heappop(waiting)
                 if self._positions[lane] == self._whole.ends[lane]:
                     continue
-                blocked.append((rank, lane))
+                tried.append(lane)
                 if not self._emit(lane, insists=False):
                     continue
-            elif not (
-                any(self._emit(lane, insists=True) for _, lane in blocked)
-                or any(self._rewrite(lane) for _, lane in blocked)
-            ):
-                lines = [(lane, self._positions[lane]) for _, lane in blocked]
-                first, *others = (self._split.owners[lane][at] for lane, at in lines)
+            elif not self._unblock(tried):
+                first, *others = map(self._get_next_id, tried)
                 self.suspects = [*others, *self.suspects, first]
-                return lines[0]
-            for _, lane in blocked:
-                heapq.heappush(due, (ranks[lane][self._positions[lane]], lane))
-            blocked.clear()
+                return self._get_next_line(tried[0])
+
+            # A line was emitted, so the blocked lanes get another chance.
+            for lane in tried:
+                heapq.heappush(waiting, (ranks[lane][self._positions[lane]], lane))
+            tried.clear()
         return None
 
+    def _unblock(self, lanes: Sequence[int]) -> bool:
+        """Try harder to emit the next line of any lane. Returns whether that succeeds."""
+        if any(self._emit(lane, insists=True) for lane in lanes):
+            return True
+        return any(self._emit_with_new_script(lane) for lane in lanes)
+
+    def _get_next_line(self, lane: int) -> Line:
+        return Line(lane, self._positions[lane])
+
+    def _get_next_id(self, lane: int) -> int:
+        return self._split.owners[lane][self._positions[lane]]
+
+    def _is_emitted(self, line: Line) -> bool:
+        return self._positions[line.lane] > line.position
+
     def _emit_starts(self) -> Line | None:
-        """Emit the lines of the initial state, or return one that cannot be."""
-        for id, (run, parts, is_whole) in self._scripts.items():
-            for part, count in zip(parts, run.positions[0], strict=True):
-                if count and self._split.owners[part.node][part.positions[0]] == id:
-                    is_other = (
-                        is_whole and self._has_common_choices and run.states[0] != self._start
-                    )
-                    if is_other or part.positions[count - 1] >= count:
-                        return part.node, 0
+        """Emit the lines of the initial state, or return one that cannot be emitted."""
+        for id, script in self._scripts.items():
+            needs_other_start = (
+                script.is_whole and self._has_common_choices and script.run.states[0] != self._start
+            )
+            for part, count in zip(script.parts, script.run.positions[0], strict=True):
+                start_lines = part.positions[:count]
+                if start_lines and self._split.owners[part.node][start_lines[0]] == id:
+                    follows_other_lines = start_lines[-1] >= count
+                    if needs_other_start or follows_other_lines:
+                        return Line(part.node, 0)
                     self._positions[part.node] = count
-            if is_whole:
+            if script.is_whole:
                 self._begin(id)
         return None
 
     def _begin(self, id: int) -> _Actor:
-        (run, parts, is_whole), tasks, until = self._scripts[id], [], {}
-        for number in reversed(range(len(run.steps))):
-            step = run.steps[number]
-            first, label = self._actors[step[0]]
-            node = first if label is None else first + step[1][label]
-            moves = zip(parts, run.positions[number], run.positions[number + 1], strict=True)
-            lines = [(part.node, at) for part, old, new in moves for at in part.positions[old:new]]
-            is_common = self._is_common[step[0]]
-            if is_common and lines:
-                until[node] = lines[0]
-            may_lapse = is_common or (self._actions[step[0]].origin.is_interrupted and not lines)
-            if is_common or id != COMMON:
-                last = until.get(node) if may_lapse else None
-                tasks.append(
-                    _Task(
-                        run.states[number], step, node, lines, last, self._ownership.find_slot(step)
-                    )
-                )
-        state = self._active[COMMON].state if id != COMMON else self._start
-        if is_whole and not self._has_common_choices:
-            state = run.states[0]
-        actor = self._active.setdefault(id, _Actor(id, state, []))
-        actor.tasks = tasks[::-1]
+        """Give an id the tasks of its script. An id that is already active keeps its state."""
+        script = self._scripts[id]
+        if script.is_whole and not self._has_common_choices:
+            state = script.run.states[0]
+        elif id == COMMON:
+            state = self._start
+        else:
+            state = self._active[COMMON].state
+        actor = self._active.setdefault(id, _Actor(id, state, tasks=[]))
+        actor.tasks = [task for task in self._list_tasks(script) if task.is_common or id != COMMON]
         return actor
 
+    def _list_tasks(self, script: Script) -> list[_Task]:
+        """Turn the steps of a script into tasks.
+
+        Another id may take a common step or an unlogged crash first. So such a task lapses when the
+        next common line of its node is emitted.
+        """
+        tasks = []
+        next_common_lines: dict[int, Line] = {}
+        for index in reversed(range(len(script.run.steps))):
+            step = script.run.steps[index]
+            number, labels, _, _ = step
+            origin = self._actions[number].origin
+            node = self._actor_labels[number].find_node(labels)
+            lines = _list_lines(script, index)
+            is_common = number not in self._ownership.actions
+            if is_common and lines:
+                next_common_lines[node] = lines[0]
+            may_lapse = is_common or (origin.is_interrupted and not lines)
+            until = next_common_lines.get(node) if may_lapse else None
+            slot = self._ownership.find_slot(step)
+            tasks.append(
+                _Task(script.run.states[index], step, node, lines, until, slot, origin, is_common)
+            )
+        return tasks[::-1]
+
     def _emit(self, lane: int, *, insists: bool) -> bool:
-        """Emit the next line of a lane. Other nodes take common steps only if nothing else helps."""
-        line = lane, self._positions[lane]
-        id = self._split.owners[lane][line[1]]
-        if id not in self._scripts:
+        """Try to emit the next line of a lane, and return whether that succeeds.
+
+        If it `insists`, it also takes steps that may get in the way of other ids.
+        """
+        line = self._get_next_line(lane)
+        id = self._get_next_id(lane)
+        if id not in self._scripts:  # the id is skipped
             self._positions[lane] += 1
             return True
         actor = self._active.get(id) or self._begin(id)
         goal = next((task for task in actor.tasks if line in task.lines), None)
         if goal is None or not self._is_due(goal):
             return False
-        self._insists = insists
-        waits = self._advance(actor, goal, lambda task: task.node == goal.node)
-        if self._positions[lane] == line[1] and (insists or not waits):
-            self._advance(actor, goal, lambda _: True)
+
+        # Other nodes take steps that concern all ids only if nothing else helps.
+        awaits_line = self._advance(
+            actor, goal, may_share=lambda task: task.node == goal.node, insists=insists
+        )
+        if not self._is_emitted(line) and (insists or not awaits_line):
+            self._advance(actor, goal, may_share=lambda _: True, insists=insists)
         self._retire(actor)
-        return self._positions[lane] > line[1]
+        return self._is_emitted(line)
 
     def _retire(self, actor: _Actor) -> None:
         """Forget an id that has no line left, and no thread."""
-        has_lines = any(task.lines and not self._is_common[task.step[0]] for task in actor.tasks)
+        has_lines = any(task.lines and not task.is_common for task in actor.tasks)
         if not (actor.id == COMMON or has_lines or self._list_busy(actor.state)):
             self._active.pop(actor.id, None)
 
-    def _rewrite(self, lane: int) -> bool:
+    def _emit_with_new_script(self, lane: int) -> bool:
         """Emit a line with a new script. The old one may wait for a message although another would do."""
-        old = self._active.get(id := self._split.owners[lane][self._positions[lane]])
-        if id == COMMON or old is None:
+        id = self._get_next_id(lane)
+        actor = self._active.get(id)
+        if id == COMMON or actor is None:
             return False
         slots = [slot for slot in self._holders if slot.node == lane]
-        taken = {slot for slot in slots if not self._release(slot, old)}
-        script = self._scripter.resume(id, self._combine(old.state), self._positions, lane, taken)
+        taken = {slot for slot in slots if not self._release(slot, actor)}
+        script = self._scripter.resume(id, self._combine(actor.state), self._positions, lane, taken)
         if script is None:
             return False
         self._scripts[id] = script
@@ -200,205 +265,280 @@ class Merger:
         return self._emit(lane, insists=True)
 
     def _advance(
-        self, actor: _Actor, goal: _Task | None, may_share: Callable[[_Task], bool]
+        self,
+        actor: _Actor,
+        goal: _Task | None,
+        *,
+        may_share: Callable[[_Task], bool],
+        insists: bool = False,
     ) -> bool:
-        """Take the possible steps up to the goal, each node's in order. Returns whether a line is first.
+        """Take the possible tasks up to the goal, each node's in order. Only the goal may emit lines.
 
-        `may_share` admits the unlogged steps that concern all ids.
+        `may_share` admits the unlogged steps that concern all ids. Returns whether a task with another
+        line comes before the goal.
         """
-        stopped: set[int] = set()
-        waits = False
-        for task in actor.tasks[: None if goal is None else actor.tasks.index(goal) + 1]:
+        end = len(actor.tasks) if goal is None else actor.tasks.index(goal) + 1
+        stopped_nodes: set[int] = set()
+        awaits_line = False
+        for task in actor.tasks[:end]:
             if task not in actor.tasks:
                 continue  # another id has taken the same common step
-            if task.until and self._positions[task.until[0]] > task.until[1]:
+            if task.until and self._is_emitted(task.until):
                 actor.tasks.remove(task)
-            elif task.node in stopped or (task.lines and task is not goal):
-                waits |= bool(task.lines) and task is not goal
-                stopped.add(task.node)
-            elif (task is not goal and self._concerns_all(task) and not may_share(task)) or (
-                task.slot and not (self._insists and goal) and self._is_early(actor, task)
-            ):
-                stopped.add(task.node)
+                continue
+            if task.lines and task is not goal:
+                awaits_line = True
+                stopped_nodes.add(task.node)
+            if task.node in stopped_nodes:
+                continue
+
+            is_forbidden = task is not goal and self._concerns_all(task) and not may_share(task)
+            if is_forbidden or (not insists and self._is_early(actor, task)):
+                stopped_nodes.add(task.node)
             elif not self._take(actor, task):
-                if self._is_common[task.step[0]] and not task.lines:
-                    actor.tasks.remove(task)
+                if task.is_common and not task.lines:
+                    actor.tasks.remove(task)  # the script may succeed without it
                 else:
-                    stopped.add(task.node)
-        return waits
+                    stopped_nodes.add(task.node)
+        return awaits_line
 
     def _is_early(self, actor: _Actor, task: _Task) -> bool:
         """Would the step occupy a thread of a node that must first emit the line of another id?"""
-        if task.slot in self._list_busy(actor.state):
+        if task.slot is None or task.slot in self._list_busy(actor.state):
             return False
-        line = next(
-            (one.lines[0] for one in actor.tasks if one.node == task.node and one.lines), None
-        )
-        return line is not None and self._positions[line[0]] < line[1]
+        for later in actor.tasks:
+            if later.node == task.node and later.lines:
+                line = later.lines[0]
+                return self._positions[line.lane] < line.position
+        return False
 
     def _release(self, slot: Slot, actor: _Actor) -> bool:
         """Let another id finish its work on a thread, without a line. Returns whether the thread is free."""
         holder = self._holders.get(slot, actor)
-        while holder is not actor and slot in self._list_busy(holder.state):
-            task = next((one for one in holder.tasks if one.node == slot.node), None)
-            if task and task.slot in (slot, None) and not (task.lines or self._concerns_all(task)):
-                if not self._take(holder, task):
-                    return False
-                continue
-            steps = self._find_exit(self._combine(holder.state), slot)
-            if not steps or (task and task.slot == slot and not self._concerns_all(task)):
+        if holder is actor:
+            return True
+        while slot in self._list_busy(holder.state):
+            if not self._move_towards_exit(holder, slot):
                 return False
-            self.steps += steps
-            holder.state = steps[-1][3]
-        if holder is not actor:
-            self._retire(self._holders.pop(slot))
+        self._retire(self._holders.pop(slot))
+        return True
+
+    def _move_towards_exit(self, holder: _Actor, slot: Slot) -> bool:
+        """Take the next unlogged task of a thread's id, or leave the thread if its script is done with it.
+
+        Returns whether any step was taken.
+        """
+        task = holder.find_next_task(slot.node)
+        is_still_needed = False
+        if task and not self._concerns_all(task):
+            if task.slot in (slot, None) and not task.lines:
+                return self._take(holder, task)
+            is_still_needed = task.slot == slot
+
+        steps = self._find_exit(self._combine(holder.state), slot)
+        if not steps or is_still_needed:
+            return False
+        self.steps += steps
+        holder.state = get_target(steps[-1])
         return True
 
     def _concerns_all(self, task: _Task) -> bool:
-        origin = self._actions[task.step[0]].origin
-        return self._is_common[task.step[0]] or (
-            origin.is_interrupted and origin.role != self._own_role
-        )
+        """Is it a common step, or one that ends in the crash of a node that all ids use?"""
+        return task.is_common or (task.origin.is_interrupted and task.origin.role != self._id_role)
 
     def _search_exit(self, start: State, slot: Slot) -> list[RawStep]:
         """Return the fewest steps that make a thread idle, emit nothing, and change nothing shared."""
-        paths: list[tuple[State, list[RawStep]]] = [(start, [])]
+        queue: list[tuple[State, list[RawStep]]] = [(start, [])]
         seen = {start}
-        for state, path in islice(paths, _MOST_EXIT_STATES):
+        for state, path in islice(queue, _MOST_EXIT_STATES):
             if slot not in self._list_busy(state):
                 return path
-            for number in self._ownership.list_steps(slot):
+            for number in self._ownership.list_actions(slot):
                 for step in list_steps(self._machine, number, state):
-                    is_silent = (
-                        not _list_emits(step[2]) and self._combine(step[3], start) == step[3]
-                    )
-                    if (
-                        is_silent
-                        and step[3] not in seen
-                        and self._ownership.find_slot(step) == slot
-                    ):
-                        seen.add(step[3])
-                        paths.append((step[3], [*path, step]))
+                    _, _, marks, target = step
+                    if list_all_emits(marks) or not self._agree_on_shared(target, start):
+                        continue
+                    if target not in seen and self._ownership.find_slot(step) == slot:
+                        seen.add(target)
+                        queue.append((target, [*path, step]))
         return []
 
     def _is_due(self, task: _Task) -> bool:
         """Are the step's lines next, and does no line precede them by the clocks?"""
-        expected: dict[int, int] = {}
-        for lane, at in task.lines:
-            if expected.setdefault(lane, self._positions[lane]) != at:
+        next_positions: dict[int, int] = {}
+        for lane, position in task.lines:
+            if position != next_positions.get(lane, self._positions[lane]):
                 return False
-            expected[lane] += 1
-        while self._deadlines[-1][2] < self._positions[self._deadlines[-1][1]]:
+            next_positions[lane] = position + 1
+        time = min(self._whole.earliest[lane][position] for lane, position in task.lines)
+        return time <= self._find_deadline()
+
+    def _find_deadline(self) -> float:
+        """Return the time by which the most urgent of the remaining lines must be emitted."""
+        while True:
+            time, lane, position = self._deadlines[-1]
+            if position >= self._positions[lane]:
+                return time
             self._deadlines.pop()
-        dates = [self._whole.earliest[lane][at] for lane, at in task.lines]
-        return not dates or min(dates) <= self._deadlines[-1][0]
 
     def _take(self, actor: _Actor, task: _Task) -> bool:
-        number, labels, marks, _ = task.step
-        if task.slot and not self._release(task.slot, actor):
-            return False
-        source = self._combine(actor.state)
-        target = self._repeat(actor, task, source)
+        """Add a task to the merged run, and return whether that is possible now."""
+        target = self._prepare(actor, task)
         if target is None:
             return False
-        changes_shared = self._combine(target) != target
-        if self._concerns_all(task) and (changes_shared or self._writes_ids[number]):
+        changes_shared = not self._agree_on_shared(target, self._shared)
+        has_effect = changes_shared or self._writes_ids[get_action_number(task.step)]
+
+        if self._concerns_all(task) and has_effect:
+            # The step may be a crash, so the other ids first do what they can without a line.
             others = [other for other in self._active.values() if other is not actor]
             for other in others:
                 if other.id != COMMON:
-                    self._advance(other, None, lambda _: False)
-            if self._is_common[number] and self._substitute(task, others):
+                    self._advance(other, goal=None, may_share=lambda _: False)
+            if task.is_common and self._substitute(task, others):
                 if task in actor.tasks:
                     actor.tasks.remove(task)
                 return True
             # The other ids may have taken the thread or spent faults meanwhile.
-            if task.slot and not self._release(task.slot, actor):
-                return False
-            target = self._repeat(actor, task, self._combine(actor.state))
+            target = self._prepare(actor, task)
             if target is None or not self._spread(task, target, others):
                 return False
-        if changes_shared and not (self._is_common[number] and task.until):
+
+        leads_to_common_line = task.is_common and task.until is not None
+        if changes_shared and not leads_to_common_line:
             self.suspects.append(actor.id)
+        self._commit(actor, task, target)
+        return True
+
+    def _prepare(self, actor: _Actor, task: _Task) -> State | None:
+        """Free the thread of a task, and return the state after the task if it is enabled."""
+        if task.slot and not self._release(task.slot, actor):
+            return None
+        return self._repeat(actor, task, self._combine(actor.state))
+
+    def _commit(self, actor: _Actor, task: _Task, target: State) -> None:
+        """Record that a task was taken and led to a state."""
+        number, labels, marks, _ = task.step
+        self.steps.append((number, labels, marks, target))
         self._shared = actor.state = target
         if task.slot:
             self._holders[task.slot] = actor
-        self.steps.append((number, labels, marks, target))
         actor.tasks.remove(task)
-        for lane, _ in task.lines:
-            self._positions[lane] += 1
-        return True
+        for line in task.lines:
+            self._positions[line.lane] += 1
 
-    def _substitute(self, task: _Task, others: Iterable[_Actor]) -> bool:
-        """In place of a crash, take a step that some id needs this crash to interrupt."""
-        fault = self._actions[task.step[0]].origin.fault
-        for other in others if fault else ():
-            head = next((one for one in other.tasks if one.node == task.node), None)
-            if (
-                head
-                and not self._is_common[head.step[0]]
-                and self._actions[head.step[0]].origin.interrupted_by == fault
-                and (head.lines, head.until) in ((task.lines, task.until), (task.lines, None))
-                and self._take(other, head)
-            ):
+    def _substitute(self, crash: _Task, others: Iterable[_Actor]) -> bool:
+        """In place of a crash, try to take a step that some id needs this crash to interrupt."""
+        if not crash.origin.fault:
+            return False
+        for other in others:
+            task = other.find_next_task(crash.node)
+            if task is None or task.is_common:
+                continue
+            has_same_crash = (
+                task.origin.interrupted_by == crash.origin.fault
+                and task.lines == crash.lines
+                and task.until in (crash.until, None)
+            )
+            if has_same_crash and self._take(other, task):
                 return True
         return False
 
     def _spread(self, task: _Task, target: State, others: Sequence[_Actor]) -> bool:
-        """Apply a common step, or the crash that interrupts a step for one id, to the other ids."""
-        number, labels, marks, _ = task.step
-        origin, is_common = self._actions[number].origin, self._is_common[number]
-        crashes = (
-            n
-            for n, action in enumerate(self._actions)
-            if (action.origin.fault, action.origin.role) == (origin.interrupted_by, origin.role)
-            and not action.origin.is_interrupted
-        )
-        numbers = [number] if is_common else list(crashes)
-        results: dict[State, RawStep] = {}
+        """Apply a common step, or the crash that interrupts a step for one id, to the other ids.
+
+        Returns False, and changes nothing, unless it has exactly one outcome for each of them.
+        """
+        steps_by_source: dict[State, RawStep] = {}
         for source in {self._combine(other.state) for other in others}:
+            counterparts = self._list_counterparts(task, source)
             steps = [
-                step
-                for n in numbers
-                for step in list_steps(self._machine, n, source)
-                if self._combine(step[3], target) == step[3]
-                and (
-                    not is_common or (step[1], _list_emits(step[2])) == (labels, _list_emits(marks))
-                )
+                step for step in counterparts if self._agree_on_shared(get_target(step), target)
             ]
-            if len({step[3] for step in steps}) != 1:  # else the ids might make different choices
+            if len(set(map(get_target, steps))) != 1:  # else the ids might make different choices
                 return False
-            results[source] = steps[0]
+            steps_by_source[source] = steps[0]
+
         for other in others:
-            step = results[self._combine(other.state)]
-            other.state = step[3]
-            head = next((one for one in other.tasks if one.node == task.node), None)
-            if head and head.step[:2] == step[:2] and not head.lines:
-                other.tasks.remove(head)
+            number, labels, _, other.state = steps_by_source[self._combine(other.state)]
+            # If the id's own script has this step next, that is now done.
+            planned = other.find_next_task(task.node)
+            if planned is None or planned.lines:
+                continue
+            if get_action_number(planned.step) == number and get_labels(planned.step) == labels:
+                other.tasks.remove(planned)
         return True
 
+    def _list_counterparts(self, task: _Task, source: State) -> list[RawStep]:
+        """Return what a task may be for another id: the same common step, or only its crash."""
+        if task.is_common:
+            return self._list_same_steps(task, source)
+        steps = []
+        for number, action in enumerate(self._actions):
+            origin = action.origin
+            is_same_crash = (
+                origin.fault == task.origin.interrupted_by and origin.role == task.origin.role
+            )
+            if is_same_crash and not origin.is_interrupted:
+                steps += list_steps(self._machine, number, source)
+        return steps
+
+    def _list_same_steps(self, task: _Task, source: State) -> list[RawStep]:
+        """Return the steps with a task's action, labels and marks. Of a common step, only events count."""
+        number, labels, marks, _ = task.step
+        select_marks = list_all_emits if task.is_common else without_joins
+        wanted_marks = select_marks(marks)
+        return [
+            step
+            for step in list_steps(self._machine, number, source)
+            if get_labels(step) == labels and select_marks(get_marks(step)) == wanted_marks
+        ]
+
     def _repeat(self, actor: _Actor, task: _Task, source: State) -> State | None:
-        """Return the state after a step with the labels and marks of the script's, if there is one."""
-        number, labels, marks, target = task.step
+        """Return the state after taking a task from `source`, or None if it is not enabled there."""
+        scripted_target = get_target(task.step)
         if source == task.before:
-            return target
+            return scripted_target
         parts = self._scripts[actor.id].parts
-        self._choices.offer(line.values for part in parts for line in part.lines)
-        shows = _list_emits if self._is_common[number] else without_joins
-        steps = list_steps(self._machine, number, source)
-        found = [s[3] for s in steps if s[1] == labels and shows(s[2]) == shows(marks)]
-        wanted = without_bags(self._combine(target), self._bags)
-        same = (one for one in found if without_bags(self._combine(one), self._bags) == wanted)
-        return next(same, found[0] if found else None)
+        self._scripter.checker.choices.offer(line.values for part in parts for line in part.lines)
+        targets = [get_target(step) for step in self._list_same_steps(task, source)]
+
+        # Prefer the outcome that leaves the id's variables as the script has them.
+        wanted = without_bags(self._combine(scripted_target), self._bags)
+        for target in targets:
+            if without_bags(self._combine(target), self._bags) == wanted:
+                return target
+        return targets[0] if targets else None
+
+    def _agree_on_shared(self, state: State, other: State) -> bool:
+        return self._combine(state, other) == state
 
     def _combine(self, own: Any, shared: Any = None) -> State:
         """Return the id's part of one state with the shared part of another, by default the current one."""
-        shared = self._shared if shared is None else shared
-        if not self._is_owned:
-            return int(own & self._mask | shared & ~self._mask)
-        boxes = zip(self._is_owned, own[1:], shared[1:], strict=True)
-        word = own[0] & self._mask | shared[0] & ~self._mask
-        return (word, *[mine if is_owned else other for is_owned, mine, other in boxes])
+        if shared is None:
+            shared = self._shared
+        bits = self._owned_bits
+        if not self._is_box_owned:  # without boxed variables, a state is only its packed word
+            return int((own & bits) | (shared & ~bits))
+        word = (own[0] & bits) | (shared[0] & ~bits)
+        boxes = zip(self._is_box_owned, own[1:], shared[1:], strict=True)
+        return (
+            word,
+            *[own_box if is_owned else shared_box for is_owned, own_box, shared_box in boxes],
+        )
 
 
-def _list_emits(marks: Iterable[RawMark]) -> list[RawMark]:
-    return [mark for mark in marks if mark[0] == s.EMIT]
+def _list_lines(script: Script, index: int) -> list[Line]:
+    """Return the lines that one step of a script emits."""
+    before, after = script.run.positions[index : index + 2]
+    return [
+        Line(part.node, position)
+        for part, start, end in zip(script.parts, before, after, strict=True)
+        for position in part.positions[start:end]
+    ]
+
+
+def _has_common_choices(init: s.Block, id_type: t.Type) -> bool:
+    """Does the initialisation choose anything outside its loops over the ids?"""
+    common = tuple(st for st in init if not (isinstance(st, s.For) and st.type == id_type))
+    return any(isinstance(statement, s.Pick | s.Choose) for statement in s.walk(common))

@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 from dsmc.analyses.conformance.ids.footprints import has_footprint
 from dsmc.analyses.conformance.ids.sharing import Sharing
 from dsmc.analyses.conformance.ids.threads import locate_steps
-from dsmc.backends.acting import labels
+from dsmc.analyses.conformance.moves import name_labels
+from dsmc.analyses.conformance.raw import get_action_number, get_labels
 from dsmc.backends.codec import decode, mask
 from dsmc.backends.python.layout import Layout
 from dsmc.backends.python.machine import RawStep
@@ -27,64 +28,88 @@ class Slot(NamedTuple):
 
 
 class Ownership:
-    """`known` has the answer for the variables that the proof of independence saw.
+    """The `variables` and `actions` that belong to the id.
 
-    The others are inside the components that it saw as footprints. Each id has its own copy of those that
-    hold ids or belong to threads, and the rest are budgets.
+    `known` has the answer for the variables that the proof of independence saw. The others are inside
+    the components that it saw as footprints. Each id has its own copy of those that hold ids or belong
+    to threads, and the rest are budgets.
     """
 
-    def __init__(self, system: System, of: t.Role | t.Symbols, known: Mapping[str, bool]) -> None:
-        self.type, self._actions, sharing = of, system.actions, Sharing(system, of)
-        self.variables = {
-            v.name
-            for v in system.variables
-            if known.get(
-                v.name, any(p == of or isinstance(p, t.Role | t.NodeId) for p in t.inside(v.type))
+    def __init__(
+        self, system: System, id_type: t.Role | t.Symbols, known: Mapping[str, bool]
+    ) -> None:
+        self.type = id_type
+        self._actions = system.actions
+        sharing = Sharing(system, id_type)
+
+        self.variables: set[str] = set()
+        for variable in system.variables:
+            parts = t.inside(variable.type)
+            has_id_or_node = any(
+                part == id_type or isinstance(part, t.Role | t.NodeId) for part in parts
             )
-        }
+            if known.get(variable.name, has_id_or_node):
+                self.variables.add(variable.name)
+
+        #: The steps of the threads that work for one id at a time, and where each such thread is idle.
         self._steps = {
-            number: at
-            for number, at in locate_steps(system).items()
-            if at.counter.name in self.variables and not sharing.has_id(at.counter.type)
+            number: position
+            for number, position in locate_steps(system).items()
+            if position.counter.name in self.variables and not sharing.has_id(position.counter.type)
         }
-        self._counters = {at.counter.name: at for at in self._steps.values() if at.is_first}
-        inner = {n for n, a in enumerate(system.actions) if has_footprint(a.origin.span.source)}
+        self._idle_positions = {
+            position.counter.name: position
+            for position in self._steps.values()
+            if position.is_first
+        }
+
+        self.actions = set(self._steps)
         #: What a component does of its own accord, such as a timeout of a delivery.
-        self.failures = {n for n in inner if not system.actions[n].origin.kind.is_work}
-        choosing = {n for n, action in enumerate(system.actions) if sharing.chooses_id(action)}
-        self.actions = choosing | inner | self._steps.keys()
+        self.failures: set[int] = set()
+        for number, action in enumerate(system.actions):
+            is_in_component = has_footprint(action.origin.span.source)
+            if is_in_component or sharing.chooses_id(action):
+                self.actions.add(number)
+            if is_in_component and not action.origin.kind.is_work:
+                self.failures.add(number)
         self._locate_slot = functools.lru_cache(4096)(self._compute_slot)
 
-    def list_steps(self, slot: Slot) -> list[int]:
+    def list_actions(self, slot: Slot) -> list[int]:
         """Return the actions of a thread that are no faults."""
-        own = (number for number, at in self._steps.items() if at.counter.name == slot.counter)
+        own = (
+            number
+            for number, position in self._steps.items()
+            if position.counter.name == slot.counter
+        )
         return [number for number in own if self._actions[number].origin.kind is not Kind.FAULT]
 
     def find_slot(self, step: RawStep) -> Slot | None:
         """Return the thread that takes a step."""
-        return self._locate_slot(step[0], step[1])
+        return self._locate_slot(get_action_number(step), get_labels(step))
 
     def _compute_slot(self, number: int, arguments: tuple[Any, ...]) -> Slot | None:
-        if (at := self._steps.get(number)) is None:
+        """Return the thread of a step, by evaluating the keys with which it reads its program counter."""
+        position = self._steps.get(number)
+        if position is None:
             return None
-        names = (name for name, _ in labels(self._actions[number]))
-        values = dict(zip(names, arguments, strict=True))
-        node, *thread = (
-            key.value if isinstance(key, x.Lit) else values[key.name] for key in at.keys
-        )
-        assert at.counter.owner is not None
-        return Slot(at.counter.name, at.counter.owner.first + node, *thread)
+        values = name_labels(self._actions[number], arguments)
+        keys = [key.value if isinstance(key, x.Lit) else values[key.name] for key in position.keys]
+        node, *thread = keys  # a process with one thread has no key for it
+        assert position.counter.owner is not None
+        return Slot(position.counter.name, position.counter.owner.first + node, *thread)
 
     def list_busy(self, layout: Layout, state: Any) -> set[Slot]:
         """Return the threads that are not idle in a state."""
-        word, busy = state[0] if layout.boxed else state, set()
-        for name, of, offset in layout.packed:
-            if (at := self._counters.get(name)) and at.counter.owner:
-                for node, entry in enumerate(
-                    decode(of, word >> offset & mask(of)), at.counter.owner.first
-                ):
-                    points = enumerate(entry if isinstance(entry, tuple) else (entry,))
-                    busy |= {
-                        Slot(name, node, thread) for thread, point in points if point != at.point
-                    }
+        word = state[0] if layout.boxed else state
+        busy = set()
+        for name, counter_type, offset in layout.packed:
+            idle = self._idle_positions.get(name)
+            if idle is None or idle.counter.owner is None:
+                continue
+            counters_by_node = decode(counter_type, (word >> offset) & mask(counter_type))
+            for node, entry in enumerate(counters_by_node, idle.counter.owner.first):
+                points = entry if isinstance(entry, tuple) else (entry,)
+                for thread, point in enumerate(points):
+                    if point != idle.point:
+                        busy.add(Slot(name, node, thread))
         return busy

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import operator
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from dsmc.base.frozen import Node, replace
@@ -36,49 +36,67 @@ class IdType(NamedTuple):
 
     def find(self, program: Program | System) -> t.Role | t.Symbols | None:
         """Return the type in a resized program, unless no event can name its values."""
-        fields = (of for event in program.events for _, of in event.fields)
-        named = (of for of in (*program.roles, *fields) if isinstance(of, t.Role | t.Symbols))
-        return next((of for of in named if of.name == self.name), None)
+        fields = (id_type for event in program.events for _, id_type in event.fields)
+        named = (
+            id_type
+            for id_type in (*program.roles, *fields)
+            if isinstance(id_type, t.Role | t.Symbols)
+        )
+        return next((id_type for id_type in named if id_type.name == self.name), None)
 
 
 def list_id_types(job: Job) -> Iterator[IdType]:
-    """Yield the symbols and ranges that events have and that index variables, then the counted roles."""
+    """Yield the types whose values may be ids, the most likely first.
+
+    These are the logged symbols, the logged ranges that index a collection, and the roles with a count.
+    """
     items = [item for parsed in job.files for item in parsed.file.items]
     nodes = [node for item in items for node in inside(item)]
-    fields = [p.type for n in nodes if isinstance(n, ast.EventDeclaration) for p in n.fields]
-    logged = {field.span.text for field in fields}
-    keys = {
-        key.span.text
-        for node in nodes
-        if isinstance(node, ast.GenericType) and node.name != "option"
-        for key in inside(node.arguments[0])
-    }
-    keys |= {key.span.text for use in nodes if isinstance(use, ast.Use) for key in inside(use)}
-    keys |= {
-        part.span.text
-        for item in items
-        if isinstance(item, ast.Enum | ast.Record | ast.TypeAlias_) and item.name.text in keys
-        for part in inside(item)
-        if isinstance(part, ast.TypeName)
-    }
-    declared = [
-        item
-        for item in items
-        if isinstance(item, ast.Symbols)
-        or (isinstance(item, ast.TypeAlias_) and isinstance(item.type, ast.RangeType))
-    ]
-    for item in sorted(declared, key=lambda item: item.name.text not in keys):
-        if item.name.text in logged and (item.name.text in keys or isinstance(item, ast.Symbols)):
-            yield IdType(item.name.text, item)
-    ranges = {field.span.text: field for field in fields if isinstance(field, ast.RangeType)}
-    yield from (IdType(_UNNAMED, field) for text, field in ranges.items() if text in keys)
-    roles = (role for role in items if isinstance(role, ast.Role) and role.count is not None)
-    yield from (IdType(role.name.text, role) for role in roles)
+    events = [node for node in nodes if isinstance(node, ast.EventDeclaration)]
+    logged = {field.type.span.text: field.type for event in events for field in event.fields}
+    keys = _collect_key_types(items, nodes)
+
+    declared = [item for item in items if isinstance(item, ast.Symbols | ast.TypeAlias_)]
+    declared.sort(key=lambda item: item.name.text not in keys)
+    for item in declared:
+        name = item.name.text
+        if name not in logged:
+            continue
+        if isinstance(item, ast.Symbols) or (isinstance(item.type, ast.RangeType) and name in keys):
+            yield IdType(name, item)
+    for text, field_type in logged.items():
+        if isinstance(field_type, ast.RangeType) and text in keys:
+            yield IdType(_UNNAMED, field_type)
+    for role in items:
+        if isinstance(role, ast.Role) and role.count is not None:
+            yield IdType(role.name.text, role)
+
+
+def _collect_key_types(items: Iterable[ast.Declaration], nodes: Iterable[Node]) -> set[str]:
+    """Return the source text of each type in a collection's key or in an argument of a component."""
+    keys: set[str] = set()
+    for node in nodes:
+        if isinstance(node, ast.GenericType) and node.name != "option":
+            keys.update(part.span.text for part in inside(node.arguments[0]))
+        elif isinstance(node, ast.Use):
+            keys.update(part.span.text for part in inside(node))
+
+    parts_of_keys: set[str] = set()
+    for item in items:
+        if isinstance(item, ast.Enum | ast.Record | ast.TypeAlias_) and item.name.text in keys:
+            parts_of_keys.update(
+                part.span.text for part in inside(item) if isinstance(part, ast.TypeName)
+            )
+    return keys | parts_of_keys
 
 
 def list_id_fields(job: Job) -> dict[tuple[str, str], str]:
     """Return the type of each field that holds an id other than a node, by its event and its name."""
-    titles = {of.title for of in list_id_types(job) if not isinstance(of.declaration, ast.Role)}
+    titles = {
+        id_type.title
+        for id_type in list_id_types(job)
+        if not isinstance(id_type.declaration, ast.Role)
+    }
     nodes = (node for parsed in job.files for item in parsed.file.items for node in inside(item))
     return {
         (node.name.text, field.name.text): field.type.span.text
@@ -89,51 +107,67 @@ def list_id_fields(job: Job) -> dict[tuple[str, str], str]:
     }
 
 
-def find_total_use(job: Job, of: IdType) -> Node | None:
-    """Return an expression such as `majority(Order)`. As a constant, it leaves no trace after checking."""
-    for parsed in (parsed for parsed in job.files if not is_prelude(parsed.source)):
-        for item in parsed.file.items:
-            for node in () if isinstance(item, _IGNORED) else inside(item):
-                parts = inside(node) if isinstance(node, ast.Const) else children(node)
-                names = (part.ident.text for part in parts if isinstance(part, ast.Name))
-                if not isinstance(node, _USES) and of.name in names:
-                    return node
+def find_total_use(job: Job, id_type: IdType) -> Node | None:
+    """Return an expression that uses all ids at once, such as `majority(Order)`.
+
+    The syntax is searched, because type checking turns such an expression into a constant.
+    """
+    files = (parsed.file for parsed in job.files if not is_prelude(parsed.source))
+    items = (item for file in files for item in file.items if not isinstance(item, _IGNORED))
+    for item in items:
+        for node in inside(item):
+            if isinstance(node, _USES):
+                continue
+            parts = inside(node) if isinstance(node, ast.Const) else children(node)
+            if any(
+                isinstance(part, ast.Name) and part.ident.text == id_type.name for part in parts
+            ):
+                return node
     return None
 
 
-def resize(job: Job, of: IdType, size: int) -> Job:
-    """Return the job with so many ids. Constants keep their values."""
-    old, span = of.declaration, of.declaration.span
-    name, count = ast.Ident(of.name).at(span), ast.Number(size).at(span)
-    symbols = ast.Symbols(name, count).at(span)
+def resize(job: Job, id_type: IdType, size: int) -> Job:
+    """Return the job with `size` ids. A range becomes symbols, and constants keep their values."""
+    old = id_type.declaration
+    name = ast.Ident(id_type.name).at(old.span)
+    count = ast.Number(size).at(old.span)
+    symbols = ast.Symbols(name, count).at(old.span)
 
-    def rewrite(node: Any) -> Any:
-        if isinstance(node, tuple):
-            parts = tuple(map(rewrite, node))
-            return node if all(map(operator.is_, parts, node)) else parts
-        if node is old and not isinstance(old, ast.RangeType):
+    def find_replacement(node: Node) -> Node | None:
+        if isinstance(old, ast.RangeType):
+            # A range without a name is replaced wherever its bounds are written.
+            match node:
+                case ast.RangeType(low=old.low, high=old.high):
+                    return ast.TypeName(name).at(node.span)
+                case ast.Interval(low=old.low, high=old.high):
+                    return ast.Name(name).at(node.span)
+        elif node is old:
             return replace(old, count=count) if isinstance(old, ast.Role) else symbols
-        if not isinstance(node, Node):
-            return node
-        if (
-            isinstance(old, ast.RangeType)
-            and isinstance(node, ast.RangeType | ast.Interval)
-            and (node.low, node.high) == (old.low, old.high)
-        ):
-            return (ast.Name if isinstance(node, ast.Interval) else ast.TypeName)(name).at(
-                node.span
-            )
-        fields = node._key(node)
-        changed = rewrite(fields)  # an unchanged node keeps what is cached on it
-        return node if changed is fields else type(node)(*changed).at(node.span)
+        return None
 
     files = [
-        parsed if is_prelude(parsed.source) else replace(parsed, file=rewrite(parsed.file))
+        parsed
+        if is_prelude(parsed.source)
+        else replace(parsed, file=_rewrite(parsed.file, find_replacement))
         for parsed in job.files
     ]
-    if of.name == _UNNAMED:
+    if id_type.name == _UNNAMED:
         first = files[0].file
         files[0] = replace(files[0], file=replace(first, items=(*first.items, symbols)))
     # A size that `-D` gave the role would override the new one.
-    given = tuple((key, value) for key, value in job.instance.constants if key.text != of.name)
+    given = tuple((key, value) for key, value in job.instance.constants if key.text != id_type.name)
     return replace(job, files=tuple(files), instance=replace(job.instance, constants=given))
+
+
+def _rewrite(tree: Any, find_replacement: Callable[[Node], Node | None]) -> Any:
+    """Replace nodes in a syntax tree. Unchanged parts stay the same objects, and keep their caches."""
+    if isinstance(tree, tuple):
+        parts = tuple(_rewrite(part, find_replacement) for part in tree)
+        return tree if all(map(operator.is_, parts, tree)) else parts
+    if not isinstance(tree, Node):
+        return tree
+    if replacement := find_replacement(tree):
+        return replacement
+    fields = tree._key(tree)
+    new_fields = _rewrite(fields, find_replacement)
+    return tree if new_fields is fields else type(tree)(*new_fields).at(tree.span)

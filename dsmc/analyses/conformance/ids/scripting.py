@@ -6,7 +6,7 @@ import math
 import operator
 from bisect import bisect_left
 from collections.abc import Container, Hashable, Sequence
-from itertools import compress
+from itertools import compress, pairwise
 from typing import Any, NamedTuple
 
 from dsmc.analyses.conformance.choices import is_wide
@@ -14,10 +14,20 @@ from dsmc.analyses.conformance.ids.finishing import Finisher
 from dsmc.analyses.conformance.ids.ownership import Ownership, Slot
 from dsmc.analyses.conformance.ids.splitting import COMMON, Split
 from dsmc.analyses.conformance.moves import Moves, Point, Start
+from dsmc.analyses.conformance.raw import (
+    RawMark,
+    find_emitter,
+    get_action_number,
+    get_kind,
+    get_labels,
+    get_marks,
+    get_target,
+)
 from dsmc.analyses.conformance.replay import Replay, list_steps, replay
 from dsmc.analyses.conformance.search import Search
-from dsmc.analyses.conformance.timeline import Selection, Timeline
+from dsmc.analyses.conformance.timeline import Selection, Timeline, collect_field_types
 from dsmc.analyses.conformance.whole import SystemChecker
+from dsmc.backends.python.machine import RawStep
 from dsmc.engine.machine import State
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import Kind
@@ -37,82 +47,118 @@ class Script(NamedTuple):
     is_whole: bool
 
 
+class _Precedent(NamedTuple):
+    """The run for an earlier id, or None if none was found, and the values in that id's lines."""
+
+    run: Replay | None
+    values: object
+
+
 class Scripter:
     """Searches without interrupted steps, and only among the common lines between an id's own."""
 
     def __init__(self, checker: SystemChecker, ownership: Ownership, split: Split) -> None:
-        self.checker, self._machine, self.split = checker, checker.machine, split
-        self.ownership, self.type, self.states = ownership, ownership.type, 0
-        system, actions = checker.system, list(enumerate(checker.system.actions))
+        self.checker = checker
+        self._machine = checker.machine
+        self.split = split
+        self.ownership = ownership
+        self.type = ownership.type
+        self.states = 0
+
+        actions = list(enumerate(checker.system.actions))
         self._interrupted = {n for n, action in actions if action.origin.is_interrupted}
         self._faults = {n for n, action in actions if action.origin.kind is Kind.FAULT}
         self._faults |= ownership.failures
         self.finisher = Finisher(checker, ownership.actions - ownership.failures)
-        self._is_narrow = {e.name: [not is_wide(f) for _, f in e.fields] for e in system.events}
+        #: By event, whether each field has few enough values to be part of a timeline's shape.
+        self._is_narrow = {
+            event: [not is_wide(field) for field in fields]
+            for event, fields in collect_field_types(checker.system).items()
+        }
         self._common: Replay | None = None
-        #: By the shape of its lines, the run of the first id and its values.
-        self._known: dict[Hashable, tuple[Replay | None, object]] = {}
+        #: The earlier searches, by their first state and the shape of their lines.
+        self._precedents: dict[Hashable, _Precedent] = {}
 
     def _find_common(self) -> Script | None:
         """Return a run of common steps that emits the common lines. Later searches start within it."""
         parts = self.split.select_lines(COMMON)
         starts = [
-            (state, tuple(m for m in marks if m[0] != EMIT or m[2][0] != self.type))
+            (state, tuple(mark for mark in marks if not self._is_emitted_by_id(mark)))
             for state, marks in self._machine.raw_starts
         ]
         timeline = self.split.whole.select(self.checker.system, parts)
         omitted = self.ownership.actions | self._interrupted
-        self._common = self._search(timeline.constrain(), starts, omitted)
-        self._common = self._common or self._search(timeline, starts, omitted)
-        return self._common and Script(self._common, parts, is_whole=True)
+        self._common = self._search_in_any_order(timeline, starts, omitted)
+        return Script(self._common, parts, is_whole=True) if self._common else None
+
+    def _is_emitted_by_id(self, mark: RawMark) -> bool:
+        """Is it an event of the id's own node? That exists only if the ids are a role."""
+        return get_kind(mark) == EMIT and find_emitter(mark) == self.split.own_node
 
     def find(self, id: int) -> Script | None:
-        """Return a run that emits the lines of an id. The common lines must come first."""
+        """Return a run that emits the lines of an id. Call it for `COMMON` first."""
         if id == COMMON:
             return self._find_common()
         if self._common is None:
             return None
-        first, last = self.split.spans[id]
-        before = tuple(map(max, self.split.count_common_before(first), self._common.positions[0]))
-        state = self._find_start(before)
-        parts = self.split.select_lines(id, before, last)
+
+        # Skip the common lines that precede the id's first line, or that the initial state emits.
+        span = self.split.spans[id]
+        skipped = tuple(
+            map(max, self.split.count_common_before(span.first), self._common.positions[0])
+        )
+        parts = self.split.select_lines(id, skipped, span.last)
         timeline = self.split.whole.select(self.checker.system, parts)
-        marks = next(m for at, m in self._machine.raw_starts if at == self._common.states[0])
-        start = state, tuple(m for m in marks if m[0] == EMIT and m[2][0] == self.type)
-        shape, values = (state, *self._list_shape(timeline)), timeline.list_values()
-        known, same = self._known.get(shape, (None, None))
-        if known and same == values and _fits_clocks(known, timeline):
-            run: Replay | None = known
-        else:
-            run = known and self._imitate(known, timeline, start)
-            if run is None and not (known is None and same == values):
-                # Runs that keep to the order of the ranks are the easiest to interleave.
-                run = self._search(timeline.constrain(), [start], self._interrupted)
-                run = run or self._search(timeline, [start], self._interrupted)
-                run = run and self.finish(run, timeline, [start], self._interrupted)
-                self._known[shape] = run or known, values if run or not known else same
-        return run and Script(run, parts, is_whole=False)
+
+        initial_state = self._common.states[0]
+        start_marks = next(
+            marks for state, marks in self._machine.raw_starts if state == initial_state
+        )
+        start = (self._find_start(skipped), tuple(filter(self._is_emitted_by_id, start_marks)))
+        run = self._reuse_or_search(timeline, start)
+        return Script(run, parts, is_whole=False) if run else None
+
+    def _reuse_or_search(self, timeline: Timeline, start: Start) -> Replay | None:
+        """Return a run for some lines, if possible by following that of earlier lines of their shape."""
+        state, _ = start
+        shape = (state, *self._list_shape(timeline))
+        values = timeline.list_values()
+        precedent = self._precedents.get(shape) or _Precedent(run=None, values=None)
+        if precedent.run:
+            if precedent.values == values and _fits_clocks(precedent.run, timeline):
+                return precedent.run
+            if imitation := self._imitate(precedent.run, timeline, start):
+                return imitation
+        elif precedent.values == values:
+            return None  # the search has failed for the same lines
+
+        run = self._search_in_any_order(timeline, [start], self._interrupted)
+        if run:
+            run = self.finish(run, timeline, [start], self._interrupted)
+        if run or not precedent.run:
+            self._precedents[shape] = _Precedent(run, values)
+        return run
 
     def resume(
         self, id: int, state: State, positions: Sequence[int], lane: int, taken: Container[Slot]
     ) -> Script | None:
-        """Return a run from a state for an id's lines after some positions. That of one lane comes first.
+        """Return a run from a state that emits an id's remaining lines, those from `positions` on.
 
-        It does not use the threads that are `taken`.
+        It begins with the next line of `lane`, and does not use the threads that are `taken`.
         """
         parts = []
-        for node, own, lines in self.split.select_lines(id, last=self.split.spans[id][1]):
-            done = bisect_left(own, positions[node])
-            parts.append(Selection(node, own[done:], lines[done:]))
+        for part in self.split.select_lines(id, last=self.split.spans[id].last):
+            done = bisect_left(part.positions, positions[part.node])
+            parts.append(Selection(part.node, part.positions[done:], part.lines[done:]))
         timeline = self.split.whole.select(self.checker.system, parts)
         first = [part.node for part in parts].index(lane)
         run = self._search(
-            timeline.constrain(first),
-            [(state, ())],
-            self._interrupted,
+            timeline.force_first_node(first),
+            starts=[(state, ())],
+            omitted=self._interrupted,
             allows=lambda step: self.ownership.find_slot(step) not in taken,
         )
-        return run and Script(run, parts, is_whole=False)
+        return Script(run, parts, is_whole=False) if run else None
 
     def finish(
         self, run: Replay, timeline: Timeline, starts: Sequence[Start] | None, omitted: set[int]
@@ -120,33 +166,38 @@ class Scripter:
         """If a run leaves its id unfinished, prefer one that does not, and that has no more faults."""
         if not self.finisher.is_unfinished(run.states[-1]):
             return run
-        most = sum(step[0] in self._faults for step in run.steps)
+        max_faults = sum(get_action_number(step) in self._faults for step in run.steps)
 
         def accepts(last: Point) -> bool:
-            faults = sum(point.step[0] in self._faults for point in last.list_path())
-            return faults <= most and not self.finisher.is_unfinished(last.state)
+            faults = last.count_steps(self._faults)
+            return faults <= max_faults and not self.finisher.is_unfinished(last.state)
 
-        omitted = omitted if most else self._faults
+        if max_faults == 0:
+            omitted = self._faults
         return self._search(timeline, starts, omitted, accepts=accepts) or run
 
-    def _find_start(self, before: tuple[int, ...]) -> State:
-        """Return the state of the common run once it has emitted so many lines."""
+    def _find_start(self, goal: tuple[int, ...]) -> State:
+        """Return the first state of the common run in which each node has reached its position in `goal`."""
         assert self._common is not None
-        at = bisect_left(
-            self._common.positions, True, key=lambda now: all(map(operator.ge, now, before))
-        )
-        return self._common.states[at]
+
+        def has_reached(positions: tuple[int, ...]) -> bool:
+            return all(map(operator.ge, positions, goal))
+
+        return self._common.states[bisect_left(self._common.positions, True, key=has_reached)]
 
     def _list_shape(self, timeline: Timeline) -> list[Hashable]:
         """Return the lines in the order of their ranks, without their wide values."""
-        shape: list[Hashable] = []
-        places = (
-            (r, n, at) for n, own in enumerate(timeline.ranks) for at, r in enumerate(own[:-1])
-        )
-        for _, node, at in sorted(places):
-            line = timeline.lines[node][at]
-            shape.append((node, line.event, *compress(line.values, self._is_narrow[line.event])))
-        return shape
+        return [
+            (line.node, line.event, *compress(line.values, self._is_narrow[line.event]))
+            for line in timeline.sort_lines()
+        ]
+
+    def _search_in_any_order(
+        self, timeline: Timeline, starts: Sequence[Start], omitted: set[int]
+    ) -> Replay | None:
+        """Try the order of the ranks first, because such runs are the easiest to interleave."""
+        run = self._search(timeline.force_guessed_order(), starts, omitted)
+        return run or self._search(timeline, starts, omitted)
 
     def _search(
         self,
@@ -155,37 +206,47 @@ class Scripter:
         omitted: set[int],
         **filters: Any,
     ) -> Replay | None:
-        self.checker.offer(timeline)
+        """Search briefly for a run, and replay it. The `filters` are further arguments of `Moves`."""
+        self.checker.offer_values(timeline)
         moves = Moves(self._machine, timeline, omitted=omitted, starts=starts, **filters)
         search = Search(moves)
         search.resume(_PATIENCE, math.inf)
         self.states += search.states
-        return search.found and replay(self._machine, timeline, search.found)
+        return replay(self._machine, timeline, search.found) if search.found else None
 
     def _imitate(self, model: Replay, timeline: Timeline, start: Start) -> Replay | None:
         """Take the same actions as another run, with the values of these lines."""
-        self.checker.offer(timeline)
-        moved = timeline.advance((0,) * len(timeline.ends), start[1], is_start=True)
-        if moved != (model.positions[0], False):
+        self.checker.offer_values(timeline)
+        state, start_marks = start
+        # `advance` returns the new positions, and whether the marks go past the end of a log.
+        progress = timeline.advance(timeline.beginning, start_marks, is_start=True)
+        if progress != (model.positions[0], False):
             return None
-        run = Replay([start[0]], model.positions, [])
-        for (number, labels, marks, _), old, new in zip(
-            model.steps, model.positions, model.positions[1:], strict=False
-        ):
-            kinds = [mark[0] for mark in marks]
-            steps = [
+
+        run = Replay(states=[state], positions=model.positions, steps=[])
+        for model_step, (before, after) in zip(model.steps, pairwise(model.positions), strict=True):
+            number, labels, _, _ = model_step
+            kinds = _list_kinds(model_step)
+            similar = [
                 step
                 for step in list_steps(self._machine, number, run.states[-1])
-                if timeline.advance(old, step[2]) == (new, False)
-                and [m[0] for m in step[2]] == kinds
+                if timeline.advance(before, get_marks(step)) == (after, False)
+                and _list_kinds(step) == kinds
             ]
-            if not steps:
+            if not similar:
                 return None
-            run.steps.append(next((step for step in steps if step[1] == labels), steps[0]))
-            run.states.append(run.steps[-1][3])
+            closest = next((step for step in similar if get_labels(step) == labels), similar[0])
+            run.steps.append(closest)
+            run.states.append(get_target(closest))
         return run
 
 
+def _list_kinds(step: RawStep) -> list[str]:
+    return list(map(get_kind, get_marks(step)))
+
+
 def _fits_clocks(run: Replay, timeline: Timeline) -> bool:
+    if timeline.skew is None:
+        return True
     pairs = zip(run.positions, run.steps, strict=False)
-    return timeline.skew is None or all(timeline.advance(at, step[2]) for at, step in pairs)
+    return all(timeline.advance(positions, get_marks(step)) for positions, step in pairs)

@@ -47,34 +47,40 @@ class SharingError(Exception):
 class Sharing:
     """Classifies the parts of a system by one type of ids."""
 
-    def __init__(self, system: y.System, of: t.Type) -> None:
-        self._system, self._id = system, of
+    def __init__(self, system: y.System, id_type: t.Type) -> None:
+        self._system = system
+        self._id_type = id_type
         self._functions = {function.name: function for function in system.functions}
         self._variables = {variable.name: variable for variable in system.variables}
         steps = locate_steps(system)
-        counters = {
-            at.counter.name: at.counter
-            for number, at in steps.items()
-            if at.is_first and self.chooses_id(system.actions[number])
-            if not self.has_id(at.counter.type)
-        }
+        counters = {}
+        for number, position in steps.items():
+            begins_with_id = position.is_first and self.chooses_id(system.actions[number])
+            if begins_with_id and not self.has_id(position.counter.type):
+                counters[position.counter.name] = position.counter
         #: The steps of the threads that work for one id at a time, and the variables of those threads.
-        self._steps = {number: at for number, at in steps.items() if at.counter.name in counters}
-        self._locals = {name: list_locals(system, one) for name, one in counters.items()}
-        self._private = set[str]().union(*self._locals.values())
+        self._steps = {
+            number: position
+            for number, position in steps.items()
+            if position.counter.name in counters
+        }
+        self._locals = {name: list_locals(system, counter) for name, counter in counters.items()}
+        self._thread_variables = set[str]().union(*self._locals.values())
         self._scratch = y.Purpose.SCRATCH.select(system.variables)
-        self._flags = {
+        self._transaction_flags = {
             v.name
             for v in system.variables
             if is_in_footprint(v) and v.name == f"{v.subject}.in_transaction"
         }
 
-    def has_id(self, of: t.Type) -> bool:
+    def has_id(self, type: t.Type) -> bool:
         """Can a value of the type contain an id?"""
-        return any(
-            part == self._id or (isinstance(part, t.NodeId) and self._id in part.roles)
-            for part in t.inside(of)
-        )
+        for part in t.inside(type):
+            if part == self._id_type or (
+                isinstance(part, t.NodeId) and self._id_type in part.roles
+            ):
+                return True
+        return False
 
     def chooses_id(self, action: y.Action) -> bool:
         """Does a parameter or a `pick` give it an id?"""
@@ -83,65 +89,88 @@ class Sharing:
     def classify_variables(self) -> dict[str, bool]:
         """Return whether each id has its own copy of a variable."""
         variables = self._variables.items()
-        return {name: self.has_id(v.type) or name in self._private for name, v in variables}
+        return {
+            name: self.has_id(v.type) or name in self._thread_variables for name, v in variables
+        }
 
     def prove_independence(self) -> None:
         """Raise `SharingError` unless the ids are independent. The system must have at least two."""
-        actions = self._system.actions
-        for number, action in enumerate(actions):
+        for number, action in enumerate(self._system.actions):
             # An interrupted step is a part of a step and then a crash, and both are checked.
             if not action.origin.is_interrupted:
                 self._check_action(action, self._steps.get(number))
-        for name in self._locals:
-            steps = [(actions[n], at) for n, at in self._steps.items() if at.counter.name == name]
-            if may_leave_open(
-                [one for one in steps if not one[0].origin.is_interrupted], self._flags
-            ):
-                raise SharingError(f"{self._describe(name)} may end within a transaction")
-        for name, variable in self._variables.items():
-            is_local = name in self._private or name in self._scratch
-            if self.has_id(variable.type) and not (is_local or self._is_table(variable.type)):
-                raise self._blame_variable(name)
-        inner = [v for v in self._system.variables if is_in_footprint(v) and v.is_in_component]
-        for variable in inner:
-            if not any(v.subject == variable.subject and self.has_id(v.type) for v in inner):
-                raise self._blame_variable(variable.name)
+        for counter in self._locals:
+            self._check_thread_ends(counter)
+        self._check_variables()
         self._check_block(self._remove_resets(self._system.init), is_common=True, is_start=True)
         for event in self._system.events:
-            if any(of != self._id and self.has_id(of) for _, of in event.fields):
+            if any(field != self._id_type and self.has_id(field) for _, field in event.fields):
                 raise SharingError(f"`{event.name}` has an id inside a field")
+
+    def _check_thread_ends(self, counter: str) -> None:
+        """Require that a thread cannot carry an open transaction over to its next id."""
+        steps = []
+        for number, position in self._steps.items():
+            action = self._system.actions[number]
+            if position.counter.name == counter and not action.origin.is_interrupted:
+                steps.append((action, position))
+        if may_leave_open(steps, self._transaction_flags):
+            raise SharingError(f"{self._describe(counter)} may end within a transaction")
+
+    def _check_variables(self) -> None:
+        """Require that only tables and locals hold ids, and that each footprint stores some ids."""
+        for name, variable in self._variables.items():
+            is_local = name in self._thread_variables or name in self._scratch
+            if self.has_id(variable.type) and not (is_local or self._is_table(variable.type)):
+                raise self._blame_variable(name)
+
+        in_footprints = [
+            v for v in self._system.variables if is_in_footprint(v) and v.is_in_component
+        ]
+        components_with_ids = {v.subject for v in in_footprints if self.has_id(v.type)}
+        for variable in in_footprints:
+            if variable.subject not in components_with_ids:
+                raise self._blame_variable(variable.name)
 
     def concerns_each_id(self, prop: y.Property) -> bool:
         """Is it an invariant or transition property that says the same of each id, or nothing of any?"""
         if not isinstance(prop, y.Invariant | y.Transition) or prop.refines:
             return False
-        e = prop.expr
+        body = prop.expr
         binders: list[x.Binder] = []
-        while isinstance(e, x.Fold) and e.quantifier is x.Quantifier.FORALL:
-            binders += e.binders
-            e = e.body
+        while isinstance(body, x.Fold) and body.quantifier is x.Quantifier.FORALL:
+            binders += body.binders
+            body = body.body
         try:
-            self._check_all([e, *(part for b in binders for part in (b.domain, b.where))])
+            self._check_expressions(
+                [body, *(part for binder in binders for part in (binder.domain, binder.where))]
+            )
         except SharingError:
             return False
         return sum(self.has_id(binder.type) for binder in binders) < 2
 
     # ------------------------------------------------------------ types
 
-    def _is_key(self, of: t.Type) -> bool:
-        if not isinstance(of, t.Tuple | t.Record | t.Message):
-            return of == self._id
-        cases = [[part for _, part in fields if self.has_id(part)] for _, fields in t.cases(of)]
-        return bool(cases) and all(parts and all(map(self._is_key, parts)) for parts in cases)
+    def _is_key(self, type: t.Type) -> bool:
+        """Is it the type of the ids, or a variant that has an id in every case?"""
+        if not isinstance(type, t.Tuple | t.Record | t.Message):
+            return type == self._id_type
+        cases = t.cases(type)
+        for _, fields in cases:
+            id_fields = [field for _, field in fields if self.has_id(field)]
+            if not id_fields or not all(map(self._is_key, id_fields)):
+                return False
+        return bool(cases)
 
-    def _count_ids(self, of: t.Type) -> int:
+    def _count_ids(self, type: t.Type) -> int:
         """Return the most ids in one key."""
-        if not isinstance(of, t.VARIANTS):
-            return int(of == self._id)
-        return max(sum(self._count_ids(part) for _, part in fields) for _, fields in t.cases(of))
+        if not isinstance(type, t.VARIANTS):
+            return int(type == self._id_type)
+        return max(sum(self._count_ids(part) for _, part in fields) for _, fields in t.cases(type))
 
-    def _is_table(self, of: t.Type) -> bool:
-        match of:
+    def _is_table(self, type: t.Type) -> bool:
+        """Is it a collection in which each entry belongs to the id in its key?"""
+        match type:
             case t.Set(key) | t.Bag(key, None):
                 return self._is_key(key)
             case t.Map(key, value) if self._is_key(key):
@@ -150,20 +179,21 @@ class Sharing:
                 return not self.has_id(key) and self._is_table(value)
         return False
 
-    def _names_id(self, of: t.Type, value: t.Value) -> bool:
-        """Does a constant tell one id from another?"""
-        if not self.has_id(of):
+    def _names_id(self, type: t.Type, value: t.Value) -> bool:
+        """Does a constant distinguish one id from another?"""
+        if not self.has_id(type):
             return False
-        match of:
+        match type:
             case t.Map(key, entry):
                 differs = self.has_id(key) and len(set(value)) > 1
-                return differs or any(self._names_id(entry, one) for one in value)
+                return differs or any(self._names_id(entry, item) for item in value)
             case t.Set(key):
-                return 0 < len(value) != t.size(key)
+                return len(value) not in (0, t.size(key))  # neither empty nor full
             case t.Seq() | t.Bag():
                 return bool(value)
             case t.Option() | t.Tuple() | t.Record() | t.Message():
-                return any(map(self._names_id, t.field_types(of, value[0]), value[1:]))
+                case, *fields = value
+                return any(map(self._names_id, t.field_types(type, case), fields))
         return True
 
     # ------------------------------------------------------------ steps
@@ -171,42 +201,54 @@ class Sharing:
     def _list_choices(self, action: y.Action) -> list[y.Param | s.Pick]:
         choices: list[y.Param | s.Pick] = list(action.params)
         choices += (st for st in s.walk(action.body) if isinstance(st, s.Pick))
-        return [one for one in choices if self.has_id(one.type)]
+        return [choice for choice in choices if self.has_id(choice.type)]
 
-    def _check_action(self, action: y.Action, at: Position | None) -> None:
-        choices, most = self._list_choices(action), int(at is None or at.is_first)
-        if len(choices) > most:
-            raise self._blame(choices[most], [choices[most].domain], "takes a second id")
-        if choices and not self._is_table(choices[0].domain.type):
-            raise self._blame(choices[0], [choices[0].domain], "chooses among them")
-        match choices[0].domain if choices else None:
-            case x.Apply(Op.ALL) as domain if self._count_ids(choices[0].type) > 1:
-                raise self._blame(choices[0], [domain], "takes a second id")
-        if at and at.is_first and not choices:
-            raise self._blame_variable(at.counter.name)
-        if at:
-            keys = dict.fromkeys(self._locals[at.counter.name], at.keys)
-            action = localise(action, keys | dict.fromkeys((*self._scratch, *self._flags)))
+    def _check_action(self, action: y.Action, position: Position | None) -> None:
+        """Require a step for one id, or a common step. `position` is its place in a thread, if any."""
+        choices = self._list_choices(action)
+        already_has_id = position is not None and not position.is_first
+        self._check_choices(choices, allowed=0 if already_has_id else 1)
+        if position and position.is_first and not choices:
+            raise self._blame_variable(position.counter.name)
+
+        # Hide the variables that only this step, or this run of its thread, can see.
+        if position:
+            own_entries = dict.fromkeys(self._locals[position.counter.name], position.keys)
+            any_entries = dict.fromkeys((*self._scratch, *self._transaction_flags))
+            action = localise(action, own_entries | any_entries)
         elif choices:
             action = localise(action, dict.fromkeys(self._scratch))
         elif action.origin.fault in STOPPING:
             action = replace(action, body=self._remove_resets(action.body))
-        self._check_block(action.body, is_common=not (choices or at))
-        self._check_all(head_of(action))
+        self._check_block(action.body, is_common=not (choices or position))
+        self._check_expressions(head_of(action))
+
+    def _check_choices(self, choices: list[y.Param | s.Pick], allowed: int) -> None:
+        """Require that a step chooses at most `allowed` ids, and only from a table."""
+        if len(choices) > allowed:
+            extra = choices[allowed]
+            raise self._blame(extra, [extra.domain], "takes a second id")
+        for choice in choices:
+            if not self._is_table(choice.domain.type):
+                raise self._blame(choice, [choice.domain], "chooses among them")
+            is_unrestricted = isinstance(choice.domain, x.Apply) and choice.domain.op is Op.ALL
+            if is_unrestricted and self._count_ids(choice.type) > 1:
+                raise self._blame(choice, [choice.domain], "takes a second id")
 
     def _remove_resets(self, block: s.Block) -> s.Block:
-        """A start or a crash makes the threads of its node idle, whichever ids they work for."""
-        return remove_assignments(block, self._private)
+        """Remove the writes with which a start or a crash makes threads idle, whatever their ids."""
+        return remove_assignments(block, self._thread_variables)
 
     def _check_block(self, block: s.Block, *, is_common: bool, is_start: bool = False) -> None:
+        """Require that code keeps the rules of a common step, or else those of a step for one id."""
         for statement in s.walk(block):
             match statement:
-                case s.Assign(place) if place.base.name in self._private:
+                case s.Assign(place) if place.base.name in self._thread_variables:
                     raise self._blame_variable(place.base.name)
                 case s.Assign() if not is_common:
                     self._check_write(statement)
                 case s.Mark(s.EMIT, args, event):
-                    if not (is_common or any(arg.type == self._id for arg in args)):
+                    if not (is_common or any(arg.type == self._id_type for arg in args)):
                         raise SharingError(f"a step for one of them emits `{event}` without an id")
                 case s.Mark():
                     continue
@@ -217,10 +259,10 @@ class Sharing:
                 case s.For(body=body) | s.While(body=body):
                     if any(isinstance(st, s.Pick) and self.has_id(st.type) for st in s.walk(body)):
                         raise self._blame(statement, (), "takes several ids")
-            self._check_all(s.exprs_of(statement))
+            self._check_expressions(s.exprs_of(statement))
 
     def _check_loop(self, loop: s.For, *, may_emit: bool) -> None:
-        """Each round must be like a step for one id that cannot fail. Only a node's start may emit."""
+        """Require that each iteration over the ids is like a step for one id, and cannot fail."""
         scopes = {st.name for st in s.walk(loop.body) if isinstance(st, s.Scoped)}
         for statement in s.walk(loop.body):
             match statement:
@@ -228,7 +270,9 @@ class Sharing:
                     if not self.has_id(place.base.type):
                         raise self._blame_variable(place.base.name)
                     self._check_write(statement)
-                case s.Mark(s.EMIT, (node, *_), event) if not (may_emit and node.type == self._id):
+                case s.Mark(s.EMIT, (node, *_), event) if not (
+                    may_emit and node.type == self._id_type
+                ):
                     raise SharingError(f"one step emits `{event}` for several of them")
                 case s.For() if self.has_id(statement.type):
                     raise self._blame(statement, s.all_exprs((statement,)), "visits all ids")
@@ -238,12 +282,12 @@ class Sharing:
                     raise self._blame(loop, s.all_exprs((loop,)), "stops after some ids")
 
     def _check_write(self, statement: s.Assign) -> None:
+        """Require that a step for one id writes only that id's entries, or a budget of faults."""
         place = statement.place
         if self.has_id(place.base.type):
             keys = (step.key.type for step in place.path if isinstance(step, s.Key))
-            is_own = any(map(self._is_key, keys)) or self._keeps_others(
-                statement.value, place.value
-            )
+            is_indexed_by_id = any(map(self._is_key, keys))
+            is_own = is_indexed_by_id or self._keeps_others(statement.value, place.value)
         else:
             is_own = self._variables[place.base.name].purpose is y.Purpose.BUDGET
         if not is_own:
@@ -261,20 +305,21 @@ class Sharing:
             case x.Fold(x.Quantifier.BAG, (binder,)) if binder.domain == old:
                 match binder.where:  # a crash drops the messages to its node
                     case x.Apply(Op.NE, (x.Field(x.Local(binder.name)) as end, x.Local())):
-                        return end.type == self._id
+                        return end.type == self._id_type
         return new == old
 
     # ------------------------------------------------------------ expressions
 
-    def _check_all(self, expressions: Iterable[x.Expr]) -> None:
-        """An id's part of each value must depend on no other id."""
-        waiting, called = list(expressions), set()
+    def _check_expressions(self, expressions: Iterable[x.Expr]) -> None:
+        """Require that an id's part of each value depends on no other id, also in called functions."""
+        waiting = list(expressions)
+        called = set()
         while waiting:
             e = waiting.pop()
-            if copies := self._find_counted_key(e):
-                waiting += copies
+            if bag_and_key := self._find_counted_key(e):
+                waiting += bag_and_key
                 continue
-            if isinstance(e, x.Global) and e.name in self._private:
+            if isinstance(e, x.Global) and e.name in self._thread_variables:
                 raise self._blame_variable(e.name)
             if not self._is_entrywise(e):
                 raise self._blame(e, [e], "does not treat each id alone")
@@ -293,50 +338,59 @@ class Sharing:
         return []
 
     def _is_entrywise(self, e: x.Expr) -> bool:
+        """Does the outermost operation of an expression treat the ids separately and alike?"""
         is_table = self._is_table(e.type)
         if not is_table and self.has_id(e.type):
-            inner = filter(self.has_id, t.inside(e.type))
-            if any(isinstance(of, t.NodeId) or self._is_table(of) for of in inner):
+            # Such a value may hold only the step's own id: no table, mixed node or stored id.
+            parts = filter(self.has_id, t.inside(e.type))
+            if any(isinstance(part, t.NodeId) or self._is_table(part) for part in parts):
                 return False
             if isinstance(e, x.Global):
                 return False
         match e:
-            case x.Lit(value, of):
-                return not self._names_id(of, value)
+            case x.Lit(value, type):
+                return not self._names_id(type, value)
             case x.Make(t.Map(key, _), args) if self.has_id(key):
                 return len(set(args)) == 1
-            case x.Apply(op, args) if any(self._is_table(arg.type) for arg in args) or is_table:
-                return op in (_ENTRYWISE if is_table else _LOOKUPS)
-            case x.Apply(op):
-                return op not in (Op.INDEX, Op.NODE_AT) and (
-                    op in (Op.EQ, Op.NE) or all(part.type != self._id for part in (e, *e.args))
-                )
+            case x.Apply(op) if is_table:
+                return op in _ENTRYWISE
+            case x.Apply(op, args) if any(self._is_table(arg.type) for arg in args):
+                return op in _LOOKUPS
+            case x.Apply(Op.INDEX | Op.NODE_AT):
+                return False
+            case x.Apply(Op.EQ | Op.NE):
+                return True
+            case x.Apply():
+                return all(part.type != self._id_type for part in (e, *e.args))
             case x.Fold(quantifier, binders, body) if any(self.has_id(b.type) for b in binders):
                 keeps_key = quantifier is x.Quantifier.MAP or (
                     isinstance(body, x.Local) and body.name == binders[0].name
                 )
                 return is_table and keeps_key and len(binders) == 1
-            case x.Convert(of):
-                return self._is_table(of.type) == is_table and (of.type == self._id) == (
-                    e.type == self._id
-                )
+            case x.Convert(source):
+                preserves_table = self._is_table(source.type) == is_table
+                preserves_id = (source.type == self._id_type) == (e.type == self._id_type)
+                return preserves_table and preserves_id
             case x.Observe():
                 return not any(self.has_id(arg.type) for arg in e.args)
         return True
 
     # ------------------------------------------------------------ reasons
 
-    def _blame(self, place: Node, expressions: Iterable[x.Expr], deed: str) -> SharingError:
+    def _blame(self, place: Node, expressions: Iterable[x.Expr], problem: str) -> SharingError:
+        """Return an error that names a variable with ids in the expressions, or else the problem."""
         line = f"line {place.span.line}" if place.span.text else ""
         for name in looked_at(expressions, self._functions):
             if self.has_id(self._variables[name].type):
-                return SharingError(f"{self._blame_variable(name)}{line and f' ({line})'}")
-        return SharingError(f"{line or 'a step'} {deed}")
+                where = f" ({line})" if line else ""
+                return SharingError(f"{self._blame_variable(name)}{where}")
+        return SharingError(f"{line or 'a step'} {problem}")
 
     def _blame_variable(self, name: str) -> SharingError:
         return SharingError(f"they share {self._describe(name)}")
 
     def _describe(self, name: str) -> str:
+        """Name a variable in the terms of the spec."""
         variable = self._variables[name]
         match variable.purpose:
             case y.Purpose.DECLARED if is_in_footprint(variable):

@@ -6,6 +6,7 @@ import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.reading.names import UNLIMITED
@@ -16,23 +17,33 @@ from dsmc.base.limits import poll
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 
-#: The owner of the common lines, and that of a line which leaves its id open.
-COMMON, OPEN = -1, -2
+#: The owner of the common lines.
+COMMON = -1
+#: The owner of a line that leaves its id open.
+OPEN = -2
 
 
-def widen(system: System, of: t.Role | t.Symbols) -> tuple[System, t.Role | t.Symbols]:
-    """Return what reading needs of a one-id system, with any number of ids, and their new type.
+class RankSpan(NamedTuple):
+    """The ranks of an id's first and last line."""
+
+    first: float
+    last: float
+
+
+def widen(system: System, id_type: t.Role | t.Symbols) -> tuple[System, t.Role | t.Symbols]:
+    """Give the roles and events of a one-id system unlimited ids, for reading. Also return the new type.
 
     The nodes of a role of ids are numbered after all others.
     """
-    wide = replace(of, size=UNLIMITED)
-    wide = replace(wide, first=nodes(system)) if isinstance(wide, t.Role) else wide
+    wide = replace(id_type, size=UNLIMITED)
+    if isinstance(wide, t.Role):
+        wide = replace(wide, first=nodes(system))
 
     def convert(type: t.Type) -> t.Type:
-        return wide if type == of else type
+        return wide if type == id_type else type
 
     def convert_role(role: t.Role) -> t.Role:
-        return wide if role == of and isinstance(wide, t.Role) else role
+        return wide if role == id_type and isinstance(wide, t.Role) else role
 
     events = tuple(
         replace(
@@ -52,76 +63,108 @@ class Split:
     """
 
     def __init__(
-        self, system: System, of: t.Role | t.Symbols, logs: Logs, skew: float | None
+        self, system: System, id_type: t.Role | t.Symbols, logs: Logs, skew: float | None
     ) -> None:
-        self._system, self._logs = system, logs
-        self._count = nodes(system)
+        self._system = system
+        self._logs = logs
+        self._node_count = nodes(system)
         #: The node of the one-id system that is the id, or -1.
-        self.own_node = of.first if isinstance(of, t.Role) else -1
-        self._fields = {
-            event.name: [n for n, (_, type) in enumerate(event.fields) if type == of]
+        self.own_node = id_type.first if isinstance(id_type, t.Role) else -1
+        #: By event, the indices of the fields that hold an id.
+        self._id_fields = {
+            event.name: [n for n, (_, type) in enumerate(event.fields) if type == id_type]
             for event in system.events
         }
         #: By lane, the id of each line.
-        self.owners = {lane: list(map(self._find_owner, own)) for lane, own in logs.entries.items()}
+        self.owners = {
+            lane: list(map(self._find_owner, lines)) for lane, lines in logs.entries.items()
+        }
         #: By id and lane, the positions of the lines.
         self.positions: dict[int, dict[int, list[int]]] = defaultdict(lambda: defaultdict(list))
-        entries = {}
         for lane, owners in self.owners.items():
             for position, id in enumerate(owners):
                 self.positions[id][lane].append(position)
-            pairs = zip(logs.entries[lane], owners, strict=True)
-            node = lane if lane < self._count else self.own_node
-            entries[lane] = tuple(self._convert(line, {id: 0}, node) for line, id in pairs)
         self._common = self.positions.pop(COMMON, {})
         self.has_open_ids = self.positions.pop(OPEN, None) is not None
-        lanes = self._count + (max(self.positions, default=0) + 1 if self.own_node >= 0 else 0)
-        ids = {node: name for node, name in logs.ids.items() if node < self._count}
-        self.whole = Timeline(system, replace(logs, entries=entries, ids=ids), skew, lanes)
+
+        self.whole = self._build_timeline(skew)
         self._common_ranks = {
-            lane: [self.whole.ranks[lane][at] for at in own] for lane, own in self._common.items()
+            lane: [self.whole.ranks[lane][at] for at in positions]
+            for lane, positions in self._common.items()
         }
-        #: The ranks of each id's first and last line, and the ids in the order of the first.
-        self.spans = {id: self._find_span(own) for id, own in self.positions.items()}
-        self.ids = sorted(self.spans, key=self.spans.__getitem__)
+        self.spans = {id: self._find_span(id) for id in self.positions}
+        #: The ids in the order of their first lines.
+        self.ids = sorted(self.spans, key=lambda id: self.spans[id])
 
-    def _find_owner(self, line: Entry) -> int:
-        if line.node >= self._count:
-            return line.node - self._count
-        ids = [line.values[n] for n in self._fields[line.event]]
-        return next((id for id in ids if id is not None), OPEN if ids else COMMON)
+    def _build_timeline(self, skew: float | None) -> Timeline:
+        """Return all lines, each written as if its id were the only one."""
+        entries = {}
+        for lane, lines in self._logs.entries.items():
+            node = lane if lane < self._node_count else self.own_node
+            pairs = zip(lines, self.owners[lane], strict=True)
+            entries[lane] = tuple(self._convert(line, {id: 0}, node) for line, id in pairs)
 
-    def _convert(self, line: Entry, ordinals: Mapping[int, int], node: int) -> Entry:
-        """Number the ids of a line. Any other id gets an ordinal that no step can emit."""
-        poll()
-        fields, values = self._fields[line.event], list(line.values)
-        for n in fields:
-            values[n] = None if (id := values[n]) is None else ordinals.get(id, len(ordinals))
-        return (
-            replace(line, node=node, values=tuple(values)) if fields or node != line.node else line
+        lane_count = self._node_count
+        if self.own_node >= 0:  # each id has a lane of its own
+            lane_count += max(self.positions, default=0) + 1
+        ids = {node: name for node, name in self._logs.ids.items() if node < self._node_count}
+        return Timeline(
+            self._system, replace(self._logs, entries=entries, ids=ids), skew, lane_count
         )
 
-    def _find_span(self, positions: Mapping[int, Sequence[int]]) -> tuple[float, float]:
-        ranks = [
-            self.whole.ranks[lane][own[at]] for lane, own in positions.items() for at in (0, -1)
-        ]
-        return min(ranks), max(ranks)
+    def _find_owner(self, line: Entry) -> int:
+        """Return the id that emits a line or that the line names, or else `COMMON` or `OPEN`."""
+        if line.node >= self._node_count:
+            return line.node - self._node_count
+        ids = [line.values[index] for index in self._id_fields[line.event]]
+        if not ids:
+            return COMMON
+        return next((id for id in ids if id is not None), OPEN)
+
+    def _convert(self, line: Entry, ordinals: Mapping[int, int], node: int) -> Entry:
+        """Give a line a new node and renumber its ids. An unlisted id becomes one that no step emits."""
+        poll()
+        id_fields = self._id_fields[line.event]
+        if not id_fields and node == line.node:
+            return line
+        values = list(line.values)
+        for index in id_fields:
+            id = values[index]
+            if id is not None:
+                values[index] = ordinals.get(id, len(ordinals))
+        return replace(line, node=node, values=tuple(values))
+
+    def _find_span(self, id: int) -> RankSpan:
+        ranks = self.whole.ranks
+        lanes = self.positions[id].items()
+        first = min(ranks[lane][positions[0]] for lane, positions in lanes)
+        last = max(ranks[lane][positions[-1]] for lane, positions in lanes)
+        return RankSpan(first, last)
 
     def find_last_line(self, id: int) -> Entry:
         """Return the line of an id that has the highest rank."""
-        ends = ((lane, own[-1]) for lane, own in self.positions[id].items())
-        lane, at = max(ends, key=lambda end: (self.whole.ranks[end[0]][end[1]], end))
-        return self.whole.lines[lane][at]
+        ends = {lane: positions[-1] for lane, positions in self.positions[id].items()}
+        _, lane = max((self.whole.ranks[lane][end], lane) for lane, end in ends.items())
+        return self.whole.lines[lane][ends[lane]]
 
     def list_lanes(self, ids: Sequence[int]) -> list[int]:
         """Return the lane of each node of the system with these ids."""
-        own = [self._count + id if id in self.spans else self.own_node for id in ids]
-        return [lane for n in range(self._count) for lane in (own if n == self.own_node else (n,))]
+        lanes: list[int] = []
+        for node in range(self._node_count):
+            if node == self.own_node:
+                # An id without lines gets the empty lane of the node itself.
+                lanes += (self._node_count + id if id in self.spans else node for id in ids)
+            else:
+                lanes.append(node)
+        return lanes
 
     def select_lines(
         self, id: int, skipped: Sequence[int] = (), last: float = math.inf
     ) -> list[Selection]:
-        """Return the lines of an id, and each node's common lines after the `skipped` up to a rank."""
+        """Return each node's lines of an id, together with its common lines up to the rank `last`.
+
+        `skipped` says how many of each node's first common lines are left out.
+        """
         parts = []
         for lane in self.list_lanes([id]):
             positions = self.positions.get(id, {}).get(lane, [])
@@ -143,14 +186,18 @@ class Split:
 
     def count_common_before(self, rank: float) -> tuple[int, ...]:
         """Return for each node how many common lines have a lower rank."""
-        return tuple(bisect_left(self._common_ranks.get(n, ()), rank) for n in range(self._count))
+        return tuple(
+            bisect_left(self._common_ranks.get(n, ()), rank) for n in range(self._node_count)
+        )
 
     def select_group(self, system: System, ids: Sequence[int]) -> Timeline:
         """Return the lines of several ids and those of none, for a system with that many."""
-        ordinals, parts = {id: ordinal for ordinal, id in enumerate(ids)}, []
+        ordinals = {id: ordinal for ordinal, id in enumerate(ids)}
+        wanted = {*ids, COMMON, OPEN}
+        parts = []
         for node, lane in enumerate(self.list_lanes(ids)):
-            owners, lines = self.owners.get(lane, ()), self._logs.entries.get(lane, ())
-            positions = [at for at, id in enumerate(owners) if id < 0 or id in ordinals]
+            lines = self._logs.entries.get(lane, ())
+            positions = [at for at, id in enumerate(self.owners.get(lane, ())) if id in wanted]
             converted = [self._convert(lines[at], ordinals, node) for at in positions]
             parts.append(Selection(lane, positions, converted))
         return self.whole.select(system, parts)
