@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from dsmc.ir import system as y
 from dsmc.ir.show import show
@@ -24,28 +24,38 @@ _NUMBERED_NAME = re.compile(r"[A-Za-z_][\w.]*?\.\d+")
 def write_candidates(system: y.System, candidates: Iterable[Candidate]) -> list[Lemma]:
     """Return the families of some proved candidates, apart from those that the types imply."""
     state = Steps(system, Fresh()).any_state("")
-    view, glossary = Views(system).of(state), Glossary(system.variables, state)
-    excluded = (
-        _list_excluded(one, view, glossary) for one in candidates if holds(one, view) is not True
-    )
-    waiting = {frozenset(one.text for one in phrases): phrases for phrases in excluded}
-    renamings = [
-        {
-            show(of, old): show(of, new)
-            for of, order in names.items()
-            for old, new in enumerate(order)
-        }
-        for names in list_name_generators(find_step_symmetry(system).group)
-    ]
+    view = Views(system).of(state)
+    glossary = Glossary(system.variables, state)
+    # A candidate is identified by the texts of its phrases, which a renaming turns into another's.
+    ungrouped = {}
+    for candidate in candidates:
+        if holds(candidate, view) is not True:
+            phrases = _list_excluded(candidate, view, glossary)
+            ungrouped[frozenset(phrase.text for phrase in phrases)] = phrases
+
+    renamings = list(_list_renamings(system))
     lemmas = []
-    while waiting:
-        family = [next(iter(waiting))]
-        phrases = waiting.pop(family[0])
-        for member in family:
-            images = (_rename(member, names) for names in renamings)
-            family += [image for image in images if waiting.pop(image, None)]
+    while ungrouped:
+        first = next(iter(ungrouped))
+        phrases = ungrouped.pop(first)
+        family = [first]
+        for member in family:  # the list grows until it is closed under the renamings
+            for renaming in renamings:
+                image = _rename(member, renaming)
+                if ungrouped.pop(image, None):
+                    family.append(image)
         lemmas.append(build_lemma(phrases, len(family)))
     return lemmas
+
+
+def _list_renamings(system: y.System) -> Iterator[dict[str, str]]:
+    """Yield the generators of a system's symmetry, as maps between names such as `Node.1`."""
+    for permutation in list_name_generators(find_step_symmetry(system).group):
+        yield {
+            show(name_type, old): show(name_type, new)
+            for name_type, order in permutation.items()
+            for old, new in enumerate(order)
+        }
 
 
 def _rename(texts: frozenset[str], names: Mapping[str, str]) -> frozenset[str]:

@@ -56,14 +56,18 @@ class Family(Frozen):
         `check` gets the title of a member, and the number of members that are left.
         """
         cells: list[Cell] = []
-        implied: dict[str, Cell] = {}
+        implied_by: dict[str, Cell] = {}
         for title, weaker in self.members:
-            if by := implied.get(title):
-                cells.append(replace(by, guarantee=title, by=by.guarantee, result=None, note=""))
-                continue
-            cells.append(check(title, len(self.members) - len(cells)))
-            if cells[-1].verdict is Verdict.HOLDS:
-                implied = dict.fromkeys(weaker, cells[-1]) | implied
+            if stronger := implied_by.get(title):
+                cell = replace(
+                    stronger, guarantee=title, by=stronger.guarantee, result=None, note=""
+                )
+            else:
+                cell = check(title, len(self.members) - len(cells))
+                if cell.verdict is Verdict.HOLDS:
+                    for other in weaker:
+                        implied_by.setdefault(other, cell)
+            cells.append(cell)
         return tuple(cells)
 
     def find_strongest(self, cells: tuple[Cell, ...]) -> tuple[str, ...]:
@@ -86,30 +90,40 @@ def list_families(history: History, promises: Iterable[Promise] = ()) -> list[Fa
     own = [promise for promise in promises if promise.history == history.name]
     with_rows = {promise.guarantee for promise in own if isinstance(promise, RowsPromise)}
     titles: dict[str, list[str]] = {}
-    for one in list_applicable(history):
-        if one.name in (SERIALIZABLE_EFFECTS, NO_LOST_EFFECT):
+    for guarantee in list_applicable(history):
+        family = guarantee.family
+        if guarantee.name in (SERIALIZABLE_EFFECTS, NO_LOST_EFFECT):
             continue  # they only refine isolation levels
-        sees_rows = history.method(RECOVER) is not None or one.name in with_rows
-        lacks_recovery = one.family is declarations.Family.RECOVERY and not sees_rows
-        if one.stands_for or lacks_recovery or one.family is declarations.Family.COMPLETION:
+        if guarantee.stands_for or guarantee.parts:
+            continue  # other guarantees cover it
+        if family in (declarations.Family.COMPLETION, declarations.Family.ANOMALY):
             continue
-        if one.family is not declarations.Family.ANOMALY and not one.parts:
-            name = one.title if one.family in _UNORDERED else one.family.value
-            titles.setdefault(name, []).append(one.title)
-    families, subject = [], find_subject(history)
-    for name, group in titles.items():
-        members = []
-        for title in group:
-            members.append((title, frozenset(declarations.list_implied(subject, title)) & {*group}))
-        families.append(Family(name, tuple(sorted(members, key=lambda member: -len(member[1])))))
-    return families
+        sees_rows = history.method(RECOVER) is not None or guarantee.name in with_rows
+        if family is declarations.Family.RECOVERY and not sees_rows:
+            continue
+        name = guarantee.title if family in _UNORDERED else family.value
+        titles.setdefault(name, []).append(guarantee.title)
+    return [_build_family(history, name, group) for name, group in titles.items()]
+
+
+def _build_family(history: History, name: str, titles: list[str]) -> Family:
+    """Order some guarantees by how many of the others they imply."""
+    subject = find_subject(history)
+    weaker = {
+        title: frozenset(declarations.list_implied(subject, title)).intersection(titles)
+        for title in titles
+    }
+    strongest_first = sorted(titles, key=lambda title: len(weaker[title]), reverse=True)
+    return Family(name, tuple((title, weaker[title]) for title in strongest_first))
 
 
 class FamilyChecker:
     """Checks guarantees of a job one after the other, within one time limit."""
 
     def __init__(self, job: Job, options: Options, watch: Watcher | None) -> None:
-        self._job, self._options, self._watch = job, options, watch
+        self._job = job
+        self._options = options
+        self._watch = watch
         self._seconds_left = TimeLeft(options.limits.seconds)
         #: The report of the last check.
         self.report: Report | None = None
@@ -132,12 +146,14 @@ class FamilyChecker:
         variant = derive(self._job, properties=(), guarantees=[promise])
         limits = self._options.limits.with_left(self._seconds_left(among))
         self.report = check_variant(variant, replace(self._options, limits=limits), self._watch)
+
         results = [find_named_result(self.report, n) for n in list_properties(program, promise)]
         worst = min(results, key=lambda result: WORST_FIRST.index(result.verdict))
         if worst.verdict is Verdict.HOLDS:
-            for one in self.report.results:
-                if is_time_passes(one.prop) and one.verdict is not Verdict.HOLDS:
-                    return Cell(title, Verdict.UNKNOWN, note=f"{one.name} is {one.word}")
+            # If time can stop, the guarantee may hold only because the runs end early.
+            for result in self.report.results:
+                if is_time_passes(result.prop) and result.verdict is not Verdict.HOLDS:
+                    return Cell(title, Verdict.UNKNOWN, note=f"{result.name} is {result.word}")
         return Cell(
             title,
             worst.verdict,

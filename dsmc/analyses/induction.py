@@ -49,7 +49,8 @@ from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.unproved import unproved
 
 #: The most states from which candidates are guessed, and the most candidates.
-_SAMPLE, _MOST_CANDIDATES = 400, 3_000
+_SAMPLE = 400
+_MOST_CANDIDATES = 3_000
 #: With more choices in one step, no states are sampled, and random runs take only some choices.
 _MOST_CHOICES = 100_000
 #: The work for one candidate, besides that of its terms and of Z3.
@@ -66,7 +67,9 @@ class Inductions:
     """
 
     def __init__(self, job: Job, whole: y.System, clock: Clock) -> None:
-        self._job, self._whole, self._clock = job, whole, clock
+        self._job = job
+        self._whole = whole
+        self._clock = clock
         self._system = drop_observers(job, whole)
         self._in_whole = match_properties(self._system.properties, whole.properties)
         self._machine = self._audited = PythonMachine(self._system)
@@ -92,7 +95,8 @@ class Inductions:
     def supported(self) -> frozenset[int]:
         """The properties that k-induction can prove. An observer may have a range error of its own."""
         lacks_observers = self._system is not self._whole
-        return self._renumber(self._wanted - ({self._machine.error} if lacks_observers else set()))
+        numbers = self._wanted - {self._machine.error} if lacks_observers else self._wanted
+        return self._renumber(numbers)
 
     @property
     def proved(self) -> frozenset[int]:
@@ -140,36 +144,42 @@ class Inductions:
     def try_plain(self, work: float | None = None) -> None:
         """Try induction with k = 1 and no candidates. Raises `Mistakes` if there is no initial state."""
         if self._wanted:
-            self._attempt([], 1, self._clock if work is None else _Budget(self._clock, work, 0))
+            clock = self._clock if work is None else _Budget(self._clock, work, spent=0)
+            self._attempt(candidates=[], max_k=1, clock=clock)
 
     @new_workspace()
-    def try_candidates(self, most: int, work: float | None = None) -> None:
-        """Try k-induction with candidates for each k up to the most, within a budget if there is one."""
-        with catch_stop(self._notice):
+    def try_candidates(self, max_k: int, work: float | None = None) -> None:
+        """Try k-induction with candidates for each k up to `max_k`, within a budget if there is one."""
+        with catch_stop(self._record_stop):
             if not self.samples and most_choices(self._system) <= _MOST_CHOICES:
                 sample = sample_states(self._machine)
                 self.candidates, self.left_out = guess_candidates(self._machine, sample)
                 self.samples = len(sample)
             spent = _CANDIDATE_WORK * len(self.candidates)
             clock = self._clock if work is None else _Budget(self._clock, work, spent)
-            self._attempt(self.candidates, most, clock)
+            self._attempt(self.candidates, max_k, clock)
 
     @new_workspace()
-    def try_base_cases(self, most: int) -> None:
-        """Look only for the runs that k-induction would find for each k up to the most."""
+    def try_base_cases(self, max_k: int) -> None:
+        """Look only for the runs that k-induction would find for each k up to `max_k`."""
         base = Bounded(self._system, self._wanted, Solver(self._clock))
-        self.stopped = deepened(base, most - 1)
+        self.stopped = deepened(base, max_k - 1)
         self._record_base(base)
 
-    def _attempt(self, candidates: Sequence[Candidate], most: int, clock: Clock) -> None:
-        prover = Prover(
-            self._system, self._wanted.difference(self._known), candidates, clock, self._known
-        )
+    def _attempt(self, candidates: Sequence[Candidate], max_k: int, clock: Clock) -> None:
+        """Run the prover once, and add its findings to those of earlier attempts."""
+        goals = self._wanted.difference(self._known)
+        prover = Prover(self._system, goals, candidates, clock, self._known)
         with catch_stop() as caught:  # finished proofs stay valid
-            prover.prove(most)
-        self.stopped, self.k = caught.reason or prover.stopped, max(self.k, prover.k)
+            prover.prove(max_k)
+        self.stopped = caught.reason or prover.stopped
+        self.k = max(self.k, prover.k)
         self._record_base(prover.base)
-        if any(proof.helpers for n, proof in prover.proved.items() if n not in self._proofs):
+
+        new_proofs = [
+            proof for number, proof in prover.proved.items() if number not in self._proofs
+        ]
+        if any(proof.helpers for proof in new_proofs):
             self._helpers |= dict.fromkeys(prover.helpers)
         self._proofs = prover.proved | self._proofs
         self._counterexamples |= prover.refuted
@@ -181,7 +191,7 @@ class Inductions:
         self._base_cases |= dict.fromkeys(base.found, base)
         self._unsupported |= base.refused
 
-    def _notice(self, stop: str) -> None:
+    def _record_stop(self, stop: str) -> None:
         self.stopped = stop
 
     def audit(self) -> None:
@@ -189,7 +199,7 @@ class Inductions:
         if not (self._is_error_free and self._proofs):
             return
         steps = scale_effort(self._system) + self.k * (self.samples + len(self.candidates))
-        with catch_stop(self._notice) as caught, overtime():
+        with catch_stop(self._record_stop) as caught, overtime():
             self._audited = narrow_machine(self._machine)
             audit = audit_system(
                 self._audited,
@@ -198,7 +208,8 @@ class Inductions:
                 encoded=self._system,
                 undecided=self._list_undecided(),
             )
-            self._random_runs, self.failure = audit.runs, audit.failure
+            self._random_runs = audit.runs
+            self.failure = audit.failure
         if caught.reason:
             self._proofs = {}
 
@@ -213,11 +224,12 @@ class Inductions:
     @overtime()
     def list_lemmas(self) -> list[Lemma]:
         """Return the auxiliary invariants of the proofs."""
-        return (
-            write_candidates(self._system, self._helpers) if self._helpers and self.proved else []
-        )
+        if not self._helpers or not self.proved:
+            return []
+        return write_candidates(self._system, self._helpers)
 
     def _build_result(self, number: int) -> Result:
+        """Report a run that decides a property, or else its proof, or else why it is unknown."""
         prop = self._system.properties[number]
         if number in self._base_cases:
             return told(self._job, self._machine, number, self._base_cases[number])
@@ -241,14 +253,17 @@ class Inductions:
 
     def _replay_failure(self, number: int) -> Trace | None:
         """Return a counterexample to induction, if the reference engine takes its steps."""
-        prop, found = self._system.properties[number], self._counterexamples.get(number)
-        if found is None or is_witness(prop):
+        prop = self._system.properties[number]
+        counterexample = self._counterexamples.get(number)
+        if counterexample is None or is_witness(prop):
             return None
-        machine = follower(self._machine, found)
-        usual = machine.encode({one.name: t.default(one.type) for one in self._system.variables})
-        run, spec = run_of(machine, found), machine.system.title
+        machine = follower(self._machine, counterexample)
+        default_state = machine.encode({v.name: t.default(v.type) for v in self._system.variables})
+        run = run_of(machine, counterexample)
         try:
-            return unproved(machine, prop, run, usual, spec=spec, model=self._job.name)
+            return unproved(
+                machine, prop, run, default_state, spec=machine.system.title, model=self._job.name
+            )
         except ReplayError:
             return None  # a range error cuts off the step
 
@@ -265,9 +280,13 @@ class _Budget(Clock):
         return max(_CANDIDATE_WORK, min(work or math.inf, self._end - measure_work()))
 
     def left(self) -> float | None:
-        remaining = self._outer.left()
-        seconds = remaining and _TIME_SHARE * (self.gone + remaining) - self.gone
-        if (seconds is not None and seconds <= 0) or measure_work() >= self._end:
+        """Return the seconds left of this attempt's share of the time limit. Raises `GaveUp`."""
+        seconds = self._outer.left()
+        if seconds:
+            available_at_start = self.gone + seconds
+            seconds = _TIME_SHARE * available_at_start - self.gone
+        is_out_of_time = seconds is not None and seconds <= 0
+        if is_out_of_time or measure_work() >= self._end:
             raise GaveUp("the budget of k-induction ran out")
         return seconds
 
@@ -282,7 +301,8 @@ def describe_partial_proof(prop: y.Property) -> str:
 def _describe_proof(prop: y.Property, proof: Proven) -> str:
     note = f"proved, k = {proof.k}"
     if proof.helpers:
-        note += f", with {proof.helpers} auxiliary invariant{'s' * (proof.helpers != 1)}"
+        noun = "invariant" if proof.helpers == 1 else "invariants"
+        note += f", with {proof.helpers} auxiliary {noun}"
     return f"{note}; {SAFETY_REFINEMENT}" if y.find_refinement(prop) else note
 
 
@@ -293,14 +313,15 @@ def narrow_machine(machine: PythonMachine) -> PythonMachine:
 
 
 def sample_states(machine: PythonMachine) -> list[State]:
-    """Return the first reachable states, level by level. A long wait takes only a few levels."""
+    """Return the first reachable states, breadth-first. A long wait takes only a few levels."""
     if has_long_waits(machine.system):
         machine = machine.for_system(add_leaps(machine.system))
 
     def list_successors(state: State) -> list[State]:
         return expand(machine, state).successors if is_within(machine, state) else []
 
-    return list_nearest(machine.initial()[0], list_successors, _SAMPLE)[:_SAMPLE]
+    starts, _ = machine.initial()
+    return list_nearest(starts, list_successors, _SAMPLE)[:_SAMPLE]
 
 
 def guess_candidates(machine: PythonMachine, sample: list[State]) -> tuple[list[Candidate], int]:

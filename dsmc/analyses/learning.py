@@ -30,13 +30,17 @@ from dsmc.traces.lifting.delays import restore_ticks
 from dsmc.traces.model import Trace
 from dsmc.traces.unproved import trace_breaking_step
 
-#: The budgets of the learner and of Z3. Under a time limit each is at most this share of the seconds left.
-WORK, _SOLVER_WORK, _TIME_SHARE = 30.0, 200.0, 0.5
-#: Its share of the free memory. That can be large, since k-induction reuses what the learner frees.
+#: The budgets of the learner and of Z3.
+WORK = 30.0
+_SOLVER_WORK = 200.0
+#: Under a time limit, each budget is at most this share of the seconds left.
+_TIME_SHARE = 0.5
+#: The learner's share of the free memory. That can be large, since k-induction reuses what it frees.
 _MEMORY_SHARE = 0.9
-#: For the properties that samples decide, a search of so many states looks for the shortest run. If the
-#: samples have no run of this system either, random runs with this effort look for any.
-_STATES, _RUN_EFFORT = 20_000, 100_000
+#: The states of the search for the shortest run of a property that a sample decides.
+_STATES = 20_000
+#: The effort of the random runs that look for any such run, if the search and the samples have none.
+_RUN_EFFORT = 100_000
 
 
 class Tuning(Frozen):
@@ -85,45 +89,51 @@ def learn(
     known: frozenset[int] = frozenset(),
     tuning: Tuning = DEFAULT_TUNING,
 ) -> Learning:
-    """Try to prove properties from the `known` invariants, after some `seconds` of a limit are `spent`."""
-    most = math.inf if seconds is None else _TIME_SHARE * (seconds - spent)
+    """Try to prove properties from the `known` invariants. Of the limit of `seconds`, some are `spent`."""
+    max_work = math.inf if seconds is None else _TIME_SHARE * (seconds - spent)
     task = Task(
         wanted,
-        min(most, WORK * max(1.0, tuning.budget)),
+        min(max_work, WORK * max(1.0, tuning.budget)),
         memory_share=_MEMORY_SHARE,
         known=known,
         seed=tuning.seed,
         guessing_share=min(1.0, tuning.budget),
-        solver_work=min(most, _SOLVER_WORK * max(1.0, tuning.budget)),
+        solver_work=min(max_work, _SOLVER_WORK * max(1.0, tuning.budget)),
         explains=True,
     )
-    found, machine = Learning(), PythonMachine(system)
+    machine = PythonMachine(system)
+    learning = Learning()  # updated after each stage, so that a limit keeps the earlier results
     try:
         with catch_stop() as caught, enforce(seconds, spent=spent):
             learnt = find_invariant(machine, task)
-            found = _record_proofs(system, learnt)
+            learning = _record_proofs(system, learnt)
             steps = {number: _trace_step(job, step) for number, step in learnt.steps.items()}
-            found = replace(found, texts=learnt.lemmas, steps=steps)
+            learning = replace(learning, texts=learnt.lemmas, steps=steps)
             runs = _find_runs(job, machine, learnt)
-            found = replace(found, results={**found.results, **runs})
+            learning = replace(learning, results={**learning.results, **runs})
     except ReductionError as error:
         reasons = dict.fromkeys(wanted, "the proof failed its audit")
         return Learning(reasons=reasons, failure=error.doubt.detail)
-    reasons = {**dict.fromkeys(wanted, caught.reason), **found.reasons}
-    return replace(found, reasons=reasons, stopped=caught.reason)
+    reasons = {**dict.fromkeys(wanted, caught.reason), **learning.reasons}
+    return replace(learning, reasons=reasons, stopped=caught.reason)
 
 
 def _record_proofs(system: y.System, learnt: Learnt) -> Learning:
-    found = Learning({}, learnt.reasons, learnt.decided, None, learnt.tried, learnt.samples)
+    """Return the learner's statistics, and a result for each property that its invariant proves."""
+    learning = Learning(
+        reasons=learnt.reasons, sampled=learnt.decided, tried=learnt.tried, samples=learnt.samples
+    )
     if learnt.certificate is None:
-        return found
+        return learning
     results = {}
     for number, proof in record_invariant(learnt.certificate).proofs.items():
         prop = system.properties[number]
-        note = f"proved: {proof.note}" + f"; {SAFETY_REFINEMENT}" * bool(y.find_refinement(prop))
+        note = f"proved: {proof.note}"
+        if y.find_refinement(prop):
+            note += f"; {SAFETY_REFINEMENT}"
         verdict = Verdict.VIOLATED if is_witness(prop) else Verdict.HOLDS
         results[number] = Result(prop, verdict, note=note)
-    return replace(found, results=results, lemmas=learnt.certificate.lemmas)
+    return replace(learning, results=results, lemmas=learnt.certificate.lemmas)
 
 
 def _trace_step(job: Job, step: BreakingStep) -> Trace:
@@ -134,8 +144,11 @@ def _trace_step(job: Job, step: BreakingStep) -> Trace:
 
 def _find_runs(job: Job, machine: PythonMachine, learnt: Learnt) -> dict[int, Result]:
     """Return the results of the properties that samples seem to decide, if a run confirms that."""
-    if not (numbers := learnt.decided):
+    numbers = learnt.decided
+    if not numbers:
         return {}
+
+    # Prefer a shortest run from a small search, then the learner's own run, and then a random one.
     states = _STATES // max(weigh_property(machine.system.properties[n]) for n in numbers)
     searched = search(machine, Goal(numbers), SearchConfig(engine="python"), Limits(states))
     if searched.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
@@ -145,6 +158,7 @@ def _find_runs(job: Job, machine: PythonMachine, learnt: Learnt) -> dict[int, Re
     if rest := numbers.difference(runs):
         effort = scale_effort(machine.system) + _RUN_EFFORT
         runs = audit_system(machine, frozenset(), effort, undecided=rest).runs | runs
+
     with overtime():
         results = {n: report_run(job, machine, n, runs[n]) for n in numbers.intersection(runs)}
     return {n: replace(result, shortest=n in searched.runs) for n, result in results.items()}

@@ -47,6 +47,7 @@ def mark_unpastable(proof: Proof, properties: tuple[str, ...] = ()) -> Proof:
 def _find_obstacles(
     proof: Proof, lemmas: Sequence[Lemma], properties: tuple[str, ...]
 ) -> dict[Lemma, str]:
+    """Return the lemmas that cannot be pasted, each with the reason."""
     obstacles: dict[Lemma, str] = {}
     for kind in sorted({kind for lemma in lemmas for kind in lemma.messages}):
         if obstacle := _try_reading(proof, kind, properties):

@@ -33,8 +33,10 @@ from dsmc.search.invariants.api import Task
 from dsmc.search.invariants.judging import weigh_property
 from dsmc.smt.solving import Clock
 
-#: The effort of the random runs, on top of an audit's, and the work of k-induction and of the learner.
-_RUN_EFFORT, _INDUCTION_WORK, _LEARNER_WORK = 20_000, 1.0, 3.0
+#: The effort of the random runs, on top of an audit's.
+_RUN_EFFORT = 20_000
+_INDUCTION_WORK = 1.0
+_LEARNER_WORK = 3.0
 #: The largest k, whose base case also reaches antecedents that need exact values of wide choices.
 _DEPTH = 3
 _UNDECIDED = "one of its conditions was neither reached nor excluded; try `dsmc check`"
@@ -59,7 +61,8 @@ def review_vacuity(report: Report, limits: Limits) -> Review:
     with catch_stop(runner.notice) as caught:
         if report.interrupted:
             raise KeyboardInterrupt
-        with enforce(limits.given, spent=limits.all_seconds - (limits.seconds or 0)):
+        spent = limits.all_seconds - (limits.seconds or 0)
+        with enforce(limits.given, spent=spent):
             reviewer.review()
     if caught.reason and holding:
         reviewer.notes.append(f"the tests for vacuity are incomplete: {caught.reason}")
@@ -74,10 +77,16 @@ def review_vacuity(report: Report, limits: Limits) -> Review:
 
 
 class _Reviewer:
-    """The tests of one report, and what they have found so far."""
+    """The tests of one report, and what they have found so far.
+
+    A *probe* is an added property that asks whether some run reaches an antecedent.
+    """
 
     def __init__(self, report: Report, limits: Limits, holding: Collection[str]) -> None:
-        self._report, self._job, self._limits, self._holding = report, report.job, limits, holding
+        self._report = report
+        self._job = report.job
+        self._limits = limits
+        self._holding = holding
         self.runner = Runner(limits)
         self.vacuous: dict[str, Vacuity] = {}
         self.doubts: dict[str, str] = {}
@@ -88,20 +97,24 @@ class _Reviewer:
         self._excluded: set[int] = set()
 
     def review(self) -> None:
-        report, program = self._report, derive(self._job).program
+        """Test the antecedents of the spec's own properties, and then the named guarantees."""
+        report = self._report
+        program = derive(self._job).program
         guarantees = {name for promise in program.promises for name in promise.list_names()}
         if others := [name for name in self._holding if name not in guarantees]:
             self._review_antecedents(derive(self._job, properties=others).system)
             self.untested -= set(others)
+
         check = Check(self._job, Options(limits=self._limits), self.runner)
         decided = Decided(program, report.system, report.results, report.statistics)
-        found = find_vacuous_guarantees(check, decided)
-        self.vacuous |= found.vacuous
-        self.doubts |= found.doubts
-        self.notes += found.notes
+        findings = find_vacuous_guarantees(check, decided)
+        self.vacuous |= findings.vacuous
+        self.doubts |= findings.doubts
+        self.notes += findings.notes
         self.untested.clear()
 
     def _review_antecedents(self, system: y.System) -> None:
+        """Record each property with an antecedent that no run reaches, or of which that is unknown."""
         with_probes = probed(system)
         if with_probes.probes:
             self._decide_probes(PythonMachine(with_probes.system), with_probes.probes)
@@ -117,23 +130,30 @@ class _Reviewer:
                     self.doubts[name] = _UNDECIDED
 
     def _is_decided(self, claim: Sequence[Asked]) -> bool:
-        is_vacuous = any(one.probe is None or one.probe in self._excluded for one in claim)
-        return is_vacuous or all(one.probe in self._reached for one in claim)
+        is_vacuous = any(
+            antecedent.probe is None or antecedent.probe in self._excluded for antecedent in claim
+        )
+        return is_vacuous or all(antecedent.probe in self._reached for antecedent in claim)
 
     def _decide_probes(self, machine: PythonMachine, probes: frozenset[int]) -> None:
-        for method in (self._take_runs, self._induce, self._learn):
+        for method in (self._take_runs, self._try_induction, self._try_learning):
             if rest := probes - self._reached - self._excluded:
                 method(machine, rest)
 
     def _take_runs(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        """Try to reach probes by random runs. Those that are costly to evaluate get fewer steps."""
         effort = scale_effort(machine.system) + _RUN_EFFORT
         weights = {n: weigh_property(machine.system.properties[n]) for n in probes}
-        quick, narrow = frozenset(n for n in probes if weights[n] == 1), narrow_machine(machine)
-        for some in filter(None, (quick, probes - quick)):
-            steps = effort // max(weights[n] for n in some)
-            self._reached.update(audit_system(narrow, frozenset(), steps, undecided=some).runs)
+        cheap = frozenset(probe for probe in probes if weights[probe] == 1)
+        narrowed = narrow_machine(machine)
+        for group in (cheap, probes - cheap):
+            if group:
+                steps = effort // max(weights[probe] for probe in group)
+                audit = audit_system(narrowed, frozenset(), steps, undecided=group)
+                self._reached.update(audit.runs)
 
-    def _induce(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+    def _try_induction(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        """Try to reach or exclude probes by k-induction."""
         inductions = Inductions(self._job, machine.system, Clock())
         if probes.isdisjoint(inductions.supported):
             return
@@ -146,7 +166,8 @@ class _Reviewer:
         self._reached |= inductions.reached
         self._excluded |= inductions.proved
 
-    def _learn(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+    def _try_learning(self, machine: PythonMachine, probes: frozenset[int]) -> None:
+        """Try to reach or exclude probes by learning an invariant."""
         try:
             learnt = find_invariant(machine, Task(probes, _LEARNER_WORK))
         except ReductionError as error:

@@ -29,30 +29,32 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
     Raises `Mistakes`, and `KeyboardInterrupt` if no check with a partition has begun.
     """
     search = ClassSearch(job, options, partial(check_variant, watch=watch))
-    found = search.classify()
+    classification = search.classify()
     reports = tuple(search.reports.values())
-    waiting = classify_waiting_clients(search, found)
+    waiting = classify_waiting_clients(search, classification)
 
     program = program_of(job)
     remainders = []
-    for row in found.rows:
+    for row in classification.rows:
         is_strong = row.requirement.is_decisive and row.requirement.needs_coordination
         if is_strong and row.evidence is Verdict.VIOLATED:
             lost = row.requirement.promise
             assert lost is not None
-            remainders.append(find_remainder(search, program, lost, found.partitions, watch))
+            remainders.append(
+                find_remainder(search, program, lost, classification.partitions, watch)
+            )
 
-    promises = [row.requirement.promise for row in found.rows if row.requirement.promise]
+    promises = [row.requirement.promise for row in classification.rows if row.requirement.promise]
     return Table(
         job,
-        found.rows,
+        classification.rows,
         reports,
-        found.partitions,
+        classification.partitions,
         remainders=tuple(remainders),
         shared=list_shared_state(program),
         interrupted=search.is_interrupted,
-        one_way=found.one_way,
+        one_way=classification.one_way,
         inferences=list_inferences(program, promises),
-        perhaps_one_way=found.perhaps_one_way,
+        perhaps_one_way=classification.perhaps_one_way,
         waiting=waiting,
     )

@@ -37,14 +37,16 @@ def find_remainder(
     partitions: Partitions,
     watch: Watcher | None,
 ) -> Remainder:
-    """Return the strongest guarantees that a history keeps of the family of one that it loses."""
+    """Return the strongest guarantees that a history keeps, among the family of the one that it loses."""
     faults = Faults(partitions.others)
-    if any(one.delay or one.network is NetworkKind.SYNCHRONOUS for one in program.messages):
+    if any(
+        message.delay or message.network is NetworkKind.SYNCHRONOUS for message in program.messages
+    ):
         faults = partitions.build_widest(heals=True)  # otherwise it is no more than a delay
     history = find_history(program, lost)
     family = _select_candidates(history, lost.guarantee)
     cells = _check_family(search, search.derive_job(faults), history, family, watch)
-    holding = tuple(c for c in cells if c.verdict is Verdict.HOLDS and not c.is_vacuous)
+    holding = tuple(cell for cell in cells if cell.verdict is Verdict.HOLDS and not cell.is_vacuous)
     strongest = []
     for title in family.find_strongest(holding):
         promise = state_guarantee(program, history, title)
@@ -56,7 +58,7 @@ def find_remainder(
 def _check_family(
     search: ClassSearch, job: Job, history: History, family: Family, watch: Watcher | None
 ) -> tuple[Cell, ...]:
-    """The first search that reaches a limit is the last, because the others store as much."""
+    """Check a family's guarantees. Once one reaches a limit, skip the rest, which store as much."""
     stopped = INTERRUPTED if search.is_interrupted else ""
 
     def check(title: str) -> Cell:
@@ -68,7 +70,7 @@ def _check_family(
             limits = replace(options.limits, seconds=_REMAINDER_SECONDS)
             options = replace(options, limits=limits)
         checker = FamilyChecker(job, options, watch)
-        cell = checker.check(history, title, 1)
+        cell = checker.check(history, title, among=1)
         assert checker.report is not None
         search.is_interrupted = checker.report.interrupted
         if cell.vacuity_doubt:
@@ -105,12 +107,14 @@ def _decide_from_both_ends(family: Family, check: Callable[[str], Cell]) -> tupl
 
 def _select_candidates(history: History, lost: str) -> Family:
     """Return the guarantees of a family that can be decided, and may hold although one is violated."""
-    family = next(one for one in list_families(history) if lost in dict(one.members))
+    family = next(family for family in list_families(history) if lost in dict(family.members))
     excluded = {lost}
     if history.object not in _REGISTERS:
         declared = list_declarations(find_subject(history))
-        excluded |= {one.title for one in declared if one.is_for_registers}
+        excluded |= {guarantee.title for guarantee in declared if guarantee.is_for_registers}
     members = [
-        (t, weaker) for t, weaker in family.members if t not in excluded and lost not in weaker
+        (title, weaker)
+        for title, weaker in family.members
+        if title not in excluded and lost not in weaker
     ]
     return replace(family, members=tuple(members))

@@ -83,12 +83,14 @@ class Table(Frozen):
     @property
     def keeps(self) -> list[Kept]:
         """The strongest guarantees of a design that is not strongly consistent."""
-        found = [kept for one in self.remainders for kept in one.strongest]
-        for row in self.rows if self.cap_class is not Class.CP else ():
+        guarantees = [kept for remainder in self.remainders for kept in remainder.strongest]
+        if self.cap_class is Class.CP:
+            return guarantees
+        for row in self.rows:
             if row.requirement.is_convergence and row.evidence is _HOLDS:
                 assert row.requirement.promise is not None
-                found.append(Kept(row.requirement.promise, row.partitioned.faults))
-        return found
+                guarantees.append(Kept(row.requirement.promise, row.partitioned.faults))
+        return guarantees
 
     def select_shown(self, row: Row) -> Result:
         """Return the result whose counterexample explains a row.
@@ -143,8 +145,8 @@ class Table(Frozen):
         if self.waiting and self.waiting.cap_class is self.cap_class:
             text += "; clients give up at a timeout, but waiting would not change the class"
         elif self.waiting and self.waiting.cap_class:
-            found = self.waiting.cap_class.value
-            text += f"; clients give up at a timeout, and if they wait, the class is {found}"
+            other_class = self.waiting.cap_class.value
+            text += f"; clients give up at a timeout, and if they wait, the class is {other_class}"
         return text
 
 

@@ -24,7 +24,7 @@ class Timeout(Frozen):
 
 
 def disable_timeouts(timeouts: Iterable[Timeout], program: Program) -> Program:
-    """A `Rewrite`, once it has its `timeouts`, in which they never fire."""
+    """Return the program in which some timeouts never fire."""
     codes = {code.role.name: code for code in program.codes}
     procs = {proc.name: proc for proc in program.procs}
     for timeout in timeouts:

@@ -34,18 +34,20 @@ class WaitingClients(Frozen):
     doubt: str = ""
 
 
-def classify_waiting_clients(search: ClassSearch, found: Classification) -> WaitingClients | None:
-    """Return None unless timeouts of clients may be the reason that availability is lost without faults."""
+def classify_waiting_clients(
+    search: ClassSearch, classification: Classification
+) -> WaitingClients | None:
+    """Classify the design with patient clients, if their timeouts may explain a loss of availability."""
     timeouts: list[Timeout] = []
     waiting = search
-    for row in found.rows:
+    for row in classification.rows:
         decides_availability = row.availability and row.requirement.is_decisive
         if not decides_availability or row.without.verdict is not Verdict.VIOLATED:
             continue
 
         result = waiting.check_without_faults(row.requirement).result
         while result.verdict is Verdict.VIOLATED and not waiting.is_interrupted:
-            timeout = _find_last_timeout(result, found.partitions.topology)
+            timeout = _find_last_timeout(result, classification.partitions.topology)
             if timeout is None or timeout in timeouts:
                 return None  # a client that waits gets no response either
             timeouts.append(timeout)

@@ -9,7 +9,6 @@ node, is a run of the slice.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
@@ -20,22 +19,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj, internal, narrowed, read
-from dsmc.ir.channels import (
-    Send,
-    classify_write,
-    is_queued,
-)
-from dsmc.ir.faults import (
-    BYZANTINE,
-    STOPPING,
-    TRANSPORT,
-    Trait,
-    list_faults,
-)
+from dsmc.ir.channels import Send, classify_write, is_queued
+from dsmc.ir.faults import BYZANTINE, STOPPING, TRANSPORT, Trait, list_faults
 from dsmc.ir.names import CUT, MESSAGE, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
-from dsmc.ir.system import Action, Purpose, Storage, System
+from dsmc.ir.system import Action, Param, Purpose, Storage, System
 from dsmc.ir.traversal import map_blocks
 
 #: The mark of a send. Its text is the channel, and its argument is the message with its two ends.
@@ -85,6 +74,7 @@ def lower_relaxed(program: Program) -> System:
 
 
 def _relax_network(program: Program) -> Program:
+    """Make all asynchronous channels unordered and reliable. An inbox covers what their faults do."""
     messages = tuple(
         decl
         if decl.network is NetworkKind.SYNCHRONOUS
@@ -100,93 +90,118 @@ def _relax_network(program: Program) -> Program:
 
 def slice_system(program: Program, whole: System, relaxed: System) -> Slice | None:
     """Return the slice, or None if the nodes cannot be followed separately."""
-    types = {v.name: v.type for v in whole.variables}
+    types = {variable.name: variable.type for variable in whole.variables}
     private = {
-        v.name
-        for v in relaxed.variables
-        if v.owner and v.storage is not Storage.GHOST and types.get(v.name) == v.type
+        variable.name
+        for variable in relaxed.variables
+        if variable.owner
+        and variable.storage is not Storage.GHOST
+        and types.get(variable.name) == variable.type
     }
     try:
-        while True:
-            before = len(private)
-            slicers = [_Slicer(relaxed, action, private) for action in relaxed.actions]
-            made = [one for slicer in slicers if (one := slicer.slice_action())]
-            if len(private) == before:
-                break
+        sliced = _slice_actions(relaxed, private)
     except _NotSeparableError:
         return None
-    variables = (
-        *(replace(v, name=own(v.name)) if v.name in whole.channels else v for v in whole.variables),
-        *(v for v in relaxed.variables if v.name in relaxed.channels),
-        internal(ACTING, t.NodeId(whole.roles)),
-    )
-    system = replace(relaxed, variables=variables, actions=tuple(a for a, _ in made), init=())
+
+    # The original channels keep their places in a state, but the relaxed ones take their names.
+    variables = [
+        replace(v, name=own(v.name)) if v.name in whole.channels else v for v in whole.variables
+    ]
+    variables += (variable for variable in relaxed.variables if variable.name in relaxed.channels)
+    variables.append(internal(ACTING, t.NodeId(whole.roles)))
+    actions = tuple(action for action, _ in sliced)
+    system = replace(relaxed, variables=tuple(variables), actions=actions, init=())
+
     budgets = (fault.limit for fault in program.faults if fault.name in _CRASHES)
     most_crashes = sum(math.inf if limit is None else limit for limit in budgets)
-    return Slice(system, tuple(facts for _, facts in made), frozenset(private), most_crashes)
+    return Slice(system, tuple(facts for _, facts in sliced), frozenset(private), most_crashes)
+
+
+def _slice_actions(system: System, private: set[str]) -> list[tuple[Action, SlicedAction]]:
+    """Slice the actions of the nodes. This shrinks `private`, and so repeats until that is stable."""
+    while True:
+        count_before = len(private)
+        results = [_Slicer(system, action, private).slice_action() for action in system.actions]
+        if len(private) == count_before:
+            return [result for result in results if result is not None]
 
 
 class _Slicer:
     """Slices one action, and removes from `private` what the action shows to be foreign."""
 
     def __init__(self, system: System, action: Action, private: set[str]) -> None:
-        self._system, self._action, self._private = system, action, private
+        self._system = system
+        self._action = action
+        self._private = private
         self._functions = {function.name: function for function in system.functions}
         self._ghosts = {v.name for v in system.variables if v.storage is Storage.GHOST}
         self._budgets = Purpose.BUDGET.select(system.variables)
-        bound = {p.name: p.type for p in action.params} | {n: e.type for n, e in action.names}
-        of = bound.get(action.origin.node)
-        self._node = x.Local(action.origin.node, of) if isinstance(of, t.Role) else None
-        #: The expressions that denote the acting node, and the local names with foreign values.
+
+        local_types = {param.name: param.type for param in action.params}
+        local_types |= {name: value.type for name, value in action.names}
+        role = local_types.get(action.origin.node)
+        self._node = x.Local(action.origin.node, role) if isinstance(role, t.Role) else None
+        #: The expressions that denote the acting node.
         self._selves: set[x.Expr] = {self._node} if self._node else set()
         self._selves |= {value for name, value in action.names if name == action.origin.node}
-        if isinstance(of, t.Role) and of.size == 1:
-            self._selves.add(x.Lit(0, of))
+        if isinstance(role, t.Role) and role.size == 1:
+            self._selves.add(x.Lit(0, role))
+
+        #: The local names with foreign values.
         self._foreign_names: set[str] = set()
-        self._has_foreign_effect = self._is_weakened = False
+        self._has_foreign_effect = False
+        #: Whether a dropped condition may let code run with values that the spec excludes.
+        self._is_weakened = False
 
     def slice_action(self) -> tuple[Action, SlicedAction] | None:
-        action, params, channel = self._action, [], ""
+        """Return the action without its foreign parts, or None if it belongs to no node."""
+        action = self._action
         if self._node is None:
             self._private -= s.assigned(action.body)
-            if any(
-                isinstance(st, s.Mark) and st.kind in ("send", s.EMIT) for st in s.walk(action.body)
-            ):
+            marks = (
+                statement for statement in s.walk(action.body) if isinstance(statement, s.Mark)
+            )
+            if any(mark.kind in ("send", s.EMIT) for mark in marks):
                 raise _NotSeparableError
             return None
-        for param in action.params:
-            where = param.where
+
+        params, channel = self._slice_params(self._node)
+        names = tuple((name, value) for name, value in action.names if self._bind(name, value))
+        guard = self._weaken(action.guard)
+        body = self._slice_block(action.body)
+        sliced = replace(action, params=params, names=names, guard=guard, body=body, key=())
+
+        body_chooses = any(isinstance(statement, s.Choose | s.Pick) for statement in s.walk(body))
+        return sliced, SlicedAction(
+            role=action.origin.role,
+            channel=channel,
+            is_fault=not action.origin.kind.is_own,
+            is_crash=action.origin.fault in _CRASHES,
+            has_foreign_effect=self._has_foreign_effect,
+            is_fragile=self._is_weakened and (len(params) > 1 or body_chooses),
+        )
+
+    def _slice_params(self, node: x.Local) -> tuple[tuple[Param, ...], str]:
+        """Return the parameters that are kept, and the channel that the action receives from, if any."""
+        params = []
+        channel = ""
+        for param in self._action.params:
             if param.name == MESSAGE and isinstance(param.domain, x.Global):
                 channel = param.domain.name
-            elif param.name == self._node.name:
+                params.append(replace(param, where=self._weaken(param.where)))
+            elif param.name == node.name:
                 nodes = t.NodeId(self._system.roles)
-                acts = x.equal(narrowed(self._node, nodes), read(internal(ACTING, nodes)))
-                params.append(replace(param, where=conj(acts, self._weaken(where))))
-                continue
-            elif not self._bind(param.name, param.domain):
-                continue
-            params.append(replace(param, where=self._weaken(where)))
-        names = tuple((name, value) for name, value in action.names if self._bind(name, value))
-        guard, body = self._weaken(action.guard), self._slice_block(action.body)
-        has_choices = len(params) > 1 or any(
-            isinstance(st, s.Choose | s.Pick) for st in s.walk(body)
-        )
-        facts = SlicedAction(
-            action.origin.role,
-            channel,
-            not action.origin.kind.is_own,
-            action.origin.fault in _CRASHES,
-            self._has_foreign_effect,
-            self._is_weakened and has_choices,
-        )
-        return replace(
-            action, params=tuple(params), names=names, guard=guard, body=body, key=()
-        ), facts
+                is_acting = x.equal(narrowed(node, nodes), read(internal(ACTING, nodes)))
+                params.append(replace(param, where=conj(is_acting, self._weaken(param.where))))
+            elif self._bind(param.name, param.domain):
+                params.append(replace(param, where=self._weaken(param.where)))
+        return tuple(params), channel
 
     def _slice_block(self, block: s.Block) -> s.Block:
-        return tuple(made for statement in block for made in self._slice_statement(statement))
+        return tuple(kept for statement in block for kept in self._slice_statement(statement))
 
     def _slice_statement(self, statement: s.Statement) -> s.Block:
+        """Return what remains of a statement without foreign state."""
         match statement:
             case s.Assign():
                 return self._slice_assignment(statement)
@@ -195,54 +210,60 @@ class _Slicer:
                     self._selves.add(x.Local(name, value.type))
                 return (statement,) if self._bind(name, value) else ()
             case s.Pick(name, _, domain, where):
-                return (
-                    (replace(statement, where=self._weaken(where)),)
-                    if self._bind(name, domain)
-                    else ()
-                )
+                if not self._bind(name, domain):
+                    return ()
+                return (replace(statement, where=self._weaken(where)),)
             case s.Require(condition):
                 return (s.Require(self._weaken(condition)),)
             case s.Mark(s.EMIT, args):
-                self._need_private(args, args[0] in self._selves)
+                emitter = args[0]
+                if emitter not in self._selves or any(map(self._is_foreign, args)):
+                    raise _NotSeparableError
                 return (statement,)
             case s.Mark() | s.Assert():
                 return ()
             case s.If(condition, then, orelse) if self._is_foreign(condition):
+                # Either branch may run.
                 branches = tuple(dict.fromkeys(map(self._slice_block, (then, orelse))))
-                self._is_weakened |= any(branches)
-                return (s.Choose(branches),) if any(branches) else ()
+                if not any(branches):
+                    return ()
+                self._is_weakened = True
+                return (s.Choose(branches),)
             case s.For(_, _, head, body) | s.While(head, body) if self._is_foreign(head):
+                # The iterations are unknown, so the loop is dropped. It must not send, emit or jump.
                 self._foreign_names.update(s.binds(statement))
                 self._private -= s.assigned(body)
                 kept = s.walk(self._slice_block(body))
-                self._need_private((), not any(isinstance(st, s.Mark | s.Leave) for st in kept))
+                if any(isinstance(inner, s.Mark | s.Leave) for inner in kept):
+                    raise _NotSeparableError
                 return ()
             case _:
                 return (map_blocks(statement, self._slice_block),)
 
     def _slice_assignment(self, statement: s.Assign) -> s.Block:
-        name, path = statement.place.base.name, statement.place.path
+        """Keep a write to a private variable, turn a send into a `POST` mark, and drop anything else."""
+        name = statement.place.base.name
         if name in self._system.channels:
             send = classify_write(statement, self._system.channels)
             if not isinstance(send, Send) or is_queued(send):
                 return ()
             message = send.message
-            self._need_private((message,), isinstance(message, x.Make | x.Lit))
+            if not isinstance(message, x.Make | x.Lit) or self._is_foreign(message):
+                raise _NotSeparableError
             return (s.Mark(POST, (message,), name),)
+
+        path = statement.place.path
         is_own = bool(path) and isinstance(path[0], s.Key) and path[0].key in self._selves
         if not is_own or any(map(self._is_foreign, s.exprs_of(statement))):
             self._private.discard(name)
         if name in self._private:
             return (statement,)
-        self._has_foreign_effect |= not (name in self._budgets or name in self._ghosts)
+        if name not in self._budgets and name not in self._ghosts:
+            self._has_foreign_effect = True
         return ()
 
-    def _need_private(self, values: Iterable[x.Expr], condition: bool) -> None:
-        if not condition or any(map(self._is_foreign, values)):
-            raise _NotSeparableError
-
     def _bind(self, name: str, value: x.Expr) -> bool:
-        """Return whether a local name is kept."""
+        """Record a local name as foreign if its value is. Return whether the name is kept."""
         if self._is_foreign(value):
             self._foreign_names.add(name)
             self._is_weakened = True
@@ -256,10 +277,12 @@ class _Slicer:
                 kept.append(part)
             else:
                 names = looked_at((part,), self._functions)
-                self._is_weakened |= not all(n == CUT or n in self._budgets for n in names)
+                if any(name != CUT and name not in self._budgets for name in names):
+                    self._is_weakened = True
         return conj(*kept)
 
     def _is_foreign(self, e: x.Expr) -> bool:
+        """Does an expression depend on anything but the acting node's private variables?"""
         match e:
             case x.Apply(Op.GET, (x.Global(name), key)) if name in self._private:
                 return key not in self._selves

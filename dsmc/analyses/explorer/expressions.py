@@ -33,10 +33,10 @@ class Expression:
     """A compiled expression over the states of a job's system. Raises `Mistakes`."""
 
     def __init__(self, job: Job, system: System, text: str) -> None:
-        extended, self._expr = _find_property(system, text.strip()) or _compile(
-            job, _expand_notation(system, text)
-        )
+        named = _find_property(system, text.strip())
+        extended, self._expr = named or _compile(job, _expand_notation(system, text))
         self._functions = {function.name: function for function in extended.functions}
+        #: A system without crashes does not store who is up, but the expression may ask.
         self._all_up = {f"{role.name}.{UP}": (True,) * role.size for role in system.roles}
         types = {variable.name: variable.type for variable in system.variables}
         self._shared = [v.name for v in extended.variables if types.get(v.name) == v.type]
@@ -55,14 +55,14 @@ class Expression:
 
 
 def _find_property(system: System, name: str) -> tuple[System, x.Expr] | None:
-    """The condition of the named property. Raises `Mistakes` if one state cannot decide it."""
+    """Return the condition of the named property. Raises `Mistakes` if one state cannot decide it."""
     prop = next((prop for prop in system.properties if prop.name == name), None)
     if prop is None or any(variable.name == name for variable in system.variables):
         return None
-    if isinstance(prop, Invariant | Quiescent | Reachable) and not any(
-        isinstance(part, x.Observe) for part in x.walk(prop.expr)
-    ):
-        return system, prop.shown or prop.expr
+    if isinstance(prop, Invariant | Quiescent | Reachable):
+        reads_history = any(isinstance(part, x.Observe) for part in x.walk(prop.expr))
+        if not reads_history:
+            return system, prop.shown or prop.expr
     message = f"`{name}` is not a condition on one state; its verdict is at the top of the page"
     raise Mistakes((Diagnostic("D102", message, NOWHERE),))
 
@@ -80,6 +80,7 @@ def _expand_notation(system: System, text: str) -> str:
 
 
 def _compile(job: Job, text: str) -> tuple[System, x.Expr]:
+    """Compile an expression inside an added property. Return the extended system and the expression."""
     parsed = parse(Source("expression", f"reachable _watch {{ let _value = (\n{text}\n): true }}"))
     if parsed.problems or len(parsed.file.items) != 1:
         raise Mistakes(parsed.problems or (_NOT_ONE,))

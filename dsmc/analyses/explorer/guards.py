@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import product
+from typing import TypeAlias
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
@@ -26,6 +28,8 @@ from dsmc.traces.replay import lanes
 from dsmc.traces.wording.blocked import choices
 from dsmc.traces.wording.conditions import describe_facts, list_operands
 from dsmc.traces.wording.impossible import impossible
+
+_Arguments: TypeAlias = tuple[object, ...]
 
 #: Conditions added by lowering, by the purpose of the variable that they read.
 _IMPLICIT = {
@@ -49,19 +53,20 @@ _FLAGS = {
 
 def list_disabled(system: System, world: World, enabled: Iterable[TracedStep]) -> list[Data]:
     """Describe each disabled action instance. A process is listed only where it currently waits."""
-    taken = {
-        (step.action.name, *(value for _, value, _ in step.labels[: len(step.action.params)]))
-        for step in enabled
-    }
-    found: dict[str, Data] = {}
-    for action in system.actions:
-        if _is_listed(action):
-            found |= {repr(one): one for one in _explain_action(system, world, action, taken)}
-    return [*found.values(), *_list_finished(system, world)]
+    enabled_arguments: dict[str, set[_Arguments]] = defaultdict(set)
+    for step in enabled:
+        parameters = step.labels[: len(step.action.params)]
+        enabled_arguments[step.action.name].add(tuple(value for _, value, _ in parameters))
+
+    distinct_rows: dict[str, Data] = {}
+    for action in filter(_is_listed, system.actions):
+        for row in _explain_action(system, world, action, enabled_arguments[action.name]):
+            distinct_rows[repr(row)] = row
+    return [*distinct_rows.values(), *_list_finished(system, world)]
 
 
 def _is_listed(action: Action) -> bool:
-    """A handler is listed without its faulty variants and the step that only collects a vote."""
+    """Is it worth listing? Faulty variants of handlers and steps that only collect a vote are not."""
     origin = action.origin
     if (
         origin.is_interrupted
@@ -75,98 +80,127 @@ def _is_listed(action: Action) -> bool:
 
 
 def _explain_action(
-    system: System, world: World, action: Action, taken: set[tuple[object, ...]]
+    system: System, world: World, action: Action, enabled: set[_Arguments]
 ) -> Iterator[Data]:
+    """Yield a row for each choice of an action's arguments that is not among the `enabled` ones."""
     origin = action.origin
-    common: Data = {"fault": origin.kind is Kind.FAULT, "source": locate(origin.span)}
     try:
         instances = list(choices(world, action))
     except RangeError:  # listed as an enabled step that fails
         return
-    control = {v.name for v in system.variables if v.purpose in (Purpose.COUNTER, Purpose.LOOP)}
-    first = next((role.first for role in system.roles if role.name == origin.role), 0)
-    parts = x.list_written_conjuncts(action.guard)
-    position = [part for part in parts if _read([part]) & control and not part.span.text]
+    row: Data = {"fault": origin.kind is Kind.FAULT, "source": locate(origin.span)}
+    first_node = next((role.first for role in system.roles if role.name == origin.role), 0)
+    position_tests = _list_position_tests(system, action)
+
     if not instances and origin.kind is not Kind.FAULT:
-        filters = [join_lines(p.where.span) for p in action.params if not n.is_own(p.name)]
-        text = " and ".join(filter(None, filters)) or "needs a value for each parameter"
-        if any(_read((p.domain, p.where)).intersection(system.channels) for p in action.params):
-            text = _IMPLICIT[Purpose.CHANNEL]
-        common |= {"conjuncts": [_conjunct(text, False)]}
-        if not position:
-            yield common | {"lane": None, "title": join(" ", [origin.role, origin.title])}
-        for node in _find_waiting(system, world, action, position) if position else ():
-            yield common | {"lane": first + node, "title": origin.title}
+        row["conjuncts"] = [_make_conjunct(_explain_no_arguments(system, action), value=False)]
+        if position_tests:
+            for node in _find_waiting(system, world, action, position_tests):
+                yield row | {"lane": first_node + node, "title": origin.title}
+        else:
+            yield row | {"lane": None, "title": join(" ", [origin.role, origin.title])}
+
     for names in instances:
-        if _is_taken(action, names, taken):
+        if _is_enabled(action, names, enabled):
             continue
-        if not all(decide(part, world, names) for part in position):
-            continue
-        explained = (explain_conjunct(system, origin, part, world, names) for part in parts)
-        conjuncts = [one for one in explained if one is not None]
-        if all(one["value"] for one in conjuncts) and not _lacks_values(action, names):
-            why = impossible(system, world, action, names)
-            conjuncts.append(_conjunct("needs its body to complete", False, why))
-        elif not any(one["value"] is False for one in conjuncts) and _lacks_values(action, names):
-            conjuncts.append(_conjunct("needs a value for each parameter", False))
-        lane = first + names[origin.node] if origin.node else None
-        title = _describe(system, world, action, names)
-        yield common | {"lane": lane, "title": title, "conjuncts": conjuncts}
+        if all(decide(test, world, names) for test in position_tests):
+            yield row | {
+                "lane": first_node + names[origin.node] if origin.node else None,
+                "title": _write_title(system, world, action, names),
+                "conjuncts": _explain_guard(system, world, action, names),
+            }
 
 
-def _is_taken(action: Action, names: Names, taken: set[tuple[object, ...]]) -> bool:
-    """A wide parameter has no value in `names`, and stands for any."""
-    arguments = [
-        (place, names[p.name]) for place, p in enumerate(action.params, 1) if p.name in names
+def _list_position_tests(system: System, action: Action) -> list[x.Expr]:
+    """Return the generated conjuncts of a guard that test whether a thread has reached the action."""
+    counters = {v.name for v in system.variables if v.purpose in (Purpose.COUNTER, Purpose.LOOP)}
+    conjuncts = x.list_written_conjuncts(action.guard)
+    return [
+        part for part in conjuncts if _collect_variables([part]) & counters and not part.span.text
     ]
-    if len(arguments) == len(action.params):
-        return (action.name, *(value for _, value in arguments)) in taken
-    steps = (step for step in taken if step[0] == action.name)
-    return any(all(step[place] == value for place, value in arguments) for step in steps)
 
 
-def _lacks_values(action: Action, names: Names) -> bool:
-    return any(param.name not in names for param in action.params)
+def _explain_no_arguments(system: System, action: Action) -> str:
+    """Say what an action lacks if no values fit its parameters."""
+    for param in action.params:
+        if _collect_variables((param.domain, param.where)).intersection(system.channels):
+            return _IMPLICIT[Purpose.CHANNEL]
+    filters = [join_lines(param.where.span) for param in action.params if not n.is_own(param.name)]
+    return " and ".join(filter(None, filters)) or "needs a value for each parameter"
+
+
+def _explain_guard(system: System, world: World, action: Action, names: Names) -> list[Data]:
+    """Describe the conjuncts of a disabled step's guard. If none is false, add what else blocks it."""
+    conjuncts = []
+    for part in x.list_written_conjuncts(action.guard):
+        if conjunct := explain_conjunct(system, action.origin, part, world, names):
+            conjuncts.append(conjunct)
+
+    values = [conjunct["value"] for conjunct in conjuncts]
+    if any(param.name not in names for param in action.params):
+        if False not in values:
+            conjuncts.append(_make_conjunct("needs a value for each parameter", value=False))
+    elif all(values):
+        why = impossible(system, world, action, names)
+        conjuncts.append(_make_conjunct("needs its body to complete", value=False, why=why))
+    return conjuncts
+
+
+def _is_enabled(action: Action, names: Names, enabled: set[_Arguments]) -> bool:
+    """Does an enabled step have these arguments? A wide parameter is not in `names`, and matches any."""
+    given = {
+        index: names[param.name] for index, param in enumerate(action.params) if param.name in names
+    }
+    if len(given) == len(action.params):
+        return tuple(given.values()) in enabled
+    return any(
+        all(arguments[index] == value for index, value in given.items()) for arguments in enabled
+    )
 
 
 def _find_waiting(
-    system: System, world: World, action: Action, position: list[x.Expr]
+    system: System, world: World, action: Action, position_tests: list[x.Expr]
 ) -> Iterator[int]:
-    """The nodes with a process that stands before the action."""
-    node, role = action.origin.node, next(r for r in system.roles if r.name == action.origin.role)
-    needed = {name for part in position for name in x.free_names(part)} - {node}
-    params = tuple(replace(p, where=x.TRUE) for p in action.params if p.name in needed)
+    """Yield the nodes with a thread that stands before the action."""
+    node = action.origin.node
+    role = next(role for role in system.roles if role.name == action.origin.role)
+    # Enumerate only the parameters that identify a thread.
+    needed = {name for test in position_tests for name in x.free_names(test)} - {node}
+    params = tuple(replace(param, where=x.TRUE) for param in action.params if param.name in needed)
     threads = list(choices(world, replace(action, params=params, names=())))
     for index, names in product(range(role.size), threads):
-        if all(decide(part, world, {**names, node: index}) for part in position):
+        if all(decide(test, world, {**names, node: index}) for test in position_tests):
             yield index
 
 
 def _list_finished(system: System, world: World) -> Iterator[Data]:
-    """A row for each node whose process has stopped in all its threads."""
+    """Yield a row for each node whose process has stopped in all its threads."""
     for variable in Purpose.COUNTER.select(system.variables).values():
         assert variable.owner is not None
         title = join(" ", ["process", variable.subject])
-        for lane, points in enumerate(world.state[variable.name], variable.owner.first):
-            if not any(points if isinstance(points, tuple) else (points,)):
+        for lane, entry in enumerate(world.state[variable.name], variable.owner.first):
+            counters = entry if isinstance(entry, tuple) else (entry,)
+            if not any(counters):  # a stopped thread is at 0
                 row = {"fault": False, "source": None, "lane": lane, "title": title}
-                yield row | {"conjuncts": [_conjunct("has stopped", False)]}
+                yield row | {"conjuncts": [_make_conjunct("has stopped", False)]}
 
 
 def explain_conjunct(
     system: System, origin: Origin, part: x.Expr, world: World, names: Names
 ) -> Data | None:
-    """A condition that the spec does not contain is mentioned only if it is false."""
+    """Return a conjunct's text, value and reasons. A generated one is described only if it is false."""
     value = decide(part, world, names)
     if not _is_tick(origin) and (text := join_lines(part.span)):
         needs_reason = not value and is_bound(part, names)
-        return _conjunct(text, value, _explain_false(part, world, names) if needs_reason else [])
+        return _make_conjunct(
+            text, value, _explain_false(part, world, names) if needs_reason else []
+        )
     if value is not False:
         return None
     if lock := find_lock(part):
         holders = shown(lock.type, evaluate(lock, world, names))
-        return _conjunct("needs the lock", False, [f"it is {holders}"])
-    return _conjunct(_describe_implicit(system, origin, part), False)
+        return _make_conjunct("needs the lock", False, [f"it is {holders}"])
+    return _make_conjunct(_describe_implicit(system, origin, part), False)
 
 
 def _explain_false(part: x.Expr, world: World, names: Names) -> list[str]:
@@ -189,11 +223,13 @@ def _is_tick(origin: Origin) -> bool:
 
 
 def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:
-    variables = [system.variable(name) for name in sorted(_read([part]))]
+    """Describe a false condition that lowering has added, judging by the variables that it reads."""
+    variables = [system.variable(name) for name in sorted(_collect_variables([part]))]
     purposes = [variable.purpose for variable in variables]
     negated = isinstance(part, x.Apply) and part.op is Op.NOT
     if purposes == [Purpose.STATUS] and (texts := _FLAGS.get(variables[0].subject)):
-        return texts[negated]
+        needs_set, needs_unset = texts
+        return needs_unset if negated else needs_set
     purpose = next((purpose for purpose in _IMPLICIT if purpose in purposes), None)
     if _is_tick(origin) and purpose is not Purpose.BUDGET:
         if not negated:
@@ -207,22 +243,24 @@ def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:
     return f"needs another value of {', '.join(n.written(v.name) for v in variables)}"
 
 
-def _describe(system: System, world: World, action: Action, names: Names) -> str:
+def _write_title(system: System, world: World, action: Action, names: Names) -> str:
+    """Name a step after the message that it receives, or else after its action and arguments."""
     origin = action.origin
     if receipt := find_receipt(action):
         with suppress(RangeError, KeyError):  # the body computes the message
             sender, _, message = (evaluate(arg, world, names) for arg in receipt.args)
-            return f"on {show_message(receipt.args[2].type, message)} from {lanes(system)[sender].name}"
+            _, _, content = receipt.args
+            return f"on {show_message(content.type, message)} from {lanes(system)[sender].name}"
     arguments = ", ".join(
-        f"{n.written(p.name)} = {show(p.type, names[p.name])}"
-        for p in action.params
-        if p.name != origin.node and not n.is_own(p.name) and p.name in names
+        f"{n.written(param.name)} = {show(param.type, names[param.name])}"
+        for param in action.params
+        if param.name != origin.node and not n.is_own(param.name) and param.name in names
     )
     return f"{origin.title} ({arguments})" if arguments else origin.title
 
 
 def find_receipt(action: Action) -> s.Mark | None:
-    """The step's own receipt. One that follows a send is forged, or that of a synchronous receiver."""
+    """Return the step's own receipt. One after a send is forged, or that of a synchronous receiver."""
     if action.origin.kind not in (Kind.HANDLER, Kind.FAULT):
         return None
     kinds = ("receive",) if action.origin.is_forgery else ("send", "receive")
@@ -231,9 +269,9 @@ def find_receipt(action: Action) -> s.Mark | None:
     return first if first and first.kind == "receive" else None
 
 
-def _conjunct(text: str, value: bool | None, why: Iterable[str] = ()) -> Data:
+def _make_conjunct(text: str, value: bool | None, why: Iterable[str] = ()) -> Data:
     return {"text": text, "value": value, "why": list(why)}
 
 
-def _read(expressions: Iterable[x.Expr]) -> set[str]:
+def _collect_variables(expressions: Iterable[x.Expr]) -> set[str]:
     return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}

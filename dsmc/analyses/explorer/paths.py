@@ -25,48 +25,65 @@ _INPUTS = ("receive", "lose", "duplicate", "reorder", "partition")
 
 def list_steps(machine: PythonMachine, state: State) -> dict[str, TracedStep]:
     """Return the distinct enabled steps by their keys."""
-    found: dict[str, TracedStep] = {}
+    steps: dict[str, TracedStep] = {}
     seen: set[tuple[str, State | None]] = set()
     counts: Counter[str] = Counter()
     before = machine.decode(state)
     for step in machine.steps_from(state):
         after = before if step.target is None else machine.decode(step.target)
         changed = list(changes(machine.system, before, after))
-        key = f"{_hash_choice(step)}.{_hash(changed, _show_events(step, ('send', 'set', 'fail')))}"
+        effect = _hash(changed, _show_events(step, ("send", "set", "fail")))
+        key = f"{_hash_choice(step)}.{effect}"
         if (key, step.target) not in seen:
             seen.add((key, step.target))
-            found[f"{key}.{counts[key]}"] = step
+            steps[f"{key}.{counts[key]}"] = step
             counts[key] += 1
-    return found
+    return steps
 
 
 def find_key(steps: dict[str, TracedStep], key: str) -> str | None:
     """Return the key itself if it is enabled, or else the nearest key for the same choice."""
     if key in steps:
         return key
-    prefixes = (key.rpartition(".")[0], key.partition(".")[0])
-    return next((k for prefix in prefixes for k in steps if k.startswith(f"{prefix}.")), None)
+    choice_and_effect, _, _ = key.rpartition(".")
+    choice, _, _ = key.partition(".")
+    for prefix in (choice_and_effect, choice):
+        for enabled in steps:
+            if enabled.startswith(f"{prefix}."):
+                return enabled
+    return None
 
 
 def encode_path(execution: Execution) -> list[str]:
     """Return the keys of a replayed run. They end early if a sampled choice lacks one of its values."""
-    system, state, values = execution.system, execution.first, ""
-    if is_too_wide(system):
-        machine = build_sampler(system, values := describe_values(execution))
+    if is_too_wide(execution.system):
+        values = describe_values(execution)
+        machine = build_sampler(execution.system, values)
     else:
-        machine = PythonMachine(system)
+        values = ""
+        machine = PythonMachine(execution.system)
+    state = execution.first
     if state not in machine.starts:
         return ["0"]
+
     keys = [f"{list(machine.starts).index(state)}{values}"]
     for taken in execution.steps:
-        choice, steps = _hash_choice(taken), list_steps(machine, state).items()
-        key = next((k for k, s in steps if k.startswith(choice) and s.target == taken.target), None)
+        key = _identify_step(list_steps(machine, state), taken)
         if key is None:
             break
         keys.append(key)
         if taken.target is not None:
             state = taken.target
     return keys
+
+
+def _identify_step(steps: dict[str, TracedStep], taken: TracedStep) -> str | None:
+    """Return the key of the step that has the same choice and target as a step of a run."""
+    choice = _hash_choice(taken)
+    for key, step in steps.items():
+        if key.startswith(choice) and step.target == taken.target:
+            return key
+    return None
 
 
 def _hash_choice(step: TracedStep) -> str:

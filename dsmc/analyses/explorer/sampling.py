@@ -27,24 +27,28 @@ def build_sampler(system: System, values: str) -> PythonMachine:
     from dsmc.backends.symbolic.combinations import Offers, combine
     from dsmc.backends.symbolic.randomised import RandomisedMachine
 
-    offers, choices = Offers(), _list_choices(system)
+    offers = Offers()
+    choices = _list_choices(system)
+    unnamed_choices = [("", value_type) for value_type in _list_types(system)]
     for item in values.split("~"):
-        if item.startswith("_"):
+        if item.startswith("_"):  # the values of one step
             offers.add(combine(_read_values(item, choices)))
         else:
-            for _, of, register in _read_values(item, [("", of) for of in _list_types(system)]):
-                offers.add_value(of, register)
+            for _, value_type, register in _read_values(item, unnamed_choices):
+                offers.add_value(value_type, register)
     return RandomisedMachine(system, 0, offers)
 
 
 def _read_values(
     text: str, choices: list[tuple[str, t.Type]]
 ) -> Iterable[tuple[str, t.Type, Register]]:
+    """Yield the name, type and encoded value for each valid pair `choice.register` in a text."""
     for number, register in _PAIR.findall(text):
         with suppress(IndexError):
-            name, of = choices[int(number)]
-            if _is_value(of, value := decode(of, int(register))):
-                yield name, of, encode(of, value)
+            name, value_type = choices[int(number)]
+            value = decode(value_type, int(register))
+            if _is_value(value_type, value):
+                yield name, value_type, encode(value_type, value)
 
 
 def describe_values(execution: Execution) -> str:
@@ -52,25 +56,31 @@ def describe_values(execution: Execution) -> str:
     from dsmc.backends.symbolic.combinations import Offers
     from dsmc.backends.symbolic.sampled import SampledMachine
 
-    offers, system = Offers(), execution.system
-    machine, types = SampledMachine(system, offers), _list_types(system)
+    # Collect the wide values in the run's arguments, events and states.
+    system = execution.system
+    offers = Offers()
+    machine = SampledMachine(system, offers)
+    types = _list_types(system)
     for step in execution.steps:
         offer_arguments(machine, step)
-        for of, value in (pair for event in step.events for pair in event.typed_values):
-            if of in types:
-                offers.add_value(of, encode(of, value))
+        for event in step.events:
+            for value_type, value in event.typed_values:
+                if value_type in types:
+                    offers.add_value(value_type, encode(value_type, value))
     targets = (step.target for step in execution.steps if step.target is not None)
     machine.admit([execution.first, *targets])
+
     items = [
         f"{number}.{register}"
-        for number, of in enumerate(types)
-        for register in offers.values.get(of, ())
+        for number, value_type in enumerate(types)
+        for register in offers.values.get(value_type, ())
     ]
     choices = _list_choices(system)
-    items += (
-        "".join(f"_{choices.index((key.name, key.type))}.{value}" for key, value in one.items())
-        for one in offers.list_combinations()
-    )
+    for combination in offers.list_combinations():
+        pairs = (
+            f"_{choices.index((key.name, key.type))}.{value}" for key, value in combination.items()
+        )
+        items.append("".join(pairs))
     return "".join(f"~{item}" for item in items)
 
 
@@ -79,18 +89,19 @@ def _list_choices(system: System) -> list[tuple[str, t.Type]]:
 
 
 def _list_types(system: System) -> list[t.Type]:
-    return list(dict.fromkeys(of for _, of in _list_choices(system)))
+    return list(dict.fromkeys(value_type for _, value_type in _list_choices(system)))
 
 
-def _is_value(of: t.Type, value: t.Value) -> bool:
-    """A path comes from the address bar, so its numbers may be out of range, or for an earlier spec."""
-    match of:
+def _is_value(value_type: t.Type, value: t.Value) -> bool:
+    """Is a value within its type? A path comes from the address bar, and may be for an earlier spec."""
+    match value_type:
         case t.Int(low, high):
             return bool(low <= value <= high)
         case t.Enum() | t.Symbols() | t.Role() | t.NodeId():
-            return bool(0 <= value < t.names_count(of))
+            return bool(0 <= value < t.names_count(value_type))
         case t.Option() | t.Tuple() | t.Record() | t.Message():
-            return all(map(_is_value, t.field_types(of, value[0]), value[1:]))
+            case, *fields = value
+            return all(map(_is_value, t.field_types(value_type, case), fields))
         case t.Map(_, element) | t.Seq(element):
-            return all(_is_value(element, one) for one in value)
+            return all(_is_value(element, item) for item in value)
     return True

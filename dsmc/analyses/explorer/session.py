@@ -33,7 +33,8 @@ from dsmc.traces.scenarios.export import export_scenario
 from dsmc.traces.wording.titles import where
 
 _UNDECIDED = y.Scenario("explored", (), False)
-_CACHED_STATES, _CACHED_SAMPLES = 1024, 8
+_CACHED_STATES = 1024
+_CACHED_SAMPLES = 8
 
 
 class _Path(NamedTuple):
@@ -53,18 +54,19 @@ class Session:
     """One compiled model. Raises `Mistakes`."""
 
     def __init__(self, job: Job) -> None:
-        self._job, self._system = job, compile_job(job)
+        self._job = job
+        self._system = compile_job(job)
         self._is_sampled = is_too_wide(self._system)
-        self._sample = functools.lru_cache(_CACHED_SAMPLES)(
+        self._build_sampler = functools.lru_cache(_CACHED_SAMPLES)(
             functools.partial(build_sampler, self._system)
         )
-        self._machine = self._sample("") if self._is_sampled else PythonMachine(self._system)
+        self._machine = self._build_sampler("") if self._is_sampled else PythonMachine(self._system)
         if error := self._machine.start_error:
             message = f"the initial state is undefined: {error.reason}"
             raise Mistakes((Diagnostic("D408", message, NOWHERE),))
         self._starts = list(self._machine.starts)
         refuse_no_start(len(self._starts), {})
-        self._enabled = functools.lru_cache(_CACHED_STATES)(list_steps)
+        self._list_enabled = functools.lru_cache(_CACHED_STATES)(list_steps)
         self._compile = functools.lru_cache(functools.partial(Expression, job, self._system))
 
     def describe(self) -> Data:
@@ -81,7 +83,7 @@ class Session:
     def view(self, keys: Sequence[str]) -> Data:
         """Return the view of a path, as far as its steps are enabled."""
         path = self._follow(keys)
-        trace = self._trace(path)
+        trace = self._build_trace(path)
         trace = replace(trace, name="", headline="") if trace.is_good else trace
         view = view_trace(trace, with_story=False)
         del view["sources"]
@@ -93,7 +95,7 @@ class Session:
         violated = [prop.name for prop in self._find_violations(path)]
         if path.has_failed or len(path.keys) < len(keys):
             return {"enabled": [], "disabled": [], "violated": violated}
-        steps = self._enabled(path.machine, path.states[-1])
+        steps = self._list_enabled(path.machine, path.states[-1])
         previews = preview_steps(path.machine, path.states[0], path.steps, list(steps.values()))
         enabled = [
             view_step(trace, trace.steps[0]) | {"key": key, "source": locate(where(step))}
@@ -115,54 +117,60 @@ class Session:
 
     def export(self, keys: Sequence[str]) -> Data:
         """Return a path as a scenario file for the spec's folder."""
-        trace = self._trace(self._follow(keys))
+        trace = self._build_trace(self._follow(keys))
         return {"scenario": export_scenario(self._job, trace, PurePath(self._system.file).name)}
 
     def _follow(self, keys: Sequence[str]) -> _Path:
-        number, mark, values = (keys[0] if keys else "").partition("~")
-        machine, starts, values = self._machine, self._starts, (mark + values) * self._is_sampled
-        if values:
-            starts = list((machine := self._sample(values)).starts)
+        """Take the steps that some keys name, as far as they are enabled."""
+        first_key = keys[0] if keys else ""
+        number, _, _ = first_key.partition("~")
+        values = first_key.removeprefix(number) if self._is_sampled else ""
+        machine = self._build_sampler(values) if values else self._machine
+        starts = list(machine.starts) if values else self._starts
         start = min(int(number), len(starts) - 1) if number.isdecimal() else 0
-        path = _Path(machine, [f"{start}{values}"], [starts[start]], [])
+
+        path = _Path(machine, keys=[f"{start}{values}"], states=[starts[start]], steps=[])
         for wanted in keys[1:]:
-            steps = self._enabled(machine, path.states[-1])
-            if path.has_failed or (key := find_key(steps, wanted)) is None:
+            steps = self._list_enabled(machine, path.states[-1])
+            key = find_key(steps, wanted)
+            if path.has_failed or key is None:
                 break
+            step = steps[key]
             path.keys.append(key)
-            path.steps.append(step := steps[key])
+            path.steps.append(step)
             if step.target is not None:
                 path.states.append(step.target)
         return path
 
-    def _trace(self, path: _Path) -> Trace:
+    def _build_trace(self, path: _Path) -> Trace:
         prop = next(self._find_violations(path), _UNDECIDED)
         return trace_path(path.machine, prop, path.states[0], path.steps)
 
     def _find_violations(self, path: _Path) -> Iterator[y.Property]:
         """Yield the safety properties that the last state or the last step violates."""
-        last = path.states[-1]
-        events = path.steps[-1].events if path.steps else path.machine.starts[last]
         for number, prop in enumerate(self._system.properties):
             try:
-                match prop:
-                    case _ if path.has_failed:
-                        violated = isinstance(prop, y.NoError)
-                    case y.Invariant() | y.Quiescent() | y.NoDeadlock():
-                        violated = decides(self._machine, number, Run((last,)))
-                    case y.Transition() if path.steps:
-                        violated = decides(
-                            self._machine, number, Run((path.states[-2],), True, last)
-                        )
-                    case y.Transition():
-                        violated = decides(self._machine, number, Run((last,)))
-                    case y.Assertion():
-                        violated = ("assert", str(prop.number)) in {
-                            (e.kind, e.text) for e in events
-                        }
-                    case _:
-                        violated = False
+                is_violated = self._violates(path, number)
             except RangeError:
-                violated = True
-            if violated:
+                is_violated = True
+            if is_violated:
                 yield prop
+
+    def _violates(self, path: _Path, number: int) -> bool:
+        """Does the end of a path violate the property with a number? Raises `RangeError`."""
+        prop = self._system.properties[number]
+        if path.has_failed:
+            return isinstance(prop, y.NoError)
+        last = path.states[-1]
+        match prop:
+            case y.Transition() if path.steps:
+                last_step = Run((path.states[-2],), True, last)
+                return decides(self._machine, number, last_step)
+            case y.Invariant() | y.Quiescent() | y.NoDeadlock() | y.Transition():
+                return decides(self._machine, number, Run((last,)))
+            case y.Assertion():
+                events = path.steps[-1].events if path.steps else path.machine.starts[last]
+                return any(
+                    event.kind == "assert" and event.text == str(prop.number) for event in events
+                )
+        return False

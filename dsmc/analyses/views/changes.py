@@ -80,6 +80,7 @@ def _loop_over(node: x.Local, body: s.Block) -> s.Statement:
 def _instrument(
     action: y.Action, projection: Projection, names: TriggerNames, report: Report
 ) -> y.Action:
+    """Make an action save the selected variables at its start, and report their change at each exit."""
     writes = list(list_writes(action.body, {variable.name for variable in projection.variables}))
     if not writes:
         return action
