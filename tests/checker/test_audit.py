@@ -261,3 +261,13 @@ def test_a_proof_is_no_verdict_until_its_audit_ends(spec, tmp_path, monkeypatch,
     assert any("not yet a verdict" in note for note in report.notes)
     again = check(job, REDUCED, cache=cache)
     assert (again.cached, again.result("tame").word) == (False, "holds")
+
+
+def test_iterations_cost_the_same_however_they_are_spread_over_steps():
+    at_once, spread = Effort(1_000), Effort(1_000)
+    at_once.count_iterations(700)
+    at_once.spend(100)
+    for _ in range(100):
+        spread.count_iterations(7)
+        spread.spend(1)
+    assert spread.spent == at_once.spent > 100

@@ -59,7 +59,7 @@ class Effort:
         self.limit = limit
         self.spent = 0
         self._test_iterations = 0
-        #: The iterations since the last call of `spend`.
+        #: The iterations that `spend` has not yet counted as steps.
         self._unpaid_iterations = 0
 
     def begin_test(self) -> None:
@@ -81,7 +81,7 @@ class Effort:
         """Account for work, and poll the limits of the check. Raises `EnoughError` if none was left."""
         poll()
         self.spent += self._unpaid_iterations // _ITERATIONS_PER_STEP
-        self._unpaid_iterations = 0
+        self._unpaid_iterations %= _ITERATIONS_PER_STEP
         if self.spent >= self.limit:
             raise EnoughError
         self.spent += steps
