@@ -115,6 +115,7 @@ CASES = [
     (BROADCAST, "fifo_order", f"h.send({ME}); h.deliver({ME} + 2)", "no message is both sent"),
     (BROADCAST, "fifo_order", OWN, "no node delivers two messages of one sender"),
     (BROADCAST, "fifo_order", f"{OWN}; h.send({ME} + 2); h.deliver({ME} + 2)", ""),
+    (BROADCAST, "fifo_order", f"{OWN}; h.send({ME} + 2)", "no node delivers two messages of one"),
     (BROADCAST, "available", OWN, ""),
     (BROADCAST, "available", f"h.send({ME}, to: others)", "no node sends a message to itself"),
     (BROADCAST, "reliable", f"h.send({ME})", "no message is delivered"),
@@ -193,7 +194,8 @@ def test_an_event_beyond_the_random_walks_is_found(spec):
 @pytest.mark.slow
 def test_a_limit_leaves_the_vacuity_unknown(spec):
     """Guessing the message that is delivered takes more states than the check."""
-    (job,) = load(write(spec, BROADCAST, "fifo_order", f"h.send({ME}); h.deliver({ME} + 2)"))
+    code = f"h.send({ME}); h.deliver({ME}); h.send({ME} + 2)"
+    (job,) = load(write(spec, BROADCAST, "fifo_order", code))
     states = check(job, WAYS["plain"]).statistics.states
     report = check(job, Options(limits=Limits(states + 1), reductions=NO_REDUCTIONS, strict=True))
     result = report.result("fifo_order")
@@ -201,6 +203,14 @@ def test_a_limit_leaves_the_vacuity_unknown(spec):
     assert report.notes[-1].startswith("it is unknown whether fifo_order holds vacuously: ")
     assert report.surprises[0].expected == "fifo_order holds non-vacuously"
     assert report.surprises[0].unknown
+
+
+@pytest.mark.slow
+def test_no_message_is_guessed_if_no_node_sends_twice(spec):
+    (job,) = load(write(spec, BROADCAST, "fifo_order", OWN))
+    states = check(job, WAYS["plain"]).statistics.states
+    report = check(job, Options(limits=Limits(states + 1), reductions=NO_REDUCTIONS))
+    assert report.result("fifo_order").vacuity.whole
 
 
 @pytest.mark.slow

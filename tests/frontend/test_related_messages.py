@@ -36,6 +36,8 @@ def contains(history, relation):
             return any(ours & theirs for ours, theirs in permutations(pairs, 2))
         case Relation.MESSAGE_AT_TWO_NODES:
             return any({*ours} & {*theirs} for ours, theirs in permutations(deliveries, 2))
+        case Relation.TWO_SENDS:
+            return any(len(list_values(history, "send", node)) > 1 for node in NODES)
     return len({event.value for event in history}) > 1
 
 
@@ -67,7 +69,8 @@ def test_some_guess_succeeds_exactly_if_the_history_has_related_messages(spec, r
             if len(set(sent)) < len(sent) or not is_well_formed(longer):
                 continue
             states, history = {step.target for step in steps}, longer
-            orders = split_by_key(history) if per_key else [history]
+            is_split = per_key and relation is not Relation.TWO_SENDS
+            orders = split_by_key(history) if is_split else [history]
             expected = any(contains(order, relation) for order in orders)
             found = any(machine.decode(state)["h.need.occurred"] for state in states)
             assert found == expected, history

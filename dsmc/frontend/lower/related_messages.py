@@ -54,10 +54,17 @@ class RelatedMessages:
             return ()
         if node.type != self._node_type:  # a top-level action
             node = default(self._node_type)
+        if self.promise.need.relation is Relation.TWO_SENDS:
+            return self._count_send(node) if event.method == "send" else ()
         message = x.Make(self._guess_type, event.args[:1], 1)
         if event.method == "send":
             return self._follow_send(message, node)
         return self._follow_delivery(message, node)
+
+    def _count_send(self, node: x.Expr) -> s.Block:
+        """Return the statements that recognise a node's second send. They need no guess."""
+        has_sent = read(self._orders, node)
+        return self._succeed_if(has_sent), assign(self._orders, x.TRUE, node)
 
     def _follow_send(self, message: x.Expr, node: x.Expr) -> s.Block:
         relation = self.promise.need.relation

@@ -45,6 +45,8 @@ class Relation(Enum):
     PAIR_AT_TWO_NODES = "send two messages to the same two nodes, and record every delivery"
     MESSAGE_AT_TWO_NODES = "send a message to two nodes, and record every delivery"
     TWO_MESSAGES = "send a second one"
+    #: No guarantee needs just this, but `SAME_SENDER` implies it.
+    TWO_SENDS = "let a node send twice"
 
 
 class Need(Frozen):
