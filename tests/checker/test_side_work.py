@@ -13,7 +13,9 @@ from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, follow
 from dsmc.checker.plan.schedule import FIRST_WORK, Kind, list_shares
 from dsmc.checker.plan.side_work import DirectTask, Gain, Scheduler, find_stop
+from dsmc.checker.run.context import Context, RunState
 from dsmc.checker.run.costs import make_meter
+from dsmc.checker.run.pauses import Pauses
 from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.engine.progress import ObservedMilestone, Progress
 from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, Stop
@@ -194,3 +196,20 @@ def test_an_observer_that_is_seldom_called_costs_little():
     measure, counts = make_meter(attempt, system_of(WRITERS)), (10**5, 10**6, 9, 9, 0.0)
     seldom, often = (ObservedMilestone(*counts, observer_calls=n) for n in (100, 10**5))
     assert 4 * measure(seldom) < measure(Progress(*counts)) < measure(often)
+
+
+def charge_after(earlier):
+    """Return the work of a search that counts no calls, after one that ended at a milestone."""
+    context = Context(RunState(Limits()), PythonMachine(system_of(WRITERS)), QUERY)
+    pauses = Pauses(context, run=lambda _: None)
+    for milestone in (earlier, Progress(10**5, 10**6, 9, 9, 0.0)):
+        pauses.begin(Attempt(Reason.STATIC_REDUCTIONS, frozenset(), SearchConfig(engine="c")))
+        pauses.consult(milestone, announce=lambda _: None)
+    return pauses.work
+
+
+def test_an_earlier_search_can_only_lower_the_price_of_uncounted_calls():
+    counts = (10**4, 10**5, 5, 5, 0.0)
+    usual = charge_after(Progress(*counts))
+    assert charge_after(ObservedMilestone(*counts, observer_calls=10)) < usual / 4
+    assert charge_after(ObservedMilestone(*counts, observer_calls=10**5)) == usual

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import math
 from collections.abc import Callable, Sequence
 
 from dsmc.checker.plan.requests import Attempt, Reason
@@ -50,18 +51,32 @@ _ANALYSIS = 5
 _FEW_STATEMENTS = 100
 
 
-def make_meter(attempt: Attempt, original: System) -> Callable[[Progress], float]:
-    """Return the function that gives the work of an attempt up to a milestone."""
+def make_meter(
+    attempt: Attempt, original: System, call_rate: float = math.inf
+) -> Callable[[Progress], float]:
+    """Return the function that gives the work of an attempt up to a milestone.
+
+    Under symmetry, the number of calls of observers depends on the threads, and so is not counted.
+    An earlier search's `call_rate` (see `measure_call_rate`) can show that they are cheap. It cannot show
+    that they are costly, because the rate falls as C's cache fills.
+    """
     cost = functools.cache(functools.partial(_estimate_cost, attempt, original))
+    per_observer = min(_OBSERVER, _CACHED + _CALL * call_rate)
 
     def measure(now: Progress) -> float:
         if isinstance(now, ObservedMilestone):
             return cost(_CACHED) * now.transitions + _CALL * now.observer_calls
         if isinstance(now, WideProgress):
             return cost(_OBSERVER) * now.effort.transitions + _VALUE * now.effort.values
-        return cost(_OBSERVER) * now.transitions
+        return cost(per_observer) * now.transitions
 
     return measure
+
+
+def measure_call_rate(attempt: Attempt, original: System, now: ObservedMilestone) -> float:
+    """Return how often a search has called an observer, on average for each observer and transition."""
+    system = attempt.part.system if attempt.part else original
+    return now.observer_calls / (now.transitions * len(system.observers))
 
 
 def _estimate_cost(attempt: Attempt, original: System, per_observer: float) -> float:

@@ -14,8 +14,8 @@ from dsmc.checker.plan.requests import Attempt, Snapshot, Supervisor, follow
 from dsmc.checker.plan.schedule import Search, classify_search
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.checker.run.context import Context, Cost, measure_cost
-from dsmc.checker.run.costs import make_meter
-from dsmc.engine.progress import Progress, WideProgress, list_milestones
+from dsmc.checker.run.costs import make_meter, measure_call_rate
+from dsmc.engine.progress import ObservedMilestone, Progress, WideProgress, list_milestones
 
 #: The largest budget of states that is kept exactly.
 MOST_ON_ONE_THREAD = 200_000
@@ -52,6 +52,8 @@ class Pauses:
         self._allowed = context.runner.seconds_left() or math.inf
         #: The work of all supervised searches.
         self._searched = 0.0
+        #: The calls of an observer for each transition, in the last search that counted them.
+        self._call_rate = math.inf
         #: The time of all pauses.
         self.seconds = 0.0
 
@@ -59,7 +61,7 @@ class Pauses:
         """Start counting for another search."""
         self._attempt = attempt
         self._earlier = self._searched
-        self._meter = make_meter(attempt, self._context.machine.system)
+        self._meter = make_meter(attempt, self._context.machine.system, self._call_rate)
         #: The first milestone of the current level, and that level's size relative to the one before.
         self._level = Progress(0, 0, 0, 0, 0.0)
         self._growth = 1.0
@@ -112,6 +114,9 @@ class Pauses:
 
     def _take_snapshot(self, now: Progress) -> Snapshot:
         runner = self._context.runner
+        # A resumed check may skip this search, and must still plan the later ones alike.
+        if isinstance(now, ObservedMilestone) and not self._context.query.config.checkpoint:
+            self._call_rate = measure_call_rate(self._attempt, self._context.machine.system, now)
         added = max(0.0, self._meter(now) - self.work)
         self.work += added
         runner.on_work(added)
