@@ -23,6 +23,7 @@ from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
+from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
 from tests.support.hunts import edit_share, run_at_once
 
@@ -51,6 +52,24 @@ def run(*words):
 def eager(monkeypatch):
     """Check smaller instances at the first pause of a search."""
     run_at_once(monkeypatch, Kind.SMALLER, first=1e4)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("eager")
+@pytest.mark.parametrize(("fault", "is_tried"), [("lose", False), ("duplicate", True)])
+def test_no_pause_lowers_only_a_fault_that_the_reductions_remove(spec, fault, is_tried):
+    text = f"""message Ping
+role A[2] {{
+  var sent: 0..2 = 0
+  var got: 0..3 = 0
+  action ping when sent < 2 {{ sent += 1; broadcast Ping to others }}
+  on Ping {{ got += 1 }}
+}}
+invariant few {{ A.1.got <= A.2.sent + 1 }}
+faults {{ {fault} at most 1 }}"""
+    report = check(*load(spec(text)), Options(reductions=Reductions(after=0)))
+    assert report.result("few").word == "holds"
+    assert any(entry.reason == "smaller" for entry in report.attempts) == is_tried
 
 
 def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(spec):

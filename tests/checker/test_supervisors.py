@@ -19,6 +19,7 @@ from dsmc.checker.run.hunts import count_most_faults, restrict_faults
 from dsmc.engine import pumps
 from dsmc.engine.outcome import Run, SearchConfig
 from dsmc.engine.stop import Cause, Stop
+from dsmc.reduce.interface import Reduced
 from dsmc.released.search import explore
 from dsmc.reports.commands.check import report_text
 from tests.support.common import system_of
@@ -30,13 +31,13 @@ ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 
 
-def supervise(query, result, seconds, decided=frozenset(), growth=1.0, others=0.0):
+def supervise(query, result, seconds, decided=frozenset(), growth=1.0, others=0.0, attempt=ATTEMPT):
     """The hunts during an invented search, and when it was abandoned."""
     requests, scheduler = [], Scheduler(query, [BugHunter(query)])
     scheduler._charged = others
     for second in range(1, seconds + 1):
         now = Snapshot(second * 10**6, growth, second, second, decided)
-        if follow(scheduler.advise(ATTEMPT, now), lambda r: requests.append(r) or result):
+        if follow(scheduler.advise(attempt, now), lambda r: requests.append(r) or result):
             return requests, second
     return requests, None
 
@@ -77,6 +78,13 @@ def test_hunts_take_turns_and_leave_expected_lengths_alone():
         "NO_FAULTS",
         "FEWER_FAULTS",
     }
+
+
+@pytest.mark.parametrize("faults", ["", "faults { crash A }"])
+def test_hunts_lower_the_faults_only_if_the_reduced_system_has_some(faults):
+    system = system_of(f"role A {{ var x: bool; action a {{ x := true }} }}\n{faults}")
+    hunts, _ = supervise(QUERY, NOTHING, 200, attempt=replace(ATTEMPT, part=Reduced(system)))
+    assert (Reason.NO_FAULTS in {hunt.reason for hunt in hunts}) == bool(faults)
 
 
 def test_each_round_repeats_the_hunts_that_a_checkpoint_may_have_saved():

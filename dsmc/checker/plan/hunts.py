@@ -71,6 +71,8 @@ class BugHunter:
         if pause.attempt.reason is Reason.UNBOUNDED_CHANNEL:
             return Reason.RANDOM  # the growing channel would trap every other method
         useless = self._exhausted - {Reason.RANDOM}  # another seed may always find more
+        if pause.is_faultless:
+            useless |= {Reason.NO_FAULTS, Reason.FEWER_FAULTS}
         return next(method for method in self._methods if method not in useless)
 
     def _list_targets(self, pause: Pause) -> frozenset[int]:

@@ -23,6 +23,7 @@ from dsmc.checker.plan.schedule import Funding, Kind, Share
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt
 from dsmc.engine.stop import FIRST_FOUND, Cause
+from dsmc.ir import system as y
 
 #: A first violation is reported in place of these stops.
 _GIVEN_UP = (Cause.ABANDONED, Cause.UNBOUNDED_CHANNEL, Cause.UNSUPPORTED)
@@ -36,6 +37,14 @@ class Pause(NamedTuple):
     decided: frozenset[int]
     #: Tells the search apart from the others of its query.
     search: int = 0
+
+    @property
+    def is_faultless(self) -> bool:
+        """Whether the reductions have left no fault, so that a search with fewer would repeat this one."""
+        part = self.attempt.part
+        if part is None:
+            return False
+        return not any(action.origin.kind is y.Kind.FAULT for action in part.system.actions)
 
 
 class Turn(NamedTuple):

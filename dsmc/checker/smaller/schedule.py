@@ -91,7 +91,8 @@ class Schedule:
         trials = self._load()
         self._allowance, before = self._allowance + turn.work, trials.spent
         allowance = self._allowance + self._extra
-        self._runner.notice(trials.proceed(allowance, self._runner.seconds_left))
+        stop = trials.proceed(allowance, self._runner.seconds_left, is_faultless=pause.is_faultless)
+        self._runner.notice(stop)
         return Gain(work=trials.spent - before)
 
     def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:

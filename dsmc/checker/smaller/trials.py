@@ -85,11 +85,17 @@ class Trials:
         return caught.reason
 
     def proceed(
-        self, allowance: float, seconds_left: Callable[[], float | None], *, needs_one: bool = False
+        self,
+        allowance: float,
+        seconds_left: Callable[[], float | None],
+        *,
+        needs_one: bool = False,
+        is_faultless: bool = False,
     ) -> str:
         """Check the next instances while the allowance lasts. Return the limit or Ctrl-C that stopped it.
 
-        With `needs_one`, go on beyond the allowance until an instance is decided.
+        With `needs_one`, go on beyond the allowance until an instance is decided. If the paused search
+        `is_faultless`, stop at an instance that only has fewer faults, because it is about as large.
         """
 
         def is_due() -> bool:
@@ -109,7 +115,7 @@ class Trials:
                         trial = plan.send(self._sizes[trial[0]])
                         continue
                     self._due = self.spent + min(self._last, _COVERED * trial[1])
-                    if not is_due():
+                    if not is_due() or (is_faultless and self._lowers_only_faults(trial[0])):
                         break
                     self._check(*trial, seconds_left())
         except StopIteration:
@@ -151,6 +157,12 @@ class Trials:
             for values in (sizes, sizes | quorums)
         )
         return [point for point in dict.fromkeys(points) if point != self._top]
+
+    def _lowers_only_faults(self, point: Point) -> bool:
+        for n, dimension in enumerate(self._dimensions):
+            if dimension.fault:
+                point = move(point, n, self._top[n])
+        return point == self._top
 
     def _has_found_enough(self) -> bool:
         found = [name in self.confirmed for name in self._sought]
