@@ -121,6 +121,8 @@ bench: $(DEV)
 	$(BIN)/python -m bench.invariants
 	$(BIN)/python -m bench.wide
 	$(BIN)/python -m bench.waits
+	$(BIN)/python -m bench.growth
+	$(BIN)/python -m bench.growth.reach
 	$(BIN)/python -m bench.side_work
 	$(BIN)/python -m bench.baseline
 	$(BIN)/python -m bench.audit

@@ -1,0 +1,68 @@
+"""The benchmark of growing designs: its cut-offs, its verdicts and its inputs."""
+
+import pytest
+
+from bench.growth.__main__ import DESIGNS, render_row
+from bench.growth.comparison import compare_options
+from bench.growth.reach import DIMENSIONS, climb, render_reach
+from bench.growth.timing import Ending, Timing, time_check
+from dsmc import load
+from dsmc.frontend.compile import program_of
+
+
+def invent_timing(seconds, limit):
+    return Timing(Ending.DECIDED, seconds) if seconds <= limit else Timing(Ending.CUT_OFF, limit)
+
+
+@pytest.mark.parametrize(
+    ("default", "symbolic", "cliffs_only", "limits", "result"),
+    [
+        (2, 1, False, [60], "ok"),
+        (18, 5, False, [60, 18, 18, 5, 5], "ok"),
+        (18, 4, True, [60, 5, 5, 4, 4], "**cliff**"),
+        (99, 50, False, [60, 60, 60, 50, 50], "**cliff**"),
+        (99, 99, True, [60, 19, 19, 19, 19], "undecided"),
+    ],
+)
+def test_an_option_runs_only_while_it_can_matter(default, symbolic, cliffs_only, limits, result):
+    given = []
+
+    def time_with(flags, limit):
+        given.append(limit)
+        return invent_timing(symbolic if "symbolic" in flags else default + len(flags), limit)
+
+    comparison = compare_options(time_with, 60, cliffs_only=cliffs_only)
+    assert given == limits
+    assert render_row("row", comparison)[1] == result
+
+
+def test_sizes_rise_until_one_is_not_decided():
+    def reach(sizes):
+        return render_reach(climb(lambda size: invent_timing(5**size, 60), sizes))
+
+    assert reach(range(1, 9)) == ["2", "25.0", "cut off after 60.0"]
+    assert reach(range(1, 2)) == ["1", "5.0", "not tried"]
+    assert reach(range(3, 9))[0] == "none"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "limit", "ending"),
+    [
+        ("var x: bool = true\ninvariant i { x }", 60, Ending.DECIDED),
+        ("var x: bool = false\ninvariant i { x }", 60, Ending.UNEXPECTED),
+        ("invariant i { x }", 60, Ending.ERROR),
+        ("var x: map<0..50, bool>\naction a(i in 0..50) { x[i] := true }", 1, Ending.CUT_OFF),
+    ],
+)
+def test_a_check_is_classified_by_its_ending(spec, text, limit, ending):
+    assert time_check(spec(text), ["--all", "--no-reductions"], limit).ending is ending
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("design", DESIGNS, ids=lambda design: design.stem)
+def test_a_design_is_valid_and_has_the_constants_that_grow(design):
+    assert all(program_of(job).promises for job in load(design))
+    for dimension in DIMENSIONS:
+        if dimension.design == design.stem:
+            assert f"\nconst {dimension.constant} = {dimension.first}" in design.read_text()
