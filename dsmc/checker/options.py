@@ -155,6 +155,13 @@ class Explosion(Frozen):
     advice: tuple[str, ...]
 
 
+class Activity(Frozen):
+    """One kind of work in a check, such as "trying a proof", and its wall time."""
+
+    name: str
+    seconds: float
+
+
 class SmallerInstance(Frozen):
     """The results of a model under lower constants or fault budgets, which the `flags` set.
 
@@ -261,6 +268,8 @@ class Report(Frozen):
     is_compiled: bool = True
     shortcut: Shortcut | None = None
     pruning: Pruning | None = None
+    #: If a property is unknown: where the time of the check went, the longest activity first.
+    time_spent: tuple[Activity, ...] = ()
 
     def list_smaller_violations(self) -> list[tuple[Result, SmallerInstance]]:
         """Return a counterexample in a smaller instance for each unknown property that has one."""

@@ -65,6 +65,7 @@ def as_data(report: Report) -> dict[str, Any]:
         "not_shortest": [r.name for r in report.results if not r.shortest],
         "verified": {r.name: list(r.verified) for r in report.results if r.verified},
         "explosion": report.explosion and _explosion(report.explosion),
+        "time_spent": {a.name: round(a.seconds, 6) for a in report.time_spent},
         "smaller_instances": list(map(_smaller, report.smaller)),
         "growth": list(map(_growth, report.growth)),
         "unmeasured_constants": list(report.unmeasured),

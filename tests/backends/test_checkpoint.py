@@ -209,7 +209,7 @@ def report(process: subprocess.Popen[str]) -> Any:
         return None
     for part in ("seconds", "engine", "preparation"):
         data["statistics"][part] = None
-    data["notes"] = data["attempts"] = None
+    data["notes"] = data["attempts"] = data["time_spent"] = None
     return data
 
 

@@ -73,7 +73,7 @@ def asked(path: Path, options: Options | None = None) -> Report:
 
 
 #: How long it took, and what ran.
-_TOOK = re.compile(r" (in|after) \d+\.\d\d s( \(C .*?\))?")
+_TOOK = re.compile(r" (in|after) \d+\.\d\d s( \(C .*?\))?|  time: .*")
 
 
 def timeless(text: str) -> str:

@@ -144,7 +144,8 @@ def test_the_last_value_counts_with_a_warning(command, overridden, last):
     )
     alone, both = run(f"{command} {last}"), run(f"{command} {overridden} {last}")
     assert both.exit_code == alone.exit_code != 2
-    assert re.sub(r"\d\.\d+ s", "", both.stdout) == re.sub(r"\d\.\d+ s", "", alone.stdout)
+    times = re.compile(r"  time: .*|\d\.\d+ s")
+    assert times.sub("", both.stdout) == times.sub("", alone.stdout)
     assert ("using the last" in both.stderr, "using the last" in alone.stderr) == (True, False)
 
 

@@ -62,7 +62,7 @@ def run_plainly(folder, *args):
 
 
 def strip_times(output):
-    return re.sub(r"\d+\.\d+ s\b", "", STATUS.sub("", output))
+    return re.sub(r"  time: .*|\d+\.\d+ s\b", "", STATUS.sub("", output))
 
 
 def read_tree(folder):

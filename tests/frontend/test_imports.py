@@ -204,7 +204,7 @@ def list_results(data, path=""):
             yield from list_results(value, f"{path}/{key}")
 
 
-VARYING = {"file", "spec", "network", "seconds", "preparation", "trace"}
+VARYING = {"file", "spec", "network", "seconds", "preparation", "time_spent", "trace"}
 COMMANDS = [
     "check --coverage --threads 1",
     "tolerate --threads 1",

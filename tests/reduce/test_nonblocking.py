@@ -121,8 +121,10 @@ def test_remedies_that_keep_the_instance_come_first(spec, monkeypatch):
     monkeypatch.setattr("dsmc.checker.review.explosion.LEAST_STATES", 0)
     text = clients(f"{TIMED}; {TIMED}; await done").replace("lose at most 1", "lose")
     options = Options(limits=Limits(3), reductions=Reductions(after=0), hunt=False)
-    advice = "\n".join(check(*load(spec(text)), options).explosion.advice)
-    assert advice.index("a plain `timeout`") < advice.index("-p never") < advice.index("use fewer")
+    report = check(*load(spec(text)), options)
+    advice = "\n".join(report.explosion.advice)
+    assert advice.index("-p never") < advice.index("use fewer")
+    assert "a plain `timeout`" in "\n".join(report.notes)
 
 
 @pytest.mark.parametrize(

@@ -13,15 +13,16 @@ from dsmc.checker.plan.requests import (
     Reason,
 )
 
+SEARCHING = "searching"
+LIVENESS = "checking liveness"
 _PROVING = "trying a proof"
 _HUNTING = "hunting for bugs"
-_LIVENESS = "checking liveness"
 _SEARCHES = {
     Reason.SATURATION: _PROVING,
     Reason.COARSE: _PROVING,
     Reason.FEW_ZONES: _HUNTING,
-    Reason.LIVENESS: _LIVENESS,
-    Reason.QUIESCENCE: _LIVENESS,
+    Reason.LIVENESS: LIVENESS,
+    Reason.QUIESCENCE: LIVENESS,
     Reason.SHORTEST_TRACE: "shortening a trace",
     Reason.RANGE_ERROR: "confirming a range error",
 }
@@ -40,4 +41,4 @@ def name_phase(
             return _PROVING
         case Auditing() | Incident():
             return "double-checking the result"
-    return _SEARCHES.get(request.reason, "searching")
+    return _SEARCHES.get(request.reason, SEARCHING)

@@ -59,6 +59,8 @@ _STRENGTHEN = (
 )
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
+#: The text names this many of the activities that took the time. JSON has all.
+_LISTED_ACTIVITIES = 3
 #: A longer list of reductions gets several lines.
 _WIDTH = 110
 
@@ -118,6 +120,7 @@ def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
     ]
     if report.skips_range_errors:
         counts.append("did not look for later range errors; `--property no_range_error` does")
+    counts += _describe_time_spent(report)
     counts += _other_searches(report, are_listed=lists_attempts)
     advice = _explosion(report)
     if report.smaller:
@@ -336,6 +339,16 @@ def _unused_handlers(report: Report) -> list[str]:
         return []
     what = "never ran" if found.certain else f"never ran in a partial search ({found.why})"
     return [click.style(f"handler {what}: {p.name}{_at(p.span)}", fg="yellow") for p in found.never]
+
+
+def _describe_time_spent(report: Report) -> list[str]:
+    """Return the line that names the longest activities of a check with an unknown result."""
+    if not report.time_spent:
+        return []
+    total = sum(activity.seconds for activity in report.time_spent)
+    longest = report.time_spent[:_LISTED_ACTIVITIES]
+    parts = [f"{activity.seconds:.2f} s {activity.name}" for activity in longest]
+    return [f"time: {total:.2f} s, with {', '.join(parts)}"]
 
 
 def _other_searches(report: Report, *, are_listed: bool) -> list[str]:

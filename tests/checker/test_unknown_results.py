@@ -1,0 +1,95 @@
+"""An unknown result says where the time went, and gives a few hints that apply."""
+
+import itertools
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from dsmc import Limits, Options, check, load
+from dsmc.base.frozen import replace
+from dsmc.base.phases import phase, time_phases
+from dsmc.checker.results import LogEntry
+from dsmc.checker.review.explosion import explain_explosion
+from dsmc.checker.review.time_spent import list_activities
+from dsmc.engine.stop import Cause, Stop, time_limit
+from dsmc.reports.commands.check import report_text
+from dsmc.reports.json import as_data
+
+COUNTERS = """role A[2] { var n: 0..9 = 0; fair action up when n < 9 { n += 1 } }
+invariant low { A.1.n < 10 }
+quiescent full { A.1.n == 9 }
+eventually done { A.1.n == 9 }
+"""
+
+
+def test_side_work_keeps_the_time_of_its_own_searches(monkeypatch):
+    ticking = SimpleNamespace(perf_counter=itertools.count().__next__)
+    monkeypatch.setattr("dsmc.base.phases.time", ticking)
+    with phase("outside"), time_phases() as clock:
+        with phase("searching"), phase("hunting for bugs"), phase("searching"):
+            pass
+        activities = [(activity.name, activity.seconds) for activity in list_activities(clock)]
+    assert activities == [("hunting for bugs", 3), ("doing other work", 2), ("searching", 2)]
+
+
+@pytest.mark.parametrize(
+    ("options", "activity"),
+    [
+        (Options(limits=Limits(5)), "searching"),
+        (Options(limits=Limits(seconds=1e-9)), "doing other work"),
+        pytest.param(
+            Options(engine="z3", depth=1), "bounded model checking", marks=pytest.mark.slow
+        ),
+    ],
+)
+def test_every_unknown_result_accounts_for_its_time(spec, options, activity):
+    report = check(*load(spec(COUNTERS)), options)
+    assert activity in as_data(report)["time_spent"]
+    assert re.search(r"time: \d+\.\d\d s, with \d+\.\d\d s \w+ing", report_text(report))
+
+
+@pytest.mark.parametrize("first", [False, True])
+def test_a_check_that_did_what_was_asked_does_not(spec, first):
+    report = check(*load(spec(COUNTERS + "invariant zero { A.1.n == 0 }")), Options(first=first))
+    assert "time:" not in report_text(report)
+
+
+@pytest.fixture
+def advise(spec):
+    """Return the hints for a slow check with few states. It had one other attempt, of the same length."""
+    report = check(*load(spec(COUNTERS)), Options(limits=Limits(5)))
+
+    def list_hints(stop, engine="c", other="audit", **options):
+        used = replace(report.statistics.engine, name=engine)
+        statistics = replace(report.statistics, stopped=stop, engine=used)
+        attempts = (
+            LogEntry("initial", "", "", 30.0, statistics),
+            LogEntry(other, "", "", 30.0, report.statistics if other == "initial" else None),
+        )
+        slow = replace(report, statistics=statistics, attempts=attempts)
+        return explain_explosion(slow, Options(**options)).advice
+
+    return list_hints
+
+
+def test_there_is_one_hint_of_each_kind(advise):
+    same_instance, smaller, command = advise(time_limit(60))
+    assert same_instance.endswith("-p low")
+    assert smaller.startswith("use fewer nodes")
+    assert "dsmc simulate" in command
+
+
+def test_the_hints_follow_what_took_the_time(advise):
+    stop = time_limit(60)
+    assert "--no-hunt" in advise(stop, other="invariant")[0]
+    assert "--engine symbolic" in advise(stop, "symbolic", other="initial")[0]
+    assert "--engine symbolic" not in advise(stop, "symbolic")[0]
+    assert "dsmc prove" in advise(stop, other="random")[-1]
+
+
+def test_fingerprints_are_advised_only_where_they_would_change_something(advise):
+    stop = Stop(Cause.OUT_OF_MEMORY)
+    assert "fingerprint" in advise(stop)[0]
+    for setting in ({"store": "fingerprint"}, {"checkpoint": "saved"}, {"engine": "symbolic"}):
+        assert "fingerprint" not in advise(stop, **setting)[0]
