@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
+from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.analyses.conformance.guide import Advice, weigh
@@ -67,21 +68,17 @@ class Point(NamedTuple):
         return sum(point.action_number in actions for point in self.list_path())
 
 
-class Move(NamedTuple):
+@dataclass(slots=True)
+class Move:
     """A successor. Among moves of equal cost, those of lower `rank` are tried first."""
 
     cost: int
     rank: tuple[bool, int]
     point: Point
-
-
-class _Candidate(NamedTuple):
-    """A move, with the facts that order it among the other moves of its node."""
-
-    move: Move
+    #: The node that takes the step.
     node: int
     is_line_or_fault: bool
-    #: Whether it sends a message that its receiver will need.
+    #: Whether the step sends a message that its receiver will need.
     sends_needed: bool
 
 
@@ -161,13 +158,11 @@ class Moves:
         """Yield the initial states whose events fit the logs."""
         for state, marks in self._starts:
             progress = self._timeline.advance(self._timeline.beginning, marks, is_start=True)
-            if positions := self._admit(progress):
+            if progress and (positions := self._admit(progress)):
                 yield Point(state, positions, parent=None, action_number=-1, labels=(), marks=marks)
 
-    def _admit(self, progress: tuple[Positions, bool] | None) -> Positions | None:
+    def _admit(self, progress: tuple[Positions, bool]) -> Positions | None:
         """Return the positions from a result of `Timeline.advance`, if this search allows the step."""
-        if progress is None:
-            return None
         positions, overruns = progress
         if overruns:
             self.met_end = True
@@ -182,31 +177,34 @@ class Moves:
         due = min(pending, key=lambda node: self._ranks[node][before[node]], default=0)
         actions = self._network_faults if network_faults else self._other_actions
 
-        candidates = []
+        moves = []
         for step in self._list_steps(point, actions):
-            positions = self._admit(self._timeline.advance(before, get_marks(step)))
-            if positions is None:
+            progress = self._timeline.advance(before, get_marks(step))
+            if progress is None:
                 continue
-            if candidate := self._rate_step(point, step, positions, due, network_faults):
-                candidates.append(candidate)
+            positions = self._admit(progress)
+            if positions and (move := self._rate_step(point, step, positions, due, network_faults)):
+                moves.append(move)
 
         # A node first sends what others will need, because it may not be able to after a line or a crash.
-        senders = {candidate.node for candidate in candidates if candidate.sends_needed}
-        moves = []
-        for candidate in candidates:
-            move = candidate.move
-            if candidate.is_line_or_fault and candidate.node in senders:
-                move = move._replace(cost=move.cost + 1)
-            moves.append(move)
+        senders = {move.node for move in moves if move.sends_needed}
+        for move in moves:
+            if move.node in senders and move.is_line_or_fault:
+                move.cost += 1
         return moves
 
     def _rate_step(
         self, point: Point, step: RawStep, positions: Positions, due: int, is_network_fault: bool
-    ) -> _Candidate | None:
+    ) -> Move | None:
         """Give a cost to a step that leads to some positions. Return None if the step is useless."""
         number, arguments, marks, target = step
         node = self._actors[number].find_node(arguments)
-        detour = self._measure_detour(point, step, positions, node)
+        kind = self._actions[number].origin.kind
+        is_fault = kind is Kind.FAULT
+        if self._guide:
+            detour = self._measure_detour(point, step, positions, node)
+        else:
+            detour = _PENALTY if is_fault else 0
         if detour is None:
             return None
         is_logged = positions != point.positions
@@ -214,8 +212,7 @@ class Moves:
         if not is_logged and not gained and self._is_idle(point.state, state):
             return None
 
-        kind = self._actions[number].origin.kind
-        is_line_or_fault = is_logged or kind is Kind.FAULT
+        is_line_or_fault = is_logged or is_fault
         send_cost = None if is_line_or_fault else self._rate_sends(gained, due, point.positions)
         if is_logged:
             cost = min(detour, _PENALTY)
@@ -227,14 +224,15 @@ class Moves:
             cost = 0 if node == due else send_cost
         elif self._guide and not detour:
             cost = 0 if node == due else UNLOGGED
-        elif kind is Kind.FAULT:
+        elif is_fault:
             cost = UNLOGGED + _PENALTY
         else:
             cost = _NEAR if node == due and kind in _REACTIONS else UNLOGGED
 
         rank = (not is_logged, -len(gained))  # lines first, and then the steps that send most
-        move = Move(cost, rank, Point(state, positions, point, number, arguments, marks))
-        return _Candidate(move, node, is_line_or_fault, sends_needed=send_cost is not None)
+        successor = Point(state, positions, point, number, arguments, marks)
+        sends_needed = send_cost is not None
+        return Move(cost, rank, successor, node, is_line_or_fault, sends_needed)
 
     def _list_steps(self, point: Point, actions: Sequence[Any]) -> list[RawStep]:
         """Return the allowed steps of some compiled actions, and note the first range error."""
@@ -264,17 +262,14 @@ class Moves:
         """Return how much longer a step makes its node's way, or None if a node can no longer finish."""
         number, _, _, target = step
         action = self._actions[number]
-        is_fault = action.origin.kind is Kind.FAULT
-        if self._guide is None:
-            return _PENALTY if is_fault else 0
-
+        assert self._guide is not None
         measure = self._guide.measure
         if node == _NO_NODE:
             if any(
                 measure(other, position, target) is None for other, position in enumerate(positions)
             ):
                 return None
-            return _PENALTY if is_fault else 1
+            return _PENALTY if action.origin.kind is Kind.FAULT else 1
 
         distance_after = measure(node, positions[node], target)
         if distance_after is None:
