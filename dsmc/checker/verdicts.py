@@ -366,7 +366,7 @@ class Evidence:
         """Say why the observers of a guarantee or refinement gave up on some history."""
         from dsmc.backends.python.machine import numbered
 
-        observers = (o for o in self.system.observers if o.promise.property == prop.name)
+        observers = (o for o in self.system.observers if prop.name in o.properties)
         reasons = filter(None, (numbered(observer).why for observer in observers))
         return ": ".join(reasons if y.find_refinement(prop) else (_INCONCLUSIVE, *reasons))
 

@@ -305,3 +305,11 @@ guarantee {guarantee}(undecided, [1: 1])"""
     result = check(job, Options(reductions=reductions)).result(guarantee)
     assert result.word == "unknown"
     assert "use fewer transactions" in result.note
+
+
+@pytest.mark.slow
+def test_an_undecided_recovery_has_its_reason(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.histories.observing.recovery.MOST_CANDIDATES", 1)
+    text = write_crashed(WITH, rows=", [1: 1, 2: 1]").replace("tx", "undecided")
+    (job,) = load(spec(text))
+    assert "use fewer transactions" in check(job, Options()).result("atomicity_on_recovery").note
