@@ -63,23 +63,25 @@ def may_be_wide(domain: x.Expr) -> bool:
 
 def check_actions(system: System) -> None:
     """Raise `Mistakes` for a choice that is too wide in every state. Compiled code does not count."""
-    listed = [one for one in list_choices((), system.init) if find_limit(one.domain) < MAX_CHOICES]
-    for action in (staged(one, system).action for one in system.actions):
-        listed += list_choices(action.params, action.body)
-    for domain in (choice.domain for choice in listed):
-        check_count(_count_fewest(domain), find_limit(domain), domain=domain)
+    initial = list_choices((), system.init)
+    choices = [choice for choice in initial if find_limit(choice.domain) < MAX_CHOICES]
+    for action in system.actions:
+        narrowed = staged(action, system).action
+        choices += list_choices(narrowed.params, narrowed.body)
+    for choice in choices:
+        check_count(_count_fewest(choice.domain), find_limit(choice.domain), domain=choice.domain)
 
 
 def check_listed(system: System) -> None:
     """Raise `Mistakes` for a choice whose values are too many for a table in generated C."""
-    for choice in (one for step in _list_steps(system) for one in list_choices(*step)):
-        if (limit := find_limit(choice.domain)) < MAX_CHOICES:
-            check_count(_count_fewest(choice.domain), limit, domain=choice.domain)
+    for domain in _list_domains(system):
+        if (limit := find_limit(domain)) < MAX_CHOICES:
+            check_count(_count_fewest(domain), limit, domain=domain)
 
 
 def can_enumerate(system: System, most: float = _MOST_COMBINATIONS) -> bool:
     """Return whether the explicit engines may get through every step. A state may still prove them wrong."""
-    domains = (choice.domain for step in _list_steps(system) for choice in list_choices(*step))
+    domains = _list_domains(system)
     is_allowed = all(_count_fewest(domain) <= find_limit(domain) for domain in domains)
     return is_allowed and count_fixed_choices(system) <= most
 
@@ -94,8 +96,15 @@ def count_fixed_choices(system: System) -> int:
 
 def _list_steps(system: System) -> list[tuple[tuple[Param, ...], s.Block]]:
     """Return the parameters and the code of the initialisation and of each action, after narrowing."""
-    actions = (staged(one, system).action for one in system.actions)
-    return [((), narrow(system.init, system)), *((one.params, one.body) for one in actions)]
+    actions = (staged(action, system).action for action in system.actions)
+    return [
+        ((), narrow(system.init, system)),
+        *((action.params, action.body) for action in actions),
+    ]
+
+
+def _list_domains(system: System) -> list[x.Expr]:
+    return [choice.domain for step in _list_steps(system) for choice in list_choices(*step)]
 
 
 def _count_combinations(domains: Iterable[x.Expr]) -> int:
@@ -104,18 +113,20 @@ def _count_combinations(domains: Iterable[x.Expr]) -> int:
 
 def _count_picks(block: s.Block) -> int:
     """Return the combinations of the picks along the widest path through a block."""
-    count = _count_combinations(one.domain for one in block if isinstance(one, s.Pick))
+    count = _count_combinations(pick.domain for pick in block if isinstance(pick, s.Pick))
     for statement in block:
         inner = max(map(_count_picks, s.blocks_of(statement)), default=1)
         rounds = _count_combinations([statement.domain]) if isinstance(statement, s.For) else 1
+        # More rounds would only make a count that is already too high slow to compute.
         count *= inner ** min(rounds, _MOST_COMBINATIONS.bit_length())
     return count
 
 
 def _count_fewest(domain: x.Expr) -> int:
+    """Return how many values a domain has in every state, as far as its types show."""
     match domain, [end.type for end in ends_of(domain) or ()]:
-        case _, [t.Int(_, first), t.Int(last, _)]:
-            return max(last - first + 1, 0)
+        case _, [t.Int(_, highest_start), t.Int(lowest_end, _)]:
+            return max(lowest_end - highest_start + 1, 0)
         case x.Apply(Op.SUBSETS, (whole,)), _:
             return 1 << _count_fewest(whole)
         case x.Apply(Op.ALL, _, t.Set(of)), _:

@@ -39,7 +39,8 @@ class ConstraintGroup(Frozen):
 
     def decode(self, tag: int) -> Constraint:
         """Return the constraint of a tag, as the Python engine represents it."""
-        rest, values = tag - self.first, list[int]()
+        rest = tag - self.first
+        values = []
         for key in reversed(self.keys):
             rest, rank = divmod(rest, key.size)
             values.append(rank + low(key.type))

@@ -25,7 +25,7 @@ class Renumbering:
             # The observer of a history that no code records has no variable.
             numbers = (machine.decode(state).get(observer.variable, INITIAL) for state in states)
             self._origins.append(numbered(observer).list_origins(numbers))
-        self._reasons = [numbered(one).why for one in observers]
+        self._reasons = [numbered(observer).why for observer in observers]
         self._numbers: dict[str, dict[int, int]] = {}
 
     def as_data(self) -> list[Any]:
@@ -43,10 +43,12 @@ class Renumbering:
         """Replay the events in this process's observers, and tell them why any was undecided."""
         observers = machine.system.observers
         for observer, origins, why in zip(observers, self._origins, self._reasons, strict=True):
-            own, numbers = numbered(observer), self._numbers.setdefault(observer.variable, {})
-            own.remembers.undecided_reason = own.why or why
-            for number, (event, before, about) in origins:
-                numbers[number] = own.after(event, numbers.get(before, before), tuple(about))
+            numbering = numbered(observer)
+            numbering.remembers.undecided_reason = numbering.why or why
+            local_numbers = self._numbers.setdefault(observer.variable, {})
+            for number, (event, before, arguments) in origins:
+                local_before = local_numbers.get(before, before)
+                local_numbers[number] = numbering.after(event, local_before, tuple(arguments))
 
     def translate(self, machine: PythonMachine, run: Run) -> Run:
         """Return one of the runs with this process's numbers, after `adopt`."""

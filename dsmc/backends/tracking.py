@@ -2,6 +2,9 @@
 
 Its state is the set of abstract states in which a run with the same mapped values can end. That set is
 closed under *internal* steps, which change only hidden variables.
+
+Example: an abstract spec secretly picks 1 or 2, and later shows it. Until then the set has both choices, so
+either value may be shown. Showing 3 leaves the set empty, which violates the refinement.
 """
 
 from __future__ import annotations
@@ -82,7 +85,7 @@ class Tracker:
         return reached
 
     def _list_successors(self, source: State | None, view: View) -> Collection[State]:
-        """The successors of None are the initial states. A step with a range error has no successor.
+        """Return the successors that have a view. Those of None are the initial states.
 
         Raises `EnoughError` as soon as too many have this view.
         """
@@ -91,30 +94,33 @@ class Tracker:
             return self._successors[source].get(view, ())
         by_view: dict[View, Reached] = {}
 
-        def sort_by_view(found: list[State]) -> None:
-            for state in found:
-                seen = self._views.get(state) or self._decode_view(state)
-                group = by_view.setdefault(seen, {})
+        def sort_by_view(batch: list[State]) -> None:
+            for state in batch:
+                its_view = self._views.get(state) or self._decode_view(state)
+                group = by_view.setdefault(its_view, {})
                 if len(group) <= MOST_STATES:  # one more shows that there are too many
-                    group[state], self._views[state] = source, seen
-            found.clear()
+                    group[state] = source
+                    self._views[state] = its_view
+            batch.clear()
             if len(by_view.get(view, ())) > MOST_STATES:
                 raise EnoughError
 
-        found = Growing(sort_by_view)
+        batch = Growing(sort_by_view)  # it is sorted and emptied as the machine fills it
         if source is None:
-            self.machine.initial(found)
+            self.machine.initial(batch)
         else:
-            self.machine.expand(source, found, [])
-        sort_by_view(found)
+            self.machine.expand(source, batch, [])
+        sort_by_view(batch)
         self._successors[source] = by_view
         return by_view.get(view, ())
 
     def step(self, memory: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`."""
-        view, states = cast("View", event.value), cast("frozenset[State] | None", memory)
+        view = cast("View", event.value)
+        states = cast("frozenset[State] | None", memory)
         if states and self.view(next(iter(states))) == view:
-            return states
+            return states  # the step stutters
+
         reached = self.advance(states or [None], view)
         if reached is None:
             self.undecided_reason = (

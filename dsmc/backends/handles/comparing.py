@@ -1,4 +1,10 @@
-"""Compares and sorts held values. Equal bits mean equal values, but nothing else follows from the bits."""
+"""Compares and sorts held values. Equal bits mean equal values, but nothing else follows from the bits.
+
+Example: `(ok, a)` and `(ok, b)` have the same *shape*, since they differ only in their handles. They are
+equal exactly where `a == b`, so that test forks. `(failed, b)` has another shape, and needs no fork.
+
+The bits only ever serve as a shortcut to "equal". Every other answer comes from a test on the terms.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +29,9 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
 
-_FORALL, _SUM, _SEQ = x.Quantifier.FORALL, x.Quantifier.SUM, x.Quantifier.SEQ
+_FORALL = x.Quantifier.FORALL
+_SUM = x.Quantifier.SUM
+_SEQ = x.Quantifier.SEQ
 
 
 class _Test(enum.Enum):
@@ -38,26 +46,31 @@ class Comparer:
     """Builds comparisons of rewritten values of one type, and the `functions` that they call."""
 
     def __init__(self, builder: Builder) -> None:
-        self._b = builder
+        self._builder = builder
         self._names: dict[tuple[_Test, Type], str] = {}
         self.functions: list[x.Function] = []
 
     def _call(self, test: _Test, left: x.Expr, right: x.Expr) -> x.Expr:
+        """Return a call of the function for a test, which is defined once for each type."""
         key = test, left.type
         if key not in self._names:
-            name = self._names[key] = f"#compare {len(self._names)}"
-            a, b = self._b.make_local(left.type), self._b.make_local(left.type)
-            if test is _Test.BEFORE:
-                body = self._order_parts(a, b)
-            elif test is _Test.SAME_SHAPE:
-                body = _join([x.equal(a, b), self._compare_parts(test, a, b)])
-            else:  # it must not fork on values that differ anyway
-                parts = [self.compare_shapes(a, b), self._compare_parts(test, a, b)]
-                body = _join([x.equal(a, b), x.conjunction(parts)])
-            self.functions.append(
-                x.Function(name, ((a.name, a.type), (b.name, b.type)), t.BOOL, body)
-            )
+            self._names[key] = f"#compare {len(self._names)}"
+            self.functions.append(self._define(self._names[key], test, left.type))
         return x.Call(self._names[key], (left, right), t.BOOL)
+
+    def _define(self, name: str, test: _Test, of: Type) -> x.Function:
+        a = self._builder.make_local(of)
+        b = self._builder.make_local(of)
+        has_same_bits = x.equal(a, b)
+        if test is _Test.BEFORE:
+            body = self._order_parts(a, b)
+        elif test is _Test.SAME_SHAPE:
+            body = _disjoin([has_same_bits, self._compare_parts(test, a, b)])
+        else:
+            # The shapes come first, so that it does not fork on values that differ anyway.
+            parts = [self.compare_shapes(a, b), self._compare_parts(test, a, b)]
+            body = _disjoin([has_same_bits, x.conjunction(parts)])
+        return x.Function(name, ((a.name, of), (b.name, of)), t.BOOL, body)
 
     # ------------------------------------------------------------ equality
 
@@ -65,9 +78,9 @@ class Comparer:
         """Return whether two values are equal apart from their handles. This never forks."""
         if not is_held(left.type):
             return x.equal(left, right)
-        return (
-            x.TRUE if isinstance(left.type, Handle) else self._call(_Test.SAME_SHAPE, left, right)
-        )
+        if isinstance(left.type, Handle):
+            return x.TRUE
+        return self._call(_Test.SAME_SHAPE, left, right)
 
     def compare_values(self, left: x.Expr, right: x.Expr) -> x.Expr:
         """Return whether two values are equal."""
@@ -78,8 +91,9 @@ class Comparer:
         return self._call(_Test.EQUAL, left, right)
 
     def _compare_parts(self, test: _Test, a: x.Expr, b: x.Expr) -> x.Expr:
+        """Return whether two compound values agree part by part, in their values or in their shapes."""
         same = self.compare_values if test is _Test.EQUAL else self.compare_shapes
-        fold = self._b.fold
+        fold = self._builder.fold
 
         def compare_items(keys: x.Expr) -> x.Expr:
             return fold(_FORALL, keys, lambda key: same(get_item(a, key), get_item(b, key)))
@@ -95,7 +109,7 @@ class Comparer:
             case t.Bag():
                 items = fold(_FORALL, a, lambda e: x.equal(count_copies(a, e), count_copies(b, e)))
             case _:
-                return _join(
+                return _disjoin(
                     x.conjunction([*tags, *map(same, list_fields(a, case), list_fields(b, case))])
                     for case, tags in _list_cases(a, b)
                 )
@@ -105,39 +119,46 @@ class Comparer:
         """Return whether a sequence or a bag has an element. It forks only if none has its bits."""
         op = Op.BAG_HAS if isinstance(among.type, t.Bag) else Op.CONTAINS
         equal = functools.partial(self.compare_values, element)
-        has_equal = self._b.fold(x.Quantifier.EXISTS, among, equal)
-        return _join([x.Apply(op, (element, among), t.BOOL), has_equal])
+        has_equal = self._builder.fold(x.Quantifier.EXISTS, among, equal)
+        return _disjoin([x.Apply(op, (element, among), t.BOOL), has_equal])
 
     def find(self, among: x.Expr, element: x.Expr) -> x.Expr:
         """Return the first element of a bag that equals a value. Without one it is a range error."""
         equal = functools.partial(self.compare_values, element)
-        return self._b.fold(x.Quantifier.CHOOSE, among, equal, element.type)
+        return self._builder.fold(x.Quantifier.CHOOSE, among, equal, element.type)
 
     # ------------------------------------------------------------ order
 
     def sort(self, bag: x.Expr) -> x.Expr:
         """Return the elements of a held bag as a sequence in type order. Raises `UnsupportedError`."""
-        b, sequence = self._b, t.Seq(get_element_type(bag.type))
-
-        def count_earlier(items: x.Expr, i: x.Expr) -> x.Expr:
-            def comes_first(j: x.Expr) -> x.Expr:
-                mine, other = get_item(items, i), get_item(items, j)
-                is_not_after = x.negation(self._order(mine, other))
-                wins_ties = x.Apply(Op.LT, (j, i), t.BOOL)
-                return _count_if(x.Cond(wins_ties, is_not_after, self._order(other, mine), t.BOOL))
-
-            return b.fold(_SUM, list_positions(count_items(items)), comes_first, COUNT)
+        builder = self._builder
+        sequence = t.Seq(get_element_type(bag.type))
+        ranked = t.Tuple((COUNT, sequence.of))
 
         def arrange(items: x.Expr) -> x.Expr:
-            positions, ranked = list_positions(count_items(items)), t.Tuple((COUNT, sequence.of))
+            def pair_with_rank(position: x.Expr) -> x.Expr:
+                return x.Make(ranked, (self._rank(items, position), get_item(items, position)))
 
-            def rank(i: x.Expr) -> x.Expr:
-                return x.Make(ranked, (count_earlier(items, i), get_item(items, i)))
+            # A bag is sorted by its bits, and so these pairs are sorted by their ranks.
+            positions = list_positions(count_items(items))
+            pairs = builder.fold(x.Quantifier.BAG, positions, pair_with_rank, t.Bag(ranked))
+            return builder.fold(_SEQ, pairs, lambda pair: list_fields(pair, 0)[1], sequence)
 
-            pairs = b.fold(x.Quantifier.BAG, positions, rank, t.Bag(ranked))
-            return b.fold(_SEQ, pairs, lambda pair: list_fields(pair, 0)[1], sequence)
+        unsorted = builder.fold(_SEQ, bag, lambda element: element, sequence)
+        return builder.bind(unsorted, arrange)
 
-        return b.bind(b.fold(_SEQ, bag, lambda element: element, sequence), arrange)
+    def _rank(self, items: x.Expr, position: x.Expr) -> x.Expr:
+        """Return how many items of a sequence come before the one at a position, in a stable sort."""
+        item = get_item(items, position)
+
+        def count_if_earlier(other_position: x.Expr) -> x.Expr:
+            other = get_item(items, other_position)
+            is_not_after = x.negation(self._order(item, other))
+            is_before = self._order(other, item)
+            wins_ties = x.Apply(Op.LT, (other_position, position), t.BOOL)
+            return _count_if(x.Cond(wins_ties, is_not_after, is_before, t.BOOL))
+
+        return self._builder.fold(_SUM, list_positions(count_items(items)), count_if_earlier, COUNT)
 
     def _order(self, a: x.Expr, b: x.Expr) -> x.Expr:
         """Return whether one value comes before another in a bag."""
@@ -148,27 +169,33 @@ class Comparer:
         return self._call(_Test.BEFORE, a, b)
 
     def _order_parts(self, a: x.Expr, b: x.Expr) -> x.Expr:
+        """Return whether a compound value comes before another: by its case, and then by its fields."""
         of = a.type
         if not is_held(of):
-            first = self._b.fold(
-                x.Quantifier.CHOOSE, x.Make(t.Bag(of), (a, b)), lambda _: x.TRUE, of
-            )
-            return x.negation(x.equal(first, b))
+            both = x.Make(t.Bag(of), (a, b))
+            least = self._builder.fold(x.Quantifier.CHOOSE, both, lambda _: x.TRUE, of)
+            return x.negation(x.equal(least, b))
         if not isinstance(of, t.VARIANTS):
             raise UnsupportedError(f"the order of values of the type {t.show(of)}")
+        if len(t.cases(of)) == 1:
+            return self._order_fields(a, b, 0)
+
+        # The test for a case runs only if neither value has an earlier one.
         result: x.Expr = x.FALSE
         for case in reversed(range(len(t.cases(of)))):
-            within: x.Expr = x.FALSE
-            for mine, other in zip(
-                list_fields(a, case)[::-1], list_fields(b, case)[::-1], strict=True
-            ):
-                is_tie = x.negation(self._order(other, mine))
-                within = _join([self._order(mine, other), x.conjunction([is_tie, within])])
-            if len(t.cases(of)) == 1:
-                return within
-            is_mine, is_other = x.IsCase(a, case), x.IsCase(b, case)
-            later = x.conjunction([x.negation(is_other), result])
-            result = x.Cond(is_mine, _join([x.negation(is_other), within]), later, t.BOOL)
+            b_is_later = x.negation(x.IsCase(b, case))
+            in_this_case = _disjoin([b_is_later, self._order_fields(a, b, case)])
+            in_later_case = x.conjunction([b_is_later, result])
+            result = x.Cond(x.IsCase(a, case), in_this_case, in_later_case, t.BOOL)
+        return result
+
+    def _order_fields(self, a: x.Expr, b: x.Expr, case: int) -> x.Expr:
+        """Return whether a value comes before another of the same case, lexicographically."""
+        fields = list(zip(list_fields(a, case), list_fields(b, case), strict=True))
+        result: x.Expr = x.FALSE
+        for left, right in reversed(fields):
+            is_not_after = x.negation(self._order(right, left))
+            result = _disjoin([self._order(left, right), x.conjunction([is_not_after, result])])
         return result
 
 
@@ -183,6 +210,6 @@ def _count_if(condition: x.Expr) -> x.Expr:
     return x.Cond(condition, x.number(1), x.number(0), COUNT)
 
 
-def _join(alternatives: Iterable[x.Expr]) -> x.Expr:
+def _disjoin(alternatives: Iterable[x.Expr]) -> x.Expr:
     """Return a disjunction that evaluates its parts in order."""
     return functools.reduce(lambda a, b: x.Apply(Op.OR, (a, b), t.BOOL), alternatives)

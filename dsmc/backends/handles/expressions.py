@@ -2,6 +2,11 @@
 
 The type of a result says whether it is held. An expression that no term can reach stays as it is. On held
 operands only the operators in `_RULES` are allowed, and any other raises `UnsupportedError`.
+
+Example: if `amount` is held, `amount + 1 <= 50` becomes `is_at_most(add_terms(amount, 1), 50)`.
+
+Each rule only moves handles, or passes them to a primitive that works on their terms, or *releases* them by
+forking on each value. So no code takes a handle for the number that it names.
 """
 
 from __future__ import annotations
@@ -43,8 +48,10 @@ class Expressions:
     """Rewrites the expressions of one system, whose held `variables` are given with their new types."""
 
     def __init__(self, system: System, integers: Integers, variables: Mapping[str, Type]) -> None:
-        self._system, self._variables = system, variables
-        self.integers, self.comparer = integers, Comparer(integers)
+        self._system = system
+        self._variables = variables
+        self.integers = integers
+        self.comparer = Comparer(integers)
         #: The new type of each local name that is in scope.
         self.locals: dict[str, Type] = {}
         #: A copy of each function for each set of held parameters with which it is called.
@@ -58,6 +65,14 @@ class Expressions:
         """Return whether a value that is made from some rewritten parts is held."""
         has_handles = any(is_held(part.type) for part in parts)
         return has_wide_integer(of, self.integers.narrow) and (has_handles or is_too_large(of))
+
+    def _hold_or_release(self, value: x.Expr, of: Type, *, holds: bool) -> x.Expr:
+        return self.integers.hold(value, of) if holds else self.integers.release(value, of)
+
+    def _release_operands(self, e: x.Apply | x.Make, args: Sequence[x.Expr]) -> x.Expr:
+        """Return an expression with its rewritten operands, all made plain."""
+        types = [operand.type for operand in e.args]
+        return replace(e, args=tuple(map(self.integers.release, args, types)))
 
     def rewrite_plain(self, e: x.Expr) -> x.Expr:
         """Return an expression whose value is plain."""
@@ -79,21 +94,15 @@ class Expressions:
                 parts = list(map(self.rewrite, args))
                 if self._should_hold(of, parts):
                     return ints.make(e, parts)
-                return replace(e, args=tuple(map(ints.release, parts, (a.type for a in args))))
+                return self._release_operands(e, parts)
             case x.Field(of):
                 whole = self.rewrite(of)
-                return replace(
-                    e, of=whole, type=ints.hold_type(e.type) if is_held(whole.type) else e.type
-                )
+                field_type = ints.hold_type(e.type) if is_held(whole.type) else e.type
+                return replace(e, of=whole, type=field_type)
             case x.IsCase(of):
                 return replace(e, of=self.rewrite(of))
-            case x.Cond(condition, yes, no, of):
-                test, arms = self.rewrite(condition), [self.rewrite(yes), self.rewrite(no)]
-                if self._should_hold(of, arms):
-                    return x.Cond(
-                        test, ints.hold(arms[0], of), ints.hold(arms[1], of), ints.hold_type(of)
-                    )
-                return x.Cond(test, ints.release(arms[0], of), ints.release(arms[1], of), of)
+            case x.Cond():
+                return self._rewrite_conditional(e)
             case x.Let(name, value, body):
                 bound = self.bind_local(name, value)
                 result = self.rewrite(body)
@@ -120,37 +129,60 @@ class Expressions:
         self.locals[name] = bound.type
         return bound
 
+    def _rewrite_conditional(self, e: x.Cond) -> x.Expr:
+        """Hold both arms or neither, since they need the same type."""
+        ints = self.integers
+        test = self.rewrite(e.condition)
+        yes = self.rewrite(e.yes)
+        no = self.rewrite(e.no)
+        if self._should_hold(e.type, [yes, no]):
+            return x.Cond(
+                test, ints.hold(yes, e.type), ints.hold(no, e.type), ints.hold_type(e.type)
+            )
+        return x.Cond(test, ints.release(yes, e.type), ints.release(no, e.type), e.type)
+
     def _call(self, e: x.Call) -> x.Expr:
+        """Call the copy of a function whose parameters are held where these arguments are."""
         if e.function == Primitive.REFUSE.function:
             return e
-        function, ints = self._system.functions_by_name[e.function], self.integers
-        args, parameters = [], []
+        function = self._system.functions_by_name[e.function]
+
+        args = []
+        parameters = []
         for given, (name, of) in zip(map(self.rewrite, e.args), function.parameters, strict=True):
             holds = self._should_hold(of, [given])
-            args.append(ints.hold(given, of) if holds else ints.release(given, of))
-            parameters.append((name, ints.hold_type(of) if holds else of))
-        holds = self._should_hold(function.result, args)
-        result = ints.hold_type(function.result) if holds else function.result
-        name = function.name + "#" + "".join(str(int(is_held(of))) for _, of in parameters)
+            args.append(self._hold_or_release(given, of, holds=holds))
+            parameters.append((name, self.integers.hold_type(of) if holds else of))
+
+        result = function.result
+        if self._should_hold(result, args):
+            result = self.integers.hold_type(result)
+        return x.Call(self._copy_function(function, parameters, result), tuple(args), result)
+
+    def _copy_function(
+        self, function: x.Function, parameters: list[tuple[str, Type]], result: Type
+    ) -> str:
+        """Return the name of the copy of a function that has these types. It is made on first use."""
+        held_flags = "".join("1" if is_held(of) else "0" for _, of in parameters)
+        name = f"{function.name}#{held_flags}"
         if name not in self._copies:
             self._copies[name] = None  # it may call itself
-            outer, self.locals = self.locals, dict(parameters)
-            body = (ints.hold if holds else ints.release)(
-                self.rewrite(function.body), function.result
-            )
-            self._copies[name], self.locals = (
-                x.Function(name, tuple(parameters), result, body),
-                outer,
-            )
-        return x.Call(name, tuple(args), result)
+            outer_locals = self.locals
+            self.locals = dict(parameters)
+            body = self.rewrite(function.body)
+            body = self._hold_or_release(body, function.result, holds=is_held(result))
+            self.locals = outer_locals
+            self._copies[name] = x.Function(name, tuple(parameters), result, body)
+        return name
 
     # ------------------------------------------------------------ operators
 
     def _apply(self, e: x.Apply) -> x.Expr:
+        """Rewrite an operator. It needs a rule only if an operand is held, or a number is too large."""
         if e.op is Op.IN and (ends := ends_of(e.args[1])):
             return self._test_range(*map(self.rewrite, (e.args[0], *ends)))
         args = list(map(self.rewrite, e.args))
-        is_large = e.op is not Op.RANGE and any(is_too_large(one.type) for one in (e, *e.args))
+        is_large = e.op is not Op.RANGE and any(is_too_large(part.type) for part in (e, *e.args))
         if not (is_large or any(is_held(arg.type) for arg in args)):
             return replace(e, args=tuple(args))
         if e.op not in _RULES:
@@ -172,9 +204,12 @@ class Expressions:
         return self.integers.compare(e.op, *args)
 
     def _equate(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        ints, of = self.integers, e.args[0].type
-        held = (ints.hold_integer(a) if isinstance(of, t.Int) else ints.hold(a, of) for a in args)
-        test = self.comparer.compare_values(*held)
+        of = e.args[0].type
+        if isinstance(of, t.Int):
+            left, right = map(self.integers.hold_integer, args)
+        else:
+            left, right = (self.integers.hold(arg, of) for arg in args)
+        test = self.comparer.compare_values(left, right)
         return test if e.op is Op.EQ else x.negation(test)
 
     def _test_range(self, *args: x.Expr) -> x.Expr:
@@ -186,7 +221,8 @@ class Expressions:
 
     def _test_set(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
         """A dense set is plain, so each of its elements is compared with the held value."""
-        ints, of = self.integers, e.args[0].type
+        ints = self.integers
+        of = e.args[0].type
 
         def test(value: x.Expr, among: x.Expr) -> x.Expr:
             def is_equal(element: x.Expr) -> x.Expr:
@@ -197,24 +233,28 @@ class Expressions:
         return self._bind_all((ints.hold(args[0], of), args[1]), test)
 
     def _test_collection(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        ints, of = self.integers, e.args[1].type
-        element, among = ints.hold(args[0], get_element_type(of)), ints.hold(args[1], of)
+        of = e.args[1].type
+        element = self.integers.hold(args[0], get_element_type(of))
+        among = self.integers.hold(args[1], of)
         return self._bind_all((among, element), self.comparer.contains)
 
     def _remove_element(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        ints, of = self.integers, e.args[0].type
+        """Remove an equal element from a bag. One with the same bits is preferred, as it needs no fork."""
+        ints = self.integers
+        of = e.args[0].type
 
         def remove(bag: x.Expr, element: x.Expr) -> x.Expr:
             has_bits = x.Apply(Op.BAG_HAS, (element, bag), t.BOOL)
-            found = x.Cond(has_bits, element, self.comparer.find(bag, element), element.type)
-            return x.Apply(Op.BAG_REMOVE, (bag, found), ints.hold_type(e.type))
+            stored = x.Cond(has_bits, element, self.comparer.find(bag, element), element.type)
+            return x.Apply(Op.BAG_REMOVE, (bag, stored), ints.hold_type(e.type))
 
+        bag, element = args
         return self._bind_all(
-            (ints.hold(args[0], of), ints.hold(args[1], get_element_type(of))), remove
+            (ints.hold(bag, of), ints.hold(element, get_element_type(of))), remove
         )
 
     def _drop_repeats(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        """Equal elements first get the same bits."""
+        """Return the distinct elements of a bag, after giving equal elements the same bits."""
         ints = self.integers
 
         def drop(bag: x.Expr) -> x.Expr:
@@ -226,23 +266,29 @@ class Expressions:
         return ints.bind(ints.hold(args[0], e.args[0].type), drop)
 
     def _move_elements(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        ints, positions, whole = self.integers, _MOVING[e.op], e.args[0].type
-        holds = self._should_hold(whole, [a for n, a in enumerate(args) if n not in positions])
-        made: list[x.Expr] = []
-        for n, (arg, source) in enumerate(zip(args, e.args, strict=True)):
-            if n in positions:
-                is_index = e.op not in (Op.GET, Op.PUT) and is_held(arg.type)
-                made.append(
-                    self._settle_index(made[0], arg) if is_index else ints.release(arg, source.type)
-                )
+        """Rewrite an operator that never inspects elements. Only its indices and keys must be plain."""
+        ints = self.integers
+        indices = _MOVING[e.op]
+        collection_type = e.args[0].type
+        contents = [arg for number, arg in enumerate(args) if number not in indices]
+        holds = self._should_hold(collection_type, contents)
+
+        operands: list[x.Expr] = []
+        for number, (arg, original) in enumerate(zip(args, e.args, strict=True)):
+            if number not in indices:
+                is_collection = number == 0 or e.op is Op.CONCAT
+                of = original.type if is_collection else get_element_type(collection_type)
+                operands.append(self._hold_or_release(arg, of, holds=holds))
+            elif e.op not in (Op.GET, Op.PUT) and is_held(arg.type):
+                operands.append(self._settle_index(operands[0], arg))
             else:
-                of = source.type if n == 0 or e.op is Op.CONCAT else get_element_type(whole)
-                made.append((ints.hold if holds else ints.release)(arg, of))
-        has_elements = holds and e.op not in (Op.LEN, Op.BAG_LEN)
-        return x.Apply(e.op, tuple(made), ints.hold_type(e.type) if has_elements else e.type)
+                operands.append(ints.release(arg, original.type))
+
+        returns_handles = holds and e.op not in (Op.LEN, Op.BAG_LEN)
+        return x.Apply(e.op, tuple(operands), ints.hold_type(e.type) if returns_handles else e.type)
 
     def _settle_index(self, sequence: x.Expr, index: x.Expr) -> x.Expr:
-        """All indices far outside a sequence fail alike, so they need no forks of their own."""
+        """Return a plain index. It is clamped first, since all that are far out of range fail alike."""
         ints = self.integers
         beyond = x.Apply(Op.ADD, (count_items(sequence), x.number(1)), COUNT)
         index = Primitive.TAKE_GREATEST.call(index, ints.hold_integer(x.number(-2)))
@@ -250,17 +296,15 @@ class Expressions:
         return ints.release(index, t.Int(-2, COUNT.high))
 
     def _settle_range(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        """An empty range needs no forks on its ends."""
-        ints, is_filled = self.integers, self.integers.compare(Op.LE, *args)
+        """Return a range with plain ends. Every empty one becomes `1..0`, without forks on its ends."""
+        ints = self.integers
+        is_filled = ints.compare(Op.LE, *args)
         ends = []
         for end, source, otherwise in zip(args, e.args, (1, 0), strict=True):
             assert isinstance(source.type, t.Int)
             of = t.Int(min(source.type.low, 0), max(source.type.high, 1))
             ends.append(x.Cond(is_filled, ints.release(end, source.type), x.number(otherwise), of))
         return replace(e, args=tuple(ends))
-
-    def _settle_operands(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
-        return replace(e, args=tuple(map(self.integers.release, args, (a.type for a in e.args))))
 
     # ------------------------------------------------------------ domains and folds
 
@@ -284,37 +328,42 @@ class Expressions:
         return self.locals[name]
 
     def _fold(self, e: x.Fold) -> x.Expr:
-        ints, is_ordered = self.integers, depends_on_order(e, self._system.functions_by_name)
+        """Rewrite a quantifier or comprehension."""
+        ints = self.integers
+        binders = self._rewrite_binders(e)
+        body = self.rewrite(e.body)
+        fold = x.Fold(e.quantifier, binders, body, e.type)
+        element = x.Local(binders[0].name, binders[0].type)
+
+        match e.quantifier:
+            case x.Quantifier.FORALL | x.Quantifier.EXISTS:
+                return fold
+            case x.Quantifier.CHOOSE | x.Quantifier.THE if not is_held(element.type):
+                return fold
+            case x.Quantifier.CHOOSE:
+                return replace(fold, type=element.type)
+            case x.Quantifier.THE:
+                return self._take_only(fold, element)
+            case x.Quantifier.SUM | x.Quantifier.MIN | x.Quantifier.MAX if is_held(body.type):
+                terms = x.Fold(x.Quantifier.SEQ, binders, body, t.Seq(HANDLE))
+                return ints.fit(_COMBINED[e.quantifier].call(terms), e.type)
+            case x.Quantifier.SUM if is_too_large(e.type):
+                terms = x.Fold(x.Quantifier.SEQ, binders, ints.hold_integer(body), t.Seq(HANDLE))
+                return Primitive.SUM_TERMS.call(terms)
+            case x.Quantifier.SEQ | x.Quantifier.BAG | x.Quantifier.MAP:
+                if self._should_hold(e.type, [body]):
+                    held = ints.hold(body, get_element_type(e.type))
+                    return replace(fold, body=held, type=ints.hold_type(e.type))
+        return replace(fold, body=ints.release(body, e.body.type))
+
+    def _rewrite_binders(self, e: x.Fold) -> tuple[x.Binder, ...]:
+        is_ordered = depends_on_order(e, self._system.functions_by_name)
         binders = []
         for binder in e.binders:
             domain = self.rewrite_domain(binder.domain, is_ordered=is_ordered)
             of = self.bind_element(binder.name, binder.type, domain)
             binders.append(x.Binder(binder.name, of, domain, self.rewrite(binder.where)))
-        body, first = self.rewrite(e.body), x.Local(binders[0].name, binders[0].type)
-        made = x.Fold(e.quantifier, tuple(binders), body, e.type)
-        match e.quantifier:
-            case x.Quantifier.FORALL | x.Quantifier.EXISTS:
-                return made
-            case x.Quantifier.CHOOSE | x.Quantifier.THE if not is_held(first.type):
-                return made
-            case x.Quantifier.CHOOSE:
-                return replace(made, type=first.type)
-            case x.Quantifier.THE:
-                return self._take_only(made, first)
-            case x.Quantifier.SUM | x.Quantifier.MIN | x.Quantifier.MAX if is_held(body.type):
-                terms = x.Fold(x.Quantifier.SEQ, made.binders, body, t.Seq(HANDLE))
-                return ints.fit(_COMBINED[e.quantifier].call(terms), e.type)
-            case x.Quantifier.SUM if is_too_large(e.type):
-                terms = x.Fold(
-                    x.Quantifier.SEQ, made.binders, ints.hold_integer(body), t.Seq(HANDLE)
-                )
-                return Primitive.SUM_TERMS.call(terms)
-            case x.Quantifier.SEQ | x.Quantifier.BAG | x.Quantifier.MAP if self._should_hold(
-                e.type, [body]
-            ):
-                element = ints.hold(body, get_element_type(e.type))
-                return replace(made, body=element, type=ints.hold_type(e.type))
-        return replace(made, body=ints.release(body, e.body.type))
+        return tuple(binders)
 
     def _take_only(self, e: x.Fold, first: x.Local) -> x.Expr:
         """Return the held value that satisfies a condition, and fail unless all that do are equal."""
@@ -323,8 +372,8 @@ class Expressions:
         fold = self.integers.fold
 
         def take(matches: x.Expr) -> x.Expr:
-            def equals_all(one: x.Expr) -> x.Expr:
-                equal = functools.partial(self.comparer.compare_values, one)
+            def equals_all(candidate: x.Expr) -> x.Expr:
+                equal = functools.partial(self.comparer.compare_values, candidate)
                 return fold(x.Quantifier.FORALL, matches, equal)
 
             return fold(x.Quantifier.CHOOSE, matches, equals_all, first.type)
@@ -343,7 +392,7 @@ _RULES: dict[Op, _Rule] = {
     **dict.fromkeys(_MOVING, Expressions._move_elements),
     Op.IN: Expressions._test_set,
     Op.RANGE: Expressions._settle_range,
-    Op.NODE_AT: Expressions._settle_operands,
+    Op.NODE_AT: Expressions._release_operands,
     Op.BAG_REMOVE: Expressions._remove_element,
     Op.BAG_DISTINCT: Expressions._drop_repeats,
 }

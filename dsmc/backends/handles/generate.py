@@ -1,9 +1,15 @@
-"""Writes the C file of a system with handles. `runtime/handles.h` has the code that all of them share."""
+"""Writes the C file of a system with handles. `runtime/handles.h` has the code that all of them share.
+
+Example: for `action pay(c in Client) when open[c] { … }`, the choice of `c` and the guard become a loop and
+an `if`. The rest becomes a function that follows one path, and is called again while a fork has an untried
+outcome. Only code that calls no primitive stays outside that function, so no fork is lost.
+"""
 
 from __future__ import annotations
 
 import enum
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 
 from dsmc.backends.acting import named
 from dsmc.backends.assertions import list_assertions
@@ -61,7 +67,8 @@ def generate(
 
 class _Writer:
     def __init__(self, rewritten: Rewritten, layout: Layout) -> None:
-        self._rewritten, self._layout = rewritten, layout
+        self._rewritten = rewritten
+        self._layout = layout
         self._system = system = drop_variables(rewritten.system, layout.omitted)
         self._pool = Pool([observer.variable for observer in system.observers])
         self._deciders = Deciders(system, layout, self._pool)
@@ -69,10 +76,13 @@ class _Writer:
         self._error = next(n for n, p in enumerate(system.properties) if isinstance(p, y.NoError))
         #: The functions that use the terms or the constraints of a path.
         self._symbolic = {primitive.function for primitive in Primitive}
-        while (
-            more := {f.name for f in system.functions if self._needs_path(f.body)} - self._symbolic
-        ):
-            self._symbolic |= more
+        while True:
+            callers = {
+                function.name for function in system.functions if self._needs_path(function.body)
+            }
+            if callers <= self._symbolic:
+                break
+            self._symbolic |= callers
 
     def _needs_path(self, e: x.Expr) -> bool:
         return any(
@@ -83,11 +93,38 @@ class _Writer:
         return Emitter(self._pool, self._layout, state)
 
     def write(self, symmetric: tuple[Symmetric, ...], *, uses_zones: bool) -> str:
-        system, layout, pool, rewritten = self._system, self._layout, self._pool, self._rewritten
-        functions = Functions(system, layout, pool).lines()
-        defaults = list_default_words(system, layout, pool)
-        channels = [name for name in layout.boxed if name in system.channels]
-        state_code = [
+        """Return the file. Its code is generated first, because that fills the pool of constants."""
+        system = self._system
+        functions = Functions(system, self._layout, self._pool).lines()
+        channels = [name for name in self._layout.boxed if name in system.channels]
+        state_code = self._write_state_code(channels)
+        if symmetric:
+            canonical = Canonical(system, self._layout, self._pool, symmetric)
+            state_code += ["#define IS_SYMMETRIC", *canonical.lines(read_header("canonical.h"))]
+        actions = list(self._write_actions())
+        model = self._write_model("load" if channels else "0")
+
+        lines = [
+            *map(read_header, ("model.h", "values.h")),
+            *self._write_constants(uses_zones=uses_zones),
+            *map(read_header, ("zones.h", "deadlines.h", "paths.h", "sums.h", "terms.h")),
+            *self._pool.lines,
+            *functions,
+            *(line for _, shared in self._pool.shared.values() for line in shared),
+            *state_code,
+            *map(read_header, ("regions.h", "handles.h")),
+            *actions,
+            *model,
+        ]
+        return "\n".join(lines) + "\n"
+
+    def _write_state_code(self, channels: list[str]) -> list[str]:
+        """Return the functions with which the runtime creates, tests and normalises states."""
+        system = self._system
+        rewritten = self._rewritten
+        words = list_default_words(system, self._layout, self._pool)
+        defaults = [f"\ts[{index}] = {word};" for index, word in enumerate(words)]
+        return [
             *self._deciders.starts(),
             *self._write_properties(),
             *self._write_condition("is_within", system.within),
@@ -100,35 +137,24 @@ class _Writer:
             *self._write_code("erase_handles", rewritten.erase_handles),
             *self._write_code("erase_hidden", rewritten.erase_hidden),
             *self._write_code("initialise", system.init),
-            *_write_function(
-                "void write_defaults(u64 *s)", [f"\ts[{n}] = {w};" for n, w in enumerate(defaults)]
-            ),
-            *write_load(channels, layout, pool),
+            *_write_function("void write_defaults(u64 *s)", defaults),
+            *write_load(channels, self._layout, self._pool),
         ]
-        if symmetric:
-            canonical = Canonical(system, layout, pool, symmetric)
-            state_code += ["#define IS_SYMMETRIC", *canonical.lines(read_header("canonical.h"))]
-        actions = [line for n in range(len(system.actions)) for line in self._write_action(n)]
-        calls = [f"\taction_{number}(c, s);" for number in range(len(system.actions))]
-        delays = [] if rewritten.delay is None else [calls[rewritten.delay]]
-        model = self._write_model("load" if channels else "0")
-        lines = [
-            *map(read_header, ("model.h", "values.h")),
-            *self._write_constants(uses_zones=uses_zones),
-            *map(read_header, ("zones.h", "deadlines.h", "paths.h", "sums.h", "terms.h")),
-            *pool.lines,
-            *functions,
-            *(line for _, shared in pool.shared.values() for line in shared),
-            *state_code,
-            *map(read_header, ("regions.h", "handles.h")),
-            *actions,
-            *_write_function("void take_actions(ctx *c, const u64 *s)", calls),
-            *_write_function("void take_delay(ctx *c, const u64 *s)", delays),
-            *model,
-        ]
-        return "\n".join(lines) + "\n"
+
+    def _write_actions(self) -> Iterator[str]:
+        """Yield the actions, a function that takes them all, and one that takes only the delay step."""
+        calls = []
+        for number in range(len(self._system.actions)):
+            yield from self._write_action(number)
+            calls.append(f"\taction_{number}(c, s);")
+        yield from _write_function("void take_actions(ctx *c, const u64 *s)", calls)
+
+        delay = self._rewritten.delay
+        delay_calls = [] if delay is None else [calls[delay]]
+        yield from _write_function("void take_delay(ctx *c, const u64 *s)", delay_calls)
 
     def _write_constants(self, *, uses_zones: bool) -> Iterator[str]:
+        """Yield the constants that the runtime needs, and the C name of each primitive."""
         system = self._system
         constants = {
             "LOW": interface.LOW,
@@ -160,7 +186,9 @@ class _Writer:
             yield f"#define {self._make_emitter().function(primitive.function)} {primitive.name.lower()}"
 
     def _write_model(self, load: str) -> list[str]:
-        system, layout = self._system, self._layout
+        """Return the structure through which a search calls this file. `load` names a function, or is 0."""
+        system = self._system
+        layout = self._layout
         shapes = ", ".join(
             "&store_shape" if name == STORE.name else self._pool.shape(of)
             for name, of in layout.boxed.items()
@@ -212,7 +240,8 @@ class _Writer:
 
         Its result is 1 if the path has an end, 0 if it is blocked, and otherwise `_UNDEFINED`.
         """
-        e, words = self._make_emitter(), len(self._system.properties) // 64 + 1
+        e = self._make_emitter()
+        words = len(self._system.properties) // 64 + 1
         parameters = "".join(f", {write_parameter_type(p.type)}{e.bind(p.name)}" for p in given)
         asserts = any(isinstance(statement, s.Assert) for statement in s.walk(block))
         if asserts:
@@ -228,18 +257,15 @@ class _Writer:
 
     def _write_action(self, number: int) -> list[str]:
         """Return the code of an action. Its first choices and tests need no path, and are plain loops."""
-        action, e = self._system.actions[number], self._make_emitter("s")
-        body = action.body
-        length = next((n for n, one in enumerate(body) if not self._is_plain(one)), len(body))
-        used = s.find_block_usage(body[length:]).free
-        given = [
-            x.Local(one.name, one.type if isinstance(one, s.Pick) else one.value.type)
-            for one in body[:length]
-            if isinstance(one, s.Pick | s.Let) and one.name in used
-        ]
+        action = self._system.actions[number]
+        head = tuple(takewhile(self._is_plain, action.body))
+        rest = action.body[len(head) :]
+        used = s.find_block_usage(rest).free
+        given = [local for local in _list_locals(head) if local.name in used]
+        e = self._make_emitter("s")
 
         def write_from(place: int) -> None:
-            match body[place] if place < length else None:
+            match head[place] if place < len(head) else None:
                 case s.Pick(name, _, domain):
                     e.loop(domain, name, lambda: write_from(place + 1), distinct=True)
                 case s.Let(name, value):
@@ -255,7 +281,7 @@ class _Writer:
         failure = failed(e, ["\tbegin_path(c, s);", "\trecord_error(c);"])
         return [
             escape_c(named(action)),
-            *self._write_code(f"path_{number}", body[length:], given),
+            *self._write_code(f"path_{number}", rest, given),
             *_write_function(
                 f"void action_{number}(ctx *c, const u64 *s)", [*e.w.lines, "\treturn;", *failure]
             ),
@@ -266,9 +292,15 @@ class _Writer:
         return is_head and not any(map(self._needs_path, s.exprs_of(statement)))
 
     def _write_paths(self, e: Emitter, number: int, arguments: Sequence[str]) -> None:
+        """Write the loop that takes each path through an action."""
         action = self._system.actions[number]
         kind = action.origin.kind
-        prevents = _Kind.AT_REST * kind.is_work | _Kind.DEADLOCKED * kind.is_own
+        prevents = _Kind(0)  # the kinds of properties that do not apply where it has a step
+        if kind.is_work:
+            prevents |= _Kind.AT_REST
+        if kind.is_own:
+            prevents |= _Kind.DEADLOCKED
+
         e.w.line("begin_action(c);")
         with e.w.block("do"):
             e.w.line(
@@ -280,6 +312,14 @@ class _Writer:
             e.w.line(f"end_step(c, s, result, {prevents});")
         e.w.line("while (again(c));")
         e.w.line(f"end_action(c, {prevents});")
+
+
+def _list_locals(block: s.Block) -> Iterator[x.Local]:
+    for statement in block:
+        if isinstance(statement, s.Pick):
+            yield x.Local(statement.name, statement.type)
+        elif isinstance(statement, s.Let):
+            yield x.Local(statement.name, statement.value.type)
 
 
 def _write_function(head: str, lines: Sequence[str]) -> list[str]:

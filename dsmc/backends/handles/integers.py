@@ -1,4 +1,10 @@
-"""Converts between plain integers and handles, and calculates with handles."""
+"""Converts between plain integers and handles, and calculates with handles.
+
+Example: to store a held `0..2000` in a variable of `0..1000`, `check_high` forks, and the path with a value
+above 1000 has a range error. For a variable of `0..3`, `settle_term` then also forks on each remaining value.
+
+Terms are unbounded integers. So nothing overflows, and only conversions need to check a range.
+"""
 
 from __future__ import annotations
 
@@ -68,14 +74,16 @@ class Integers(Builder):
         assert isinstance(of, t.Int)
         if is_held(of):
             return value
-        if isinstance(value, x.Lit) and LOW <= value.value < SMALL:
-            return x.Lit(value.value, HANDLE)
-        if isinstance(value, x.Lit) and not is_within_limit(t.Int(value.value, value.value)):
-            constant = self._add_operation(lambda *_: value.value)
-            return Primitive.APPLY_OPERATION.call(constant, ZERO, ZERO)
-        return Primitive.HOLD_INTEGER.call(
-            x.number(value.value) if isinstance(value, x.Lit) else value
-        )
+        if not isinstance(value, x.Lit):
+            return Primitive.HOLD_INTEGER.call(value)
+
+        number: int = value.value
+        if LOW <= number < SMALL:
+            return x.Lit(number, HANDLE)
+        if is_within_limit(t.Int(number, number)):
+            return Primitive.HOLD_INTEGER.call(x.number(number))
+        constant = self._add_operation(lambda *_: number)  # only Python can represent it
+        return Primitive.APPLY_OPERATION.call(constant, ZERO, ZERO)
 
     def hold(self, value: x.Expr, of: Type) -> x.Expr:
         """Return a value for a held place of some type. It is plain if that has no wide integer."""
@@ -95,8 +103,9 @@ class Integers(Builder):
 
     def _hold_literal(self, value: Value, of: Type) -> x.Expr:
         if isinstance(of, t.VARIANTS):
-            parts = map(x.Lit, value[1:], t.field_types(of, value[0]))
-            return self.make(x.Make(of, (), value[0]), list(parts))
+            case, *fields = value
+            parts = map(x.Lit, fields, t.field_types(of, case))
+            return self.make(x.Make(of, (), case), list(parts))
         return self.make(x.Make(of, ()), [x.Lit(part, get_element_type(of)) for part in value])
 
     def make(self, e: x.Make, parts: Sequence[x.Expr]) -> x.Expr:
@@ -138,13 +147,12 @@ class Integers(Builder):
 
     def calculate(self, e: x.Apply, args: Sequence[x.Expr]) -> x.Expr:
         """Return the result of an arithmetic operator, given its rewritten operands."""
-        handles, types = list(map(self.hold_integer, args)), [arg.type for arg in e.args]
+        handles = list(map(self.hold_integer, args))
         if e.op is Op.NEG:
             result = Primitive.SUBTRACT_TERMS.call(ZERO, *handles)
         elif e.op is Op.MUL:
             self.may_be_nonlinear |= all(is_held(arg.type) for arg in args)
-            is_ordered = (t.size(types[0]) or 0) <= (t.size(types[1]) or 0)
-            product = self._add_operation(functools.partial(self._multiply, e, is_ordered))
+            product = self._add_operation(functools.partial(self._multiply, e))
             result = Primitive.MULTIPLY_TERMS.call(product, *handles)
         elif e.op in (Op.DIV, Op.MOD):
             self.may_be_nonlinear |= is_held(args[1].type)
@@ -154,36 +162,34 @@ class Integers(Builder):
             result = _BINARY[e.op].call(*handles)
         return self.fit(result, e.type)
 
-    def _multiply(self, e: x.Apply, is_ordered: bool, _: Explorer, a: Number, b: Number) -> Number:
-        narrower, wider = (a, b) if is_ordered else (b, a)
+    def _multiply(self, e: x.Apply, _: Explorer, a: Number, b: Number) -> Number:
+        narrower, wider = run.sort_factors(e, a, b)
         return run.multiply(narrower, wider, self._few, e.span)
 
     def _divide(self, e: x.Apply, _: Explorer, a: Number, b: Number) -> Number:
         of = e.args[0].type
         assert isinstance(of, t.Int)
-        return run.divide(a, b, of, self._few, e.span)[e.op is Op.MOD]
+        quotient, remainder = run.divide(a, b, of, self._few, e.span)
+        return remainder if e.op is Op.MOD else quotient
 
     def compare(self, op: Op, left: x.Expr, right: x.Expr) -> x.Expr:
-        """Return the order of two rewritten integers."""
-        if not (
-            is_held(left.type)
-            or is_held(right.type)
-            or any(map(is_too_large, (left.type, right.type)))
-        ):
+        """Return the test `<`, `<=`, `>` or `>=` on two rewritten integers."""
+        if not any(is_held(of) or is_too_large(of) for of in (left.type, right.type)):
             return x.Apply(op, (left, right), t.BOOL)
-        pair = [
-            self.hold_integer(one)
-            for one in ((right, left) if op in (Op.LT, Op.GE) else (left, right))
-        ]
-        test = Primitive.IS_AT_MOST.call(*pair, of=t.BOOL)
+
+        # Handles have only `<=`. For example, `a < b` is `not b <= a`.
+        if op in (Op.LT, Op.GE):
+            left, right = right, left
+        test = Primitive.IS_AT_MOST.call(
+            self.hold_integer(left), self.hold_integer(right), of=t.BOOL
+        )
         return x.negation(test) if op in (Op.LT, Op.GT) else test
 
 
 def _widens(source: Type, target: Type) -> bool:
     """Return whether each range in a type is part of the one in its place in another of the same form."""
-    pairs = zip(t.inside(source), t.inside(target), strict=True)
-    return all(
-        new.low <= old.low and old.high <= new.high
-        for old, new in pairs
-        if isinstance(old, t.Int) and isinstance(new, t.Int)
-    )
+    for old, new in zip(t.inside(source), t.inside(target), strict=True):
+        match old, new:
+            case t.Int(low, high), t.Int(new_low, new_high) if low < new_low or high > new_high:
+                return False
+    return True

@@ -1,4 +1,8 @@
-"""What rewritten code, `runtime/paths.h` and the oracle in Python agree on."""
+"""What rewritten code, `runtime/paths.h` and the oracle in Python agree on.
+
+Example: the handle 5 is the number 5, and the handle 192 names the first term of the path. `generate` writes
+these constants into the C file, so the two languages cannot disagree.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 
 #: A handle from `LOW` up to, not including, `SMALL` is that number. Each higher one names a term.
-LOW, SMALL = -64, 192
+LOW = -64
+SMALL = 192
 #: The most terms on one path through a step. A handle then has ten bits.
 MOST_TERMS = 768
 #: Stands for a range error where the number of a term is expected.

@@ -1,4 +1,11 @@
-"""Rewrites a system so that handles take the place of the wide integers that a choice can reach."""
+"""Rewrites a system so that handles take the place of the wide integers that a choice can reach.
+
+Example: `pick amount in 1..1000000; balance := amount` becomes one call of `choose_term`, whose handle is
+stored in `balance`. A wide counter that no such choice reaches stays a plain integer.
+
+A value that goes into a plain variable or a key is released first, which forks on each of its values. So
+the choice of the held variables affects the cost of a search, but never the behaviour of the system.
+"""
 
 from __future__ import annotations
 
@@ -66,72 +73,85 @@ def rewrite_system(machine: SymbolicMachine) -> Rewritten:
 
 class _Rewriter:
     def __init__(self, machine: SymbolicMachine) -> None:
-        self._source, self._narrow = machine.system, machine.narrow
+        self._source = machine.system
+        self._narrow = machine.narrow
         self._ints = ints = Integers(machine.flow.termless, machine.few)
         self._tokeniser = Tokeniser(machine.reported, ints)
         reported = y.Variable(REPORTED, machine.reported.type, y.Storage.INTERNAL)
         self._variables = (*self._source.variables, reported)
         reached = machine.flow.variables | {REPORTED}
         #: The type in the spec of each held variable.
-        self._held = {
-            v.name: v.type
-            for v in self._variables
-            if has_wide_integer(v.type, ints.narrow) and (v.name in reached or is_too_large(v.type))
-        }
+        self._held: dict[str, Type] = {}
+        for variable in self._variables:
+            needs_handles = variable.name in reached or is_too_large(variable.type)
+            if needs_handles and has_wide_integer(variable.type, ints.narrow):
+                self._held[variable.name] = variable.type
         self._types = {name: ints.hold_type(of) for name, of in self._held.items()}
-        self._e = Expressions(self._source, ints, self._types)
+        self._expressions = Expressions(self._source, ints, self._types)
 
     def rewrite(self) -> Rewritten:
-        ints, comparer = self._ints, self._e.comparer
         omitted = choose_omitted(self._source).difference(self._held)
         source = drop_variables(self._source, omitted)
-        unused = find_unused_after_init(source)
-        # Generated code starts with the default of each rewritten type, and a handle's is 0.
-        init = (
-            *self._reset(self._held),
-            *append_to_exits(instrument_init(source), self._reset(unused)),
+        system = self._rewrite_code(source)
+        has_same_shape, has_same_values = self._compare_states(system, omitted | {REPORTED})
+        system = replace(system, functions=self._expressions.list_functions())
+
+        # C must support the comparison as well, so it is tested as a part of the system.
+        with_comparison = replace(system, init=(*system.init, s.Require(has_same_values)))
+        if obstacle := find_obstacle(with_comparison):
+            raise UnsupportedError(obstacle)
+
+        store = y.Variable(STORE.name, STORE.type, y.Storage.INTERNAL)
+        observers = {observer.variable for observer in source.observers}
+        hidden = find_unused_after_init(source) | observers | {REPORTED}
+        written = {name for action in system.actions for name in s.assigned(action.body)}
+        parameters = [name for name in self._held if name not in written]
+        delay = find_delay(source)
+        return Rewritten(
+            system=replace(system, variables=(*system.variables, store)),
+            operations=self._ints.operations,
+            may_be_nonlinear=self._ints.may_be_nonlinear,
+            delay=source.actions.index(delay) if delay else None,
+            list_slots=tuple(self._list_slots(self._held)),
+            list_parameters=tuple(self._list_slots(parameters)),
+            fill_slots=self._replace_handles(_take_slot),
+            rename_handles=self._replace_handles(Primitive.RENAME_HANDLE.call),
+            erase_handles=(*self._replace_handles(_erase_handle), *_assign_defaults([store])),
+            erase_hidden=_assign_defaults(v for v in system.variables if v.name in hidden),
+            has_same_shape=has_same_shape,
+            has_same_values=has_same_values,
+            omitted=omitted,
         )
+
+    def _rewrite_code(self, source: y.System) -> y.System:
+        """Rewrite all parts of a system except its functions, which are copied as they are called."""
+        # Generated code starts with the default of each rewritten type, and a handle's is 0.
+        set_defaults = self._reset(self._held)
+        forget_unused = self._reset(find_unused_after_init(source))
+        init = (*set_defaults, *append_to_exits(instrument_init(source), forget_unused))
         variables = [
             replace(v, type=self._types.get(v.name, v.type), start=y.Start())
             for v in self._variables
         ]
-        system = replace(
+        return replace(
             source,
             variables=tuple(variables),
             init=self._rewrite_step(init),
             actions=tuple(map(self._rewrite_action, source.actions)),
             properties=tuple(map(self._rewrite_property, source.properties)),
-            within=self._e.rewrite(source.within),
+            within=self._expressions.rewrite(source.within),
             expanded=x.TRUE,
         )
-        compared = [v for v in variables[:-1] if v.name not in omitted]
-        pairs = [(x.Global(v.name, v.type, old=True), x.Global(v.name, v.type)) for v in compared]
-        pairs.sort(key=lambda pair: (not t.fixed(pair[0].type), is_held(pair[0].type)))
-        shapes = x.conjunction([comparer.compare_shapes(*pair) for pair in pairs])
-        values = x.conjunction([comparer.compare_values(*p) for p in pairs if is_held(p[0].type)])
-        system = replace(system, functions=self._e.list_functions())
-        if obstacle := find_obstacle(replace(system, init=(*system.init, s.Require(values)))):
-            raise UnsupportedError(obstacle)
-        store = y.Variable(STORE.name, STORE.type, y.Storage.INTERNAL)
-        hidden = unused | {REPORTED, *(observer.variable for observer in source.observers)}
-        written = {name for action in system.actions for name in s.assigned(action.body)}
-        return Rewritten(
-            replace(system, variables=(*variables, store)),
-            ints.operations,
-            ints.may_be_nonlinear,
-            source.actions.index(delay) if (delay := find_delay(source)) else None,
-            tuple(self._list_slots(self._held)),
-            tuple(self._list_slots(name for name in self._held if name not in written)),
-            self._assign_held(
-                lambda e, of: self._map_handles(e, of, lambda _: Primitive.TAKE_SLOT.call())
-            ),
-            self._assign_held(lambda e, of: self._map_handles(e, of, Primitive.RENAME_HANDLE.call)),
-            (*self._assign_held(self._erase), *_assign_defaults([store])),
-            _assign_defaults(v for v in variables if v.name in hidden),
-            shapes,
-            values,
-            omitted,
-        )
+
+    def _compare_states(self, system: y.System, ignored: frozenset[str]) -> tuple[x.Expr, x.Expr]:
+        """Return whether a step keeps the shape of the state, and whether it keeps its held values."""
+        comparer = self._expressions.comparer
+        variables = [v for v in system.variables if v.name not in ignored]
+        variables.sort(key=lambda v: (not t.fixed(v.type), is_held(v.type)))  # the cheapest first
+        pairs = [(x.Global(v.name, v.type, old=True), x.Global(v.name, v.type)) for v in variables]
+        shapes = [comparer.compare_shapes(old, new) for old, new in pairs]
+        values = [comparer.compare_values(old, new) for old, new in pairs if is_held(old.type)]
+        return x.conjunction(shapes), x.conjunction(values)
 
     def _reset(self, names: Iterable[str]) -> s.Block:
         chosen = set(names)
@@ -144,11 +164,17 @@ class _Rewriter:
     def _rewrite_property(self, prop: y.Property) -> y.Property:
         match prop:
             case y.Transition(name, expr, initial=initial):
-                return y.Transition(name, self._e.rewrite(expr), initial=self._e.rewrite(initial))
+                return y.Transition(
+                    name,
+                    self._expressions.rewrite(expr),
+                    initial=self._expressions.rewrite(initial),
+                )
             case y.Invariant(name, expr) | y.Quiescent(name, expr) | y.Reachable(name, expr):
-                return type(prop)(name, self._e.rewrite(self._tokeniser.rewrite_condition(expr)))
+                return type(prop)(
+                    name, self._expressions.rewrite(self._tokeniser.rewrite_condition(expr))
+                )
             case y.NoDeadlock(name, final):
-                return y.NoDeadlock(name, self._e.rewrite(final))
+                return y.NoDeadlock(name, self._expressions.rewrite(final))
         return y.Invariant(prop.name, x.TRUE) if isinstance(prop, y.APART) else prop
 
     # ------------------------------------------------------------ statements
@@ -160,55 +186,71 @@ class _Rewriter:
         return tuple(made for statement in block for made in self._rewrite_statement(statement))
 
     def _rewrite_statement(self, statement: s.Statement) -> Iterator[s.Statement]:
-        e, ints = self._e, self._ints
+        expressions = self._expressions
         match statement:
             case s.Mark():
                 pass
             case s.Assign(place, value):
-                holds = place.base.name in self._held
-                new = (ints.hold if holds else ints.release)(e.rewrite(value), place.type)
-                base = replace(place.base, type=self._types.get(place.base.name, place.base.type))
-                path = (
-                    s.Key(e.rewrite_plain(p.key)) if isinstance(p, s.Key) else p for p in place.path
-                )
-                yield s.Assign(s.Place(base, tuple(path)), new)
+                yield self._rewrite_assignment(place, value)
             case s.Let(name, value):
-                yield s.Let(name, e.bind_local(name, value))
+                yield s.Let(name, expressions.bind_local(name, value))
             case s.Pick():
                 yield from self._rewrite_pick(statement)
                 yield from self._rewrite_statement(s.Require(statement.where))
             case s.Require(condition):
-                yield from (s.Require(e.rewrite(part)) for part in x.conjuncts(condition))
+                yield from (s.Require(expressions.rewrite(part)) for part in x.conjuncts(condition))
             case s.For(name, of, domain, body):
-                elements = e.rewrite_domain(domain, is_ordered=True)
+                elements = expressions.rewrite_domain(domain, is_ordered=True)
                 yield s.For(
-                    name, e.bind_element(name, of, elements), elements, self._rewrite_block(body)
+                    name,
+                    expressions.bind_element(name, of, elements),
+                    elements,
+                    self._rewrite_block(body),
                 )
             case s.If() | s.While() | s.Choose() | s.Assert() | s.Scoped() | s.Leave():
-                yield s.map_parts(statement, e.rewrite, self._rewrite_block)
+                yield s.map_parts(statement, expressions.rewrite, self._rewrite_block)
             case _:
                 raise AssertionError(statement)
 
-    def _rewrite_pick(self, pick: s.Pick) -> Iterator[s.Statement]:
-        """Yield a choice without its condition. Generated code cannot fork inside a `Pick`."""
-        e = self._e
+    def _rewrite_assignment(self, place: s.Place, value: x.Expr) -> s.Assign:
+        value = self._expressions.rewrite(value)
+        variable = place.base
+        if variable.name in self._held:
+            value = self._ints.hold(value, place.type)
+            variable = replace(variable, type=self._types[variable.name])
+        else:
+            value = self._ints.release(value, place.type)
+
+        path = [
+            s.Key(self._expressions.rewrite_plain(step.key)) if isinstance(step, s.Key) else step
+            for step in place.path
+        ]
+        return s.Assign(s.Place(variable, tuple(path)), value)
+
+    def _rewrite_pick(self, pick: s.Pick) -> s.Block:
+        """Return a choice without its condition. A wide one binds its name to new unknowns."""
         if not is_wide_domain(pick.domain, self._narrow):
-            domain = e.rewrite_domain(pick.domain, is_ordered=False)
-            of = e.bind_element(pick.name, pick.type, domain)
-            code: list[s.Statement] = []
-            if isinstance(domain, x.Apply) and domain.op in (Op.RANGE, Op.SUBSETS, Op.ALL):
-                domain = replace(domain, args=tuple(self._evaluate(a, code) for a in domain.args))
-            else:
-                domain = self._evaluate(domain, code)
-            yield from (*code, s.Pick(pick.name, of, domain))
-            return
-        code = []
+            return self._rewrite_narrow_pick(pick)
+
+        code: list[s.Statement] = []
         if ends := ends_of(pick.domain):
             value = self._ints.fit(self._choose_between(*ends, code), pick.type)
         else:
             value = self._choose_value(pick.type, code)
-        e.locals[pick.name] = value.type
-        yield from (*code, s.Let(pick.name, value))
+        self._expressions.locals[pick.name] = value.type
+        return (*code, s.Let(pick.name, value))
+
+    def _rewrite_narrow_pick(self, pick: s.Pick) -> s.Block:
+        """Evaluate the domain before the choice, because generated code cannot fork inside a `Pick`."""
+        domain = self._expressions.rewrite_domain(pick.domain, is_ordered=False)
+        of = self._expressions.bind_element(pick.name, pick.type, domain)
+        code: list[s.Statement] = []
+        if isinstance(domain, x.Apply) and domain.op in (Op.RANGE, Op.SUBSETS, Op.ALL):
+            # These are enumerated without being built, so only their operands are evaluated.
+            domain = replace(domain, args=tuple(self._evaluate(arg, code) for arg in domain.args))
+        else:
+            domain = self._evaluate(domain, code)
+        return (*code, s.Pick(pick.name, of, domain))
 
     def _evaluate(self, value: x.Expr, code: list[s.Statement]) -> x.Expr:
         """Return a name for a rewritten value that calls some function, and add the code that binds it."""
@@ -219,8 +261,9 @@ class _Rewriter:
         return local
 
     def _choose_between(self, low: x.Expr, high: x.Expr, code: list[s.Statement]) -> x.Expr:
+        """Return a new unknown in a range, and add the code that creates it. An empty range blocks."""
         ends = [
-            self._evaluate(self._ints.hold_integer(self._e.rewrite(end)), code)
+            self._evaluate(self._ints.hold_integer(self._expressions.rewrite(end)), code)
             for end in (low, high)
         ]
         code.append(s.Require(self._ints.compare(Op.LE, *ends)))
@@ -236,7 +279,8 @@ class _Rewriter:
             return local
 
         def select(values: list[x.Expr]) -> x.Expr:
-            number, result = pick(t.Int(0, len(values) - 1)), values[0]
+            number = pick(t.Int(0, len(values) - 1))
+            result = values[0]
             for n, value in enumerate(values[1:], 1):
                 result = x.Cond(x.equal(number, x.number(n)), value, result, result.type)
             return result
@@ -263,35 +307,49 @@ class _Rewriter:
     def _map_handles(self, value: x.Expr, of: Type, change: Callable[[x.Expr], x.Expr]) -> x.Expr:
         return self._ints.map_integers(value, of, of, value.type, lambda handle, *_: change(handle))
 
-    def _erase(self, value: x.Expr, of: Type) -> x.Expr:
-        return self._map_handles(value, of, lambda _: ZERO)
-
-    def _assign_held(self, change: Callable[[x.Expr, Type], x.Expr]) -> s.Block:
-        variables = ((x.Global(name, self._types[name]), of) for name, of in self._held.items())
-        return tuple(
-            s.Assign(s.Place(variable), change(variable, of)) for variable, of in variables
-        )
+    def _replace_handles(self, change: Callable[[x.Expr], x.Expr]) -> s.Block:
+        """Return code that replaces each handle of the state."""
+        code = []
+        for name, of in self._held.items():
+            variable = x.Global(name, self._types[name])
+            code.append(s.Assign(s.Place(variable), self._map_handles(variable, of, change)))
+        return tuple(code)
 
     def _list_slots(self, names: Iterable[str]) -> Iterator[s.Statement]:
-        ints = self._ints
+        """Yield code that passes each handle in some variables to `add_slot`."""
 
         def add_slot(handle: x.Expr, _: t.Int) -> s.Block:
-            return (s.Let(ints.make_local(handle.type).name, Primitive.ADD_SLOT.call(handle)),)
-
-        def sort_by_shape(bag: x.Expr, of: Type) -> x.Expr:
-            element, own = get_element_type(bag.type), get_element_type(of)
-            pair = t.Tuple((element, element))
-            pairs = ints.fold(
-                x.Quantifier.BAG, bag, lambda e: x.Make(pair, (self._erase(e, own), e)), t.Bag(pair)
-            )
-            return ints.fold(
-                x.Quantifier.SEQ, pairs, lambda e: list_fields(e, 0)[1], t.Seq(element)
-            )
+            unused = self._ints.make_local(handle.type)
+            return (s.Let(unused.name, Primitive.ADD_SLOT.call(handle)),)
 
         for name in names:
-            yield from ints.visit_integers(
-                x.Global(name, self._types[name]), self._held[name], add_slot, sort_by_shape
+            variable = x.Global(name, self._types[name])
+            yield from self._ints.visit_integers(
+                variable, self._held[name], add_slot, self._sort_by_shape
             )
+
+    def _sort_by_shape(self, bag: x.Expr, of: Type) -> x.Expr:
+        """Return the elements of a bag in the order that they would have with their handles erased."""
+        element_type = get_element_type(bag.type)
+        pair_type = t.Tuple((element_type, element_type))
+
+        def pair_with_shape(element: x.Expr) -> x.Expr:
+            shape = self._map_handles(element, get_element_type(of), _erase_handle)
+            return x.Make(pair_type, (shape, element))
+
+        fold = self._ints.fold
+        pairs = fold(x.Quantifier.BAG, bag, pair_with_shape, t.Bag(pair_type))
+        return fold(
+            x.Quantifier.SEQ, pairs, lambda pair: list_fields(pair, 0)[1], t.Seq(element_type)
+        )
+
+
+def _take_slot(_handle: x.Expr) -> x.Expr:
+    return Primitive.TAKE_SLOT.call()
+
+
+def _erase_handle(_handle: x.Expr) -> x.Expr:
+    return ZERO
 
 
 def _assign_defaults(variables: Iterable[y.Variable]) -> s.Block:

@@ -1,6 +1,9 @@
 """The types that hold handles, and the code that goes through the integers of a value.
 
 A value is *held* if each of its wide integers is a handle, and otherwise *plain*.
+
+Example: the held form of `seq<(bool, 0..1000000)>` is `seq<(bool, Handle)>`. The keys of a map and the
+elements of a dense set are positions in memory, so they always stay plain.
 """
 
 from __future__ import annotations
@@ -122,7 +125,9 @@ class Builder:
         The value may be held or plain. The result has the type `made`, which is the target or holds it.
         """
         if not has_wide_integer(source, self.narrow) and not isinstance(source, t.Int):
-            value, source = value if source == target else x.Convert(value, target), target
+            # The value is plain, so an ordinary conversion can give it the form of the target.
+            value = value if source == target else x.Convert(value, target)
+            source = target
         if not (has_wide_integer(source, self.narrow) or has_wide_integer(target, self.narrow)):
             return value if source == target else x.Convert(value, target)
 
@@ -130,19 +135,16 @@ class Builder:
             old, new, own = map(get_element_type, (source, target, made))
             return self.map_integers(element, old, new, own, leaf)
 
+        def map_entries(keys: x.Expr, whole: x.Expr) -> x.Expr:
+            return self.fold(
+                x.Quantifier.MAP, keys, lambda key: map_element(get_item(whole, key)), made
+            )
+
         match source, target:
             case t.Int() as old, t.Int() as new:
                 return leaf(value, old, new)
             case t.Map(key), _:
-                return self.bind(
-                    value,
-                    lambda whole: self.fold(
-                        x.Quantifier.MAP,
-                        x.whole(key),
-                        lambda k: map_element(get_item(whole, k)),
-                        made,
-                    ),
-                )
+                return self.bind(value, functools.partial(map_entries, x.whole(key)))
             case t.Bag(), _:
                 return self.fold(x.Quantifier.BAG, value, map_element, made)
             case t.Seq(), _:  # only a conversion checks the capacity of a sequence
@@ -153,17 +155,20 @@ class Builder:
     def _map_cases(
         self, value: x.Expr, source: Type, target: Type, made: Type, leaf: Leaf
     ) -> x.Expr:
+        """Apply `map_integers` to the fields of a variant, whichever case it has."""
         assert isinstance(source, t.VARIANTS)
-        result: x.Expr | None = None
-        for case in reversed(range(len(t.cases(source)))):
+
+        def map_case(case: int) -> x.Expr:
             types = (t.field_types(of, case) for of in (source, target, made))
-            parts = zip(list_fields(value, case), *types, strict=True)
-            fields = (
-                self.map_integers(field, old, new, own, leaf) for field, old, new, own in parts
-            )
-            own = x.Make(made, tuple(fields), case)
-            result = own if result is None else x.Cond(x.IsCase(value, case), own, result, made)
-        assert result is not None
+            fields = []
+            for field, old, new, held in zip(list_fields(value, case), *types, strict=True):
+                fields.append(self.map_integers(field, old, new, held, leaf))
+            return x.Make(made, tuple(fields), case)
+
+        *earlier, last = range(len(t.cases(source)))
+        result = map_case(last)
+        for case in reversed(earlier):
+            result = x.Cond(x.IsCase(value, case), map_case(case), result, made)
         return result
 
     def visit_integers(
@@ -178,24 +183,28 @@ class Builder:
         `order` returns the elements of a bag in the order in which to visit them.
         """
 
-        def visit_part(part: x.Expr, own: Type) -> s.Block:
-            return tuple(self.visit_integers(part, own, visit, order))
+        def visit_part(part: x.Expr, part_type: Type) -> s.Block:
+            return tuple(self.visit_integers(part, part_type, visit, order))
 
         if not has_wide_integer(of, self.narrow):
             return
         match of:
             case t.Int():
                 yield from visit(value, of)
-            case t.Map(key, own):
+            case t.Map(key, part_type):
                 each = self.make_local(key)
-                yield s.For(each.name, key, x.whole(key), visit_part(get_item(value, each), own))
-            case t.Seq(own) | t.Bag(own):
+                yield s.For(
+                    each.name, key, x.whole(key), visit_part(get_item(value, each), part_type)
+                )
+            case t.Seq(part_type) | t.Bag(part_type):
                 each = self.make_local(get_element_type(value.type))
                 elements = order(value, of) if isinstance(of, t.Bag) else value
-                yield s.For(each.name, each.type, elements, visit_part(each, own))
+                yield s.For(each.name, each.type, elements, visit_part(each, part_type))
             case t.Option() | t.Tuple() | t.Record() | t.Message():
                 for case in range(len(t.cases(of))):
                     fields = zip(list_fields(value, case), t.field_types(of, case), strict=True)
-                    body = tuple(one for field in fields for one in visit_part(*field))
-                    is_conditional = body and len(t.cases(of)) > 1
-                    yield from (s.If(x.IsCase(value, case), body),) if is_conditional else body
+                    body = tuple(statement for field in fields for statement in visit_part(*field))
+                    if body and len(t.cases(of)) > 1:
+                        yield s.If(x.IsCase(value, case), body)
+                    else:
+                        yield from body

@@ -19,7 +19,7 @@ class Emitter(Expressions):
     """The complete writer of expressions."""
 
     def value(self, e: x.Expr) -> str:
-        """The register of an expression."""
+        """Return the code for the encoded value of an expression."""
         match e:
             case x.Lit(value, type):
                 return self._literal(type, value)
@@ -83,17 +83,18 @@ class Emitter(Expressions):
         return Access(self.old_word if old else self.word, place, (), type).register()
 
     def _get(self, e: x.Apply) -> str:
-        found = self.access(e)
-        if found is not None:
-            return found.register()
+        access = self.access(e)
+        if access is not None:
+            return access.register()
         mapped, key = e.args
         assert isinstance(mapped.type, t.Map)
         return f"{self.value(mapped)}[{self.rank(key, mapped.type.key)}]"
 
     def _field(self, e: x.Field) -> str:
-        found = self.access(e)
-        if found is not None:
-            return found.register()
+        """Return the code for a field of a variant, which fails if the value has another case."""
+        access = self.access(e)
+        if access is not None:
+            return access.register()
         fail = "no_entry()" if t.is_entry(e.of.type) else "no_content()"
         if not t.fixed(e.of.type):
             part = f"{self.value(e.of)}[{e.index + 1}]"
@@ -103,7 +104,10 @@ class Emitter(Expressions):
                 self.value(e.of),
                 lambda v: f"({v}[{e.index + 1}] if {v}[0] == {e.case} else {fail})",
             )
-        slot, tag = slots(e.of.type, e.case)[e.index], tag_shift(e.of.type)
+
+        # The value is packed into an integer, whose highest bits are its case.
+        slot = slots(e.of.type, e.case)[e.index]
+        tag = tag_shift(e.of.type)
 
         def checked(v: str) -> str:
             part = Access(v, slot.shift, (), slot.type).register()
@@ -112,6 +116,7 @@ class Emitter(Expressions):
         return self.named(self.value(e.of), checked)
 
     def _tag(self, of: x.Expr) -> str:
+        """Return the code for the number of a variant's case."""
         if not t.fixed(of.type):
             return f"{self.value(of)}[0]"
         base = self.base(of)
@@ -121,9 +126,9 @@ class Emitter(Expressions):
         return f"({base.inner(tag_shift(of.type), t.BOOL).shifted} & {(1 << size) - 1})"
 
     def test(self, e: x.Expr) -> str:
-        """A Python expression that is true (in Python's sense) where the expression is."""
+        """Return code that is truthy exactly where a condition is true."""
         return conditions.test(self, e)
 
     def items(self, domain: x.Expr, *, distinct: bool = False) -> str:
-        """What a domain goes through, as a Python iterable of registers."""
+        """Return the code for an iterable of the encoded elements of a domain."""
         return folds.items(self, domain, distinct=distinct)

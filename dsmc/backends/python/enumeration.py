@@ -24,12 +24,15 @@ from dsmc.ir.system import System
 from dsmc.ir.width import count_elements, list_wide_choices, most_choices
 
 #: The most steps from one state. Initial states may be more, because they are listed only once.
-_MOST_STEPS, _MOST_STARTS = 1 << 17, 1 << 22
+_MOST_STEPS = 1 << 17
+_MOST_STARTS = 1 << 22
 #: The most choices of one step, if its conditions reject enough of them.
 _MOST_FILTERED = 1 << 20
 #: The random runs that measure what the state and the conditions leave of the choices: their number,
 #: their length, and the most successors that they list in all.
-_RUNS, _DEPTH, _WORK = 10, 50, 200_000
+_RUNS = 10
+_DEPTH = 50
+_WORK = 200_000
 #: The most values that their wide choices may try in one state. The runs also end after so many in all.
 _MOST_TRIED = 1 << 23
 
@@ -41,7 +44,8 @@ def is_too_wide(system: System) -> bool:
     """
     if most_choices(system) <= _MOST_STEPS or not list_wide_choices(system):
         return False
-    steps, starts = replace(system, init=()), replace(system, actions=())
+    steps = replace(system, init=())
+    starts = replace(system, actions=())
     if not (can_enumerate(steps, _MOST_FILTERED) and can_enumerate(starts, _MOST_STARTS)):
         return True
     with suppress(EnoughError, TooManyChoices):
@@ -88,16 +92,19 @@ def estimate_first_steps(system: System) -> int:
     def list_lowest(_name: str, of: t.Type, *ends: int) -> Iterable[Register]:
         if not ends:
             return islice(members(of), 1)
-        if ends[0] > ends[1]:
+        low, high = ends
+        if low > high:
             return ()
-        sizes.append(ends[1] - ends[0] + 1)
-        return ends[:1]
+        sizes.append(high - low + 1)
+        return (low,)
 
     machine = PythonMachine(system, lambda _step, _state: list_lowest)
     with suppress(EnoughError, TooManyChoices):
-        for start in machine.initial(_make_bounded_list(_MOST_STEPS))[0][:1]:
+        starts, _ = machine.initial(_make_bounded_list(_MOST_STEPS))
+        if starts:
             sizes.clear()
-            steps = len(machine.choices(start, _make_bounded_list(_MOST_STEPS)))
+            steps = len(machine.choices(starts[0], _make_bounded_list(_MOST_STEPS)))
+            # Scale the sizes by the share of the ranges whose lowest value gave a step.
             return sum(sizes) * min(steps, len(sizes)) // max(len(sizes), 1)
     return 0
 
@@ -120,8 +127,12 @@ def _take_trial_runs(system: System) -> int:
     """Return how many wide values a few random runs try. Raises `EnoughError` if a state has too many."""
     counter = _ValueCounter()
     machine = PythonMachine(system, lambda _step, _state: counter.list_values)
-    starts, work = machine.initial(_make_bounded_list(_MOST_STARTS))[0], 0
-    for number in range(_RUNS if starts else 0):
+    starts, _ = machine.initial(_make_bounded_list(_MOST_STARTS))
+    if not starts:
+        return counter.total
+
+    work = 0
+    for number in range(_RUNS):
         random = SplitMix(0, number)
         state = random.choice(starts)
         for _ in range(_DEPTH):
@@ -133,13 +144,13 @@ def _take_trial_runs(system: System) -> int:
             if not choices:
                 break
             action = random.choice(sorted({choice.action for choice in choices}))
-            state = random.choice([one for one in choices if one.action == action]).target
+            state = random.choice([step for step in choices if step.action == action]).target
     return counter.total
 
 
 def _make_bounded_list(most: int) -> list[Any]:
-    def check_length(found: Sized) -> None:
-        if len(found) > most:
+    def check_length(items: Sized) -> None:
+        if len(items) > most:
             raise EnoughError
 
     return Growing(check_length)

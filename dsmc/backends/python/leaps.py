@@ -41,8 +41,10 @@ class Leaps:
         assert step is not None
         of = step.params[0].type
         assert isinstance(of, t.Int)
-        #: The name of the tick, and the most ticks of one leap.
-        self.name, self.longest = step.name, of.high
+        #: The name of the tick.
+        self.name = step.name
+        #: The most ticks of one leap.
+        self.longest = of.high
         alone = replace(delayed, actions=(step,), tries_all=True)
         self._machine = build(alone, lambda *_: self._list_chosen)
         self._chosen = 1
@@ -51,11 +53,14 @@ class Leaps:
         return (self._chosen,) if low <= self._chosen <= high else ()
 
     def take(self, state: State, ticks: int) -> State | None:
-        """Return the state after a leap of so many ticks, if there is such a leap."""
-        self._chosen, found = ticks, list[Any]()
+        """Return the state after a leap of exactly this many ticks, if there is such a leap."""
+        self._chosen = ticks
+        (delay,) = self._machine.raw_actions
+        steps: list[Any] = []
+        scratch = [(), (), ""]  # generated code notes its progress here, for the report of an error
         with suppress(RangeError):
-            self._machine.raw_actions[0](state, found, [(), (), ""])
-        return found[0][3] if found else None
+            delay(state, steps, scratch)
+        return next((target for _action, _labels, _events, target in steps), None)
 
     def measure(self, state: State, most: int | None = None) -> int:
         """Return the ticks of the longest leap from a state, up to a limit; 0 if time cannot pass."""
@@ -66,8 +71,12 @@ class Leaps:
 
     def count(self, here: State, there: State) -> int:
         """Return the ticks of the leap from one state to another, or 0 if there is none."""
-        if (next_state := self.take(here, 1)) in (None, there):
-            return int(next_state is not None)
+        after_one_tick = self.take(here, 1)
+        if after_one_tick is None:
+            return 0
+        if after_one_tick == there:
+            return 1
+
         before, after = (tuple(self._machine.decode(state).values()) for state in (here, there))
         ticks = _measure_change(before, after)
         return ticks if self.take(here, ticks) == there else 0

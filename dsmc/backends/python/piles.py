@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import Any, Protocol
 
 from dsmc.backends.python.events import MessageEvent, Purged
@@ -37,7 +38,8 @@ def _find_message_type(channel: t.Type) -> t.Record | t.Message:
 
 def _has_bound(message: t.Record | t.Message, case: int) -> bool:
     _, fields = t.cases(message)[case]
-    return bool(fields) and fields[-1][0] == DUE
+    names = [name for name, _ in fields]
+    return names[-1:] == [DUE]
 
 
 class _Step(Protocol):
@@ -51,13 +53,17 @@ class _Step(Protocol):
 
 
 class Loop:
-    """Steps after which the state differs only in its channels. `enough` is that of the system."""
+    """Steps after which the state differs only in its channels.
+
+    If `enough` is not 0, the system merges the copies of a message beyond that number.
+    """
 
     def __init__(self, steps: Sequence[_Step], channel: t.Type, enough: int) -> None:
         self._events = [event for step in steps for event in step.events]
         origins = (step.action.origin for step in steps)
         self._passes_time = any(o.construct is Construct.TICK or o.fault == DRIFT for o in origins)
-        self._message, self._enough = _find_message_type(channel), enough
+        self._message = _find_message_type(channel)
+        self._enough = enough
 
     def repeats(self, contents: Sequence[Any]) -> bool:
         """Return whether the steps can run again, given the channel's plain value in each state."""
@@ -71,11 +77,15 @@ class Loop:
 
     def _repeats_in_bag(self, bags: Sequence[Any]) -> bool:
         """Does the bag gain only copies of messages that it always has, and that do not age?"""
-        had, has = Counter(bags[0]), Counter(bags[-1])
-        return not had - has and all(
-            had[one] >= self._enough and not self._ages(one) and all(one in bag for bag in bags)
-            for one in has - had
-        )
+        before = Counter(bags[0])
+        after = Counter(bags[-1])
+        if before - after:
+            return False
+        for message in after - before:
+            is_always_there = all(message in bag for bag in bags)
+            if before[message] < self._enough or self._ages(message) or not is_always_there:
+                return False
+        return True
 
     def _takes(self, sender: int, receiver: int) -> bool:
         """Does a step take a message from the queue between two nodes?"""
@@ -91,12 +101,15 @@ class Loop:
 
     def _extends(self, old: Any, new: Any) -> bool:
         """Does a queue only gain messages behind its head, and ahead of those that still age?"""
-        end = next((n for n, one in enumerate(old) if self._ages(one)), len(old))
-        settled, added = old[:end], new[end : end + len(new) - len(old)]
-        if not (settled and added) or new != (*settled, *added, *old[end:]):
+        settled = tuple(takewhile(lambda message: not self._ages(message), old))
+        ageing = old[len(settled) :]
+        added = new[len(settled) : len(new) - len(ageing)]
+        if not (settled and added) or new != (*settled, *added, *ageing):
             return False
-        if 0 in map(self._read_delay, added) and 0 not in map(self._read_delay, settled):
-            return False
+
+        gains_due_message = 0 in map(self._read_delay, added)
+        if gains_due_message and 0 not in map(self._read_delay, settled):
+            return False  # that would disable the tick
         would_merge = self._enough > 0 and len(set(added)) == 1
         return not (would_merge or any(map(self._ages, added)))
 

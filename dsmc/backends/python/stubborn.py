@@ -37,11 +37,14 @@ class StubbornMachine(PythonMachine):
         return self._expand
 
     def _expand(self, state: Any, successors: list[Any], violated: list[int]) -> tuple[int, int]:
+        """See `Machine.expand`."""
         enabled, chosen = self.stubborn.select(self.evaluate_conditions(state))
         work = own = 0
         for number in list_bits(enabled & chosen):
             self._actions[number](state, successors, violated)
             kind = self.system.actions[number].origin.kind
-            work = len(successors) if kind.is_work else work
-            own = len(successors) if kind.is_own else own
+            if kind.is_work:
+                work = len(successors)
+            if kind.is_own:
+                own = len(successors)
         return work, own

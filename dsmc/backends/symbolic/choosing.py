@@ -1,4 +1,8 @@
-"""Makes the choices of a step. A narrow choice forks, and a wide one gives an unknown."""
+"""Makes the choices of a step. A narrow choice forks, and a wide one gives an unknown.
+
+Example: a choice of `option<0..1000000>` has two paths: `none`, and `some(a)` with `0 <= a <= 1000000`. The
+paths follow the structure of the type, so together they have each of its values.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +16,12 @@ class Chooser:
     """Records each wide choice with the explorer, so that a concrete run can repeat it."""
 
     def __init__(self, explorer: Explorer, narrow: int) -> None:
-        self._explorer, self.narrow = explorer, narrow
+        self._explorer = explorer
+        self.narrow = narrow
         self.pick = explorer.pick
 
     def choose_integer(self, name: str, of: Type, most: int, low: Number, high: Number) -> Number:
-        """Return any integer of a range. In a state where that has at `most` so many values, it forks."""
+        """Return any integer of a range. It forks if the range is known and has up to `most` values."""
         value: Number
         if isinstance(low, int) and isinstance(high, int) and high - low < most:
             value = self.pick(range(low, high + 1))
@@ -32,6 +37,7 @@ class Chooser:
         return value
 
     def _build(self, of: Type) -> Value:
+        """Return any value of a type, by forking on its structure and making its wide integers unknown."""
         if not has_wide_integer(of, self.narrow):
             return self.pick(tuple(rank_values(of)))
         match of:

@@ -3,6 +3,9 @@
 A step follows some *combinations*, each of which has one value for each of its choices: those of known runs,
 those that take its paths, the lowest values, the highest, and some random ones. A step with up to three
 choices also tries a *grid*, which is the product of a few values for each. More offers never remove a step.
+
+Example: a step that chooses five amounts tries all five at their lowest, and all at their highest, but not
+the 30 mixtures. Every value lies in the range of its choice, so every sampled step is a real one.
 """
 
 from __future__ import annotations
@@ -37,7 +40,7 @@ class Key(NamedTuple):
 Combination: TypeAlias = Mapping[Key, Register]
 #: The lowest and the highest value of a range, or nothing for a choice among all values of a type.
 Ends: TypeAlias = tuple[int, ...]
-#: Returns the value for a choice, or None if it has none.
+#: A *guide* supplies one combination. It returns the value for a choice, or None if it has none.
 _Guide: TypeAlias = Callable[[Key, Ends], "Register | None"]
 
 
@@ -79,7 +82,7 @@ def combine(chosen: Iterable[tuple[str, Type, Register]]) -> Combination:
 
 def find_most_listed(step: WideChoices) -> int:
     """Return the most values of a range that is listed in full, in a state where it is that small."""
-    return _BREADTHS.get(max(step.most, 1), 1) or NARROW
+    return NARROW if step.most <= 1 else _BREADTHS.get(step.most) or 1
 
 
 def draw_register(of: Type, ends: Ends, random: Random) -> Register:
@@ -102,34 +105,48 @@ class Sampling:
         draw: Callable[[Type, Ends], Iterable[Register]],
         generators: Iterable[Random],
     ) -> None:
-        self._step, self._witnesses, self._offers = step, witnesses, offers
-        self._draw, self._generators = draw, generators
+        self._step = step
+        self._witnesses = witnesses
+        self._offers = offers
+        self._draw = draw
+        self._generators = generators
         self._own: dict[tuple[Type, Ends], Sequence[Register]] = {}
         self._turns: Counter[str] = Counter()
         self.taken: dict[Key, Register] = {}
-        #: Whether the values that are taken lie in the grid, and the guides that have them all.
-        self._is_in_grid, self._guides = step.most in _BREADTHS, self._list_guides()
+        #: Whether the values that are taken lie in the grid.
+        self._is_in_grid = step.most in _BREADTHS
+        #: The guides that agree with all values that are taken.
+        self._guides = self._list_guides()
 
     def list_values(self, name: str, of: Type, *ends: int) -> Iterator[Register]:
         """Yield the values of a choice in ascending order. This is a `ValueLister`."""
         if ends and ends[0] > ends[1]:
             return
-        key, is_in_grid, guides = Key(name, of, self._turns[name]), self._is_in_grid, self._guides
-        grid = set(self._list_grid(of, ends)) if is_in_grid else set()
-        followers: dict[Register, list[_Guide]] = {}
-        for guide in guides:
-            if (value := guide(key, ends)) is not None and _is_between(value, ends):
-                followers.setdefault(value, []).append(guide)
+        key = Key(name, of, self._turns[name])
+        was_in_grid = self._is_in_grid
+        outer_guides = self._guides
+
+        grid = set(self._list_grid(of, ends)) if was_in_grid else set()
+        guides_by_value: dict[Register, list[_Guide]] = {}
+        for guide in outer_guides:
+            value = guide(key, ends)
+            if value is not None and _is_between(value, ends):
+                guides_by_value.setdefault(value, []).append(guide)
+
+        # The step's later choices are made during each `yield`, and follow only the guides of that value.
         self._turns[name] += 1
-        for value in sorted(grid.union(followers)):
+        for value in sorted(grid.union(guides_by_value)):
             if due:
                 poll()
             self.taken[key] = value
-            self._is_in_grid, self._guides = value in grid, followers.get(value, [])
+            self._is_in_grid = value in grid
+            self._guides = guides_by_value.get(value, [])
             yield value
+
         self._turns[name] -= 1
         self.taken.pop(key, None)
-        self._is_in_grid, self._guides = is_in_grid, guides
+        self._is_in_grid = was_in_grid
+        self._guides = outer_guides
 
     def _list_grid(self, of: Type, ends: Ends) -> Iterable[Register]:
         if ends and ends[1] - ends[0] < find_most_listed(self._step):
@@ -146,14 +163,16 @@ class Sampling:
         return self._own[of, ends]
 
     def _list_guides(self) -> list[_Guide]:
+        """Return a guide for each combination that the step tries apart from the grid."""
         if self._step.most == 1:  # the grid has every value
             return []
         combinations = list(self._own_witnesses)
         for offered in self._select(self._offers):
             combinations.append(offered)
-            if not self._step.names <= {key.name for key in offered}:  # such as only the arguments
+            is_partial = not self._step.names <= {key.name for key in offered}
+            if is_partial:  # it may have only the arguments of the action
                 combinations += ({**witness, **offered} for witness in self._own_witnesses)
-        guides: list[_Guide] = [partial(self._look_up, one) for one in combinations]
+        guides: list[_Guide] = [partial(self._look_up, combination) for combination in combinations]
         if self._step.most not in _BREADTHS:
             guides += (self._take_lowest, self._take_highest)
             guides += (partial(self._take_random, {}, random) for random in self._generators)
@@ -166,7 +185,11 @@ class Sampling:
     def _select(self, offers: Offers) -> list[Combination]:
         """Return the combinations that have a value for some choice of the step."""
         names = self._step.names
-        return [one for one in offers.list_combinations() if any(key.name in names for key in one)]
+        return [
+            combination
+            for combination in offers.list_combinations()
+            if any(key.name in names for key in combination)
+        ]
 
     def _look_up(self, combination: Combination, key: Key, ends: Ends) -> Register | None:
         return combination[key] if key in combination else self._take_lowest(key, ends)
@@ -180,7 +203,7 @@ class Sampling:
     def _take_random(
         self, drawn: dict[tuple[Key, Ends], Register], random: Random, key: Key, ends: Ends
     ) -> Register:
-        """Half of the values come from the few that all choices share, so that some are equal."""
+        """Draw a value once for each choice. Half come from a few shared ones, so that some are equal."""
         if (key, ends) not in drawn:
             shared = self._list_own(key.type, ends) if random.randrange(2) else ()
             drawn[key, ends] = (

@@ -1,6 +1,10 @@
 """Translates expressions to Python code that works on terms as well as on integers.
 
 No text of the spec enters the code. Names are numbered, and constants are passed in its namespace.
+
+Example: `a + 1 < b` keeps its form, because a `Term` has these operators. A key of a map must be a number, so
+it is *settled*: the path forks on each value that the term can have. So is a result of a narrow type, which
+is why code for such types never meets a term.
 """
 
 from __future__ import annotations
@@ -47,7 +51,8 @@ _COMMUTATIVE = {
     x.Quantifier.BAG,
 }
 #: What goes through a domain, for a report: the spec's own code, or a condition that lowering has derived.
-_LOOP, _ENABLED = "a loop or quantifier", "a test whether a step is enabled, with a choice"
+_LOOP = "a loop or quantifier"
+_ENABLED = "a test whether a step is enabled, with a choice"
 
 
 class Expressions:
@@ -58,7 +63,8 @@ class Expressions:
     """
 
     def __init__(self, system: System, narrow: int, few: int, observe: Callable[..., int]) -> None:
-        self.narrow, self._few = narrow, str(few)
+        self.narrow = narrow
+        self._few = str(few)
         self.namespace: dict[str, Any] = {}
         self._observe = observe
         self._functions = {function.name: function for function in system.functions}
@@ -92,10 +98,8 @@ class Expressions:
                 return f"{'old' if old else 'variable'}_{self._variables[name]}"
             case x.Apply():
                 return self._settle_narrow(self._apply(e), e)
-            case x.Make(of, args, case):
-                first = [str(case)] if isinstance(of, t.VARIANTS) else []
-                made = f"({''.join(f'{part}, ' for part in [*first, *map(self.write, args)])})"
-                return self._make_set(made, e) if isinstance(of, t.Set) else made
+            case x.Make():
+                return self._write_compound(e)
             case x.Field(of, case, index):
                 assert isinstance(of.type, t.VARIANTS)
                 if len(t.cases(of.type)) == 1:
@@ -104,12 +108,7 @@ class Expressions:
             case x.IsCase(of, case):
                 return f"({self.write(of)}[0] == {case})"
             case x.Cond():
-                arms: list[str] = []
-                last: x.Expr = e
-                while isinstance(last, x.Cond):  # Python nests only 200 parentheses
-                    arms.append(f"{self.write(last.yes)} if {self.write(last.condition)} else ")
-                    last = last.no
-                return f"({''.join(arms)}{self.write(last)})"
+                return self._write_conditional(e)
             case x.Let(name, value, body):
                 local = self.name("local", name)
                 return f"(lambda {local}: {self.write(body)})({self.write(value)})"
@@ -125,6 +124,21 @@ class Expressions:
                 return self.call(self._observe, *head, *map(self.write, args))
             case _:
                 assert_never(e)
+
+    def _write_compound(self, e: x.Make) -> str:
+        parts = list(map(self.write, e.args))
+        if isinstance(e.type, t.VARIANTS):
+            parts.insert(0, str(e.case))
+        items = "".join(f"{part}, " for part in parts)
+        return self._make_set(f"({items})", e) if isinstance(e.type, t.Set) else f"({items})"
+
+    def _write_conditional(self, e: x.Expr) -> str:
+        """Write a chain of conditions in one pair of parentheses, because Python nests only 200."""
+        arms = []
+        while isinstance(e, x.Cond):
+            arms.append(f"{self.write(e.yes)} if {self.write(e.condition)} else ")
+            e = e.no
+        return f"({''.join(arms)}{self.write(e)})"
 
     def rank(self, key: x.Expr, of: Type) -> str:
         """Return the code for the position of a key in a map whose keys have this type."""
@@ -152,16 +166,19 @@ class Expressions:
     # ------------------------------------------------------------ operators
 
     def _apply(self, e: x.Apply) -> str:
-        op, args = e.op, e.args
+        op = e.op
+        args = e.args
         if op in (Op.AND, Op.OR):
-            return f"({f' {op.name.lower()} '.join(map(self.write, _list_chain(e)))})"
+            connective = " and " if op is Op.AND else " or "
+            return f"({connective.join(map(self.write, _list_chain(e)))})"
         if op in (Op.ALL, Op.RANGE):
             return f"frozenset({self.list_elements(e, is_ordered=False)})"
         if op is Op.IN:
             return self._test_membership(*args)
         if op in (Op.GET, Op.PUT):
             assert isinstance(args[0].type, t.Map)
-            whole, key = self.write(args[0]), self.rank(args[1], args[0].type.key)
+            whole = self.write(args[0])
+            key = self.rank(args[1], args[0].type.key)
             if op is Op.GET:
                 return f"{whole}[{key}]"
             return self.call(run.replace_item, whole, key, self.write(args[2]))
@@ -171,18 +188,19 @@ class Expressions:
         return self._call_operator(e, values)
 
     def _call_operator(self, e: x.Apply, values: list[str]) -> str:
-        types, span = [arg.type for arg in e.args], self.refer(e.span)
+        """Return the code for an operator that needs a function, given the code for its operands."""
+        types = [arg.type for arg in e.args]
+        span = self.refer(e.span)
         match e.op:
             case Op.EQ | Op.NE:
                 test = self._test_equality(types, *values)
                 return test if e.op is Op.EQ else f"(not {test})"
             case Op.MUL:
-                is_ordered = (t.size(types[0]) or 0) <= (t.size(types[1]) or 0)
-                factors = values if is_ordered else values[::-1]
+                factors = run.sort_factors(e, *values)
                 return self.call(run.multiply, *factors, self._few, span)
             case Op.DIV | Op.MOD:
                 both = self.call(run.divide, *values, self.refer(types[0]), self._few, span)
-                return f"{both}[{int(e.op is Op.MOD)}]"
+                return f"{both}[1]" if e.op is Op.MOD else f"{both}[0]"
             case Op.CONTAINS | Op.BAG_HAS:
                 return self.call(run.contains, self.refer(types[0]), *values)
             case Op.BAG_REMOVE:
@@ -234,6 +252,7 @@ class Expressions:
     # ------------------------------------------------------------ folds
 
     def _fold(self, e: x.Fold) -> str:
+        """Write a quantifier or comprehension around a generator expression."""
         is_ordered = depends_on_order(e, self._functions)
         is_generated = e.quantifier is x.Quantifier.EXISTS and not e.binders[0].span.text
         use = _ENABLED if is_generated else _LOOP
@@ -243,11 +262,16 @@ class Expressions:
             f" if {self.write(binder.where)}"
             for binder in e.binders
         )
-        body, first = self.write(e.body), self.name("local", e.binders[0].name)
-        values, matches = f"({body}{loops})", f"({first}{loops} if {body})"
+        body = self.write(e.body)
+        first = self.name("local", e.binders[0].name)
+        values = f"({body}{loops})"
+        matches = f"({first}{loops} if {body})"
+
         match e.quantifier:
-            case x.Quantifier.FORALL | x.Quantifier.EXISTS:
-                return f"{'all' if e.quantifier is x.Quantifier.FORALL else 'any'}{values}"
+            case x.Quantifier.FORALL:
+                return f"all{values}"
+            case x.Quantifier.EXISTS:
+                return f"any{values}"
             case x.Quantifier.SUM:
                 return f"sum{values}"
             case x.Quantifier.MIN | x.Quantifier.MAX:
@@ -278,7 +302,8 @@ def _is_small_constant(domain: x.Apply | x.Lit) -> bool:
 
 def _list_chain(e: x.Apply) -> list[x.Expr]:
     """Return the operands of a chain of one associative operator, which can have thousands."""
-    operands, waiting = [], list[x.Expr]([e])
+    operands = []
+    waiting: list[x.Expr] = [e]
     while waiting:
         part = waiting.pop()
         if isinstance(part, x.Apply) and part.op is e.op:

@@ -2,6 +2,9 @@
 
 The integers of any other variable are always known, so a search compares them like control state. The
 analysis only has to follow data: a condition on an unknown forks the path, and its result is known.
+
+Example: after `pick a in 0..1000000; total += a; if a > 5 { count += 1 }`, only `total` may hold a term.
+All steps are followed again until nothing changes, so the result holds for any order of them.
 """
 
 from __future__ import annotations
@@ -31,9 +34,10 @@ class Flow:
     """
 
     def __init__(self, system: System, narrow: int, few: int) -> None:
-        self._narrow, self._few = narrow, few
+        self._narrow = narrow
+        self._few = few
         self._functions = {function.name: function for function in system.functions}
-        #: A type of at most so many integers holds no terms.
+        #: The most integers of a type that never holds terms.
         self.termless = narrow
         self.variables: set[str] = set()
         self.observers: set[str] = set()
@@ -41,13 +45,16 @@ class Flow:
         # A guarantee may pass the rows of a quiescent state to its observer.
         at_rest = [prop.expr for prop in system.properties if isinstance(prop, Quiescent)]
         blocks += [(s.Require(e),) for e in at_rest if _list_events(e)]
-        known = None
-        while known != (len(self.variables), self.termless):
-            known = len(self.variables), self.termless
+
+        while True:
+            before = (len(self.variables), self.termless)
             for block in blocks:
                 self._follow(block)
+            if (len(self.variables), self.termless) == before:
+                break
 
     def _follow(self, block: s.Block) -> None:
+        """Add what a block passes terms to. A local name is *tainted* if it may hold one."""
         tainted: set[str] = set()
         for statement in s.walk(block):
             match statement:
@@ -73,8 +80,10 @@ class Flow:
                 case x.Apply(type=t.Int(low, high)) | x.Convert(type=t.Int(low, high)) if (
                     self._few <= high - low < self.termless
                 ):
-                    operands = (one for one in x.children(part) if isinstance(one.type, t.Int))
-                    if any(self._may_have_terms(one, names) for one in operands):
+                    operands = (
+                        operand for operand in x.children(part) if isinstance(operand.type, t.Int)
+                    )
+                    if any(self._may_have_terms(operand, names) for operand in operands):
                         self.termless = high - low
                 case x.Call(name, args) if name not in entered:
                     function = self._functions[name]
@@ -84,7 +93,10 @@ class Flow:
                         self._admit_narrow_results(function.body, parameters, entered)
 
     def _may_have_terms(self, e: x.Expr, tainted: set[str]) -> bool:
-        """A name that the expression binds gets its terms from a part of it, which counts as well."""
+        """Return whether the value of an expression may contain a term.
+
+        A name that the expression binds needs no taint, because its source is among the parts.
+        """
         if isinstance(e, x.Observe) or (isinstance(e, x.Apply) and e.op in _COUNTS):
             return False
         if not has_wide_integer(e.type, self.termless):

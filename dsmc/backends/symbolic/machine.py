@@ -1,4 +1,9 @@
-"""A system whose steps and conditions can be executed on states with unknowns."""
+"""A system whose steps and conditions can be executed on states with unknowns.
+
+Example: from `balance = a` with `0 <= a <= 1000`, the step `if balance >= 100 { balance -= 100 }` has two
+paths: to `a - 100` where `a >= 100`, and to `a` where `a <= 99`. Every value of `a` takes one of them. A path
+that cannot be followed is returned with its error, so it is never mistaken for a disabled step.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +55,9 @@ class SymbolicMachine:
         narrow: int = NARROW,
         observe: Callable[..., int] | None = None,
     ) -> None:
-        self.system, self.explorer, self.narrow = system, explorer, narrow
+        self.system = system
+        self.explorer = explorer
+        self.narrow = narrow
         self.few = few = max(1, narrow // _FEW_IN_NARROW)
         self.flow = find_flow(system, narrow, narrow if explorer.is_eager else few)
         self.reported = reported = Reported(system, self.flow.observers, narrow)
@@ -82,7 +89,8 @@ class SymbolicMachine:
 
     def compile_test(self, expr: Expr) -> Test:
         """Return the function that lists the paths through a condition, with its truth values."""
-        code, explore = self._compiler.compile_condition(expr), self.explorer.explore
+        code = self._compiler.compile_condition(expr)
+        explore = self.explorer.explore
         return lambda state, condition, before=None: explore(condition, code, state, before)
 
     def could_fork(self) -> bool:
@@ -118,13 +126,17 @@ class SymbolicMachine:
         pairs: list[tuple[Term, int]] = []
         if not _pair_terms(left, right, pairs) or len(pairs) <= _FEW_TERMS:
             return None
-        equations = (constrain(term.linear.plus(Linear((), -n)), EQUAL) for term, n in pairs)
-        constraints = (*condition.constraints, *dict.fromkeys(equations))
+
+        equations = (
+            constrain(term.linear.plus(Linear((), -number)), EQUAL) for term, number in pairs
+        )
+        facts = (*condition.constraints, *dict.fromkeys(equations))
+        if False in facts:
+            return None
+        constraints = tuple(fact for fact in facts if isinstance(fact, Constraint))
         with suppress(OpenQueryError):
-            if False not in constraints:
-                kept = tuple(one for one in constraints if isinstance(one, Constraint))
-                if self.explorer.solver.is_satisfiable(kept):
-                    return Condition(kept, condition.fresh)
+            if self.explorer.solver.is_satisfiable(constraints):
+                return Condition(constraints, condition.fresh)
         return None
 
 
@@ -175,4 +187,5 @@ def describe_unsupported(error: UnsupportedError, fallback: Span) -> str:
     span = fallback if error.span is NOWHERE else error.span
     text = " ".join(error.span.text.split())
     place = "" if span is NOWHERE else f" at {PurePath(span.source.name).name}:{span.line}"
-    return f"{error.operation}{place}{f' (`{text}`)' if 0 < len(text) <= _QUOTED else ''}"
+    quotation = f" (`{text}`)" if 0 < len(text) <= _QUOTED else ""
+    return f"{error.operation}{place}{quotation}"

@@ -2,13 +2,16 @@
 
 Values are the plain values of `ir.types`, with two differences. A wide integer may be a `Term`, except in
 a dense set. And a bag is a tuple in any order, because sorting it would fork on the order of its terms.
+
+Example: removing `b` from the bag `(a, 7)` has three paths: `b == a`; otherwise `b == 7`; and otherwise a
+range error. Each function is ordinary code for integers, so on each path it agrees with the reference engine.
 """
 
 from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Iterable, Sequence
-from typing import NoReturn, TypeAlias
+from typing import NoReturn, TypeAlias, TypeVar
 
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.symbolic.paths import MOST_VALUES, Number, Term, UnsupportedError, map_terms
@@ -16,11 +19,13 @@ from dsmc.base.limits import polled
 from dsmc.base.source import Span
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import convert, make
+from dsmc.ir.expr import Apply
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import is_wide_integer
 from dsmc.smt.linear.products import list_factors
 
+T = TypeVar("T")
 Change: TypeAlias = Callable[[Value], Value]
 
 #: A division forks on its result if the type of the dividend leaves at most so many. Otherwise the
@@ -44,19 +49,27 @@ def settle(value: Value, use: str, span: Span) -> Value:
     return map_terms(value, settle_term)
 
 
+def sort_factors(product: Apply, left: T, right: T) -> tuple[T, T]:
+    """Return the operands of a product, beginning with the one whose type has fewer values."""
+    left_size, right_size = (t.size(factor.type) or 0 for factor in product.args)
+    return (left, right) if left_size <= right_size else (right, left)
+
+
 def multiply(narrower: Number, wider: Number, few: int, span: Span) -> Number:
     """Multiply two numbers. If both are terms, it forks on one that has at most `few` values."""
     if not (isinstance(narrower, Term) and isinstance(wider, Term)):
         return narrower * wider
     if settled := narrower.explorer.settle_operand((narrower, wider), few, span):
         index, value = settled
-        return (wider, narrower)[index] * value
+        other = wider if index == 0 else narrower
+        return other * value
     return _limit_degree(narrower) * _limit_degree(wider)
 
 
 def _limit_degree(factor: Term) -> Term:
     """Replace a factor by an equal unknown if it has a high degree, which repeated products would double."""
-    degree = len(list_factors(factor.linear.form[-1][0]))
+    highest_product, _ = factor.linear.form[-1]
+    degree = len(list_factors(highest_product))
     return factor.explorer.divide(factor, 1) if degree > _MOST_DEGREE else factor
 
 
@@ -69,8 +82,10 @@ def divide(
     """
     if divisor == 0:
         raise RangeError("division by zero")
-    if isinstance(divisor, Term) and (one := divisor.explorer.settle_operand([divisor], few, span)):
-        _, divisor = one
+    if isinstance(divisor, Term) and (
+        settled := divisor.explorer.settle_operand([divisor], few, span)
+    ):
+        _, divisor = settled
     if divisor < 0:
         quotient, remainder = _divide_by_positive(-dividend, -divisor, t.Int(-of.high, -of.low))
         return quotient, -remainder
@@ -83,7 +98,8 @@ def _divide_by_positive(dividend: Number, divisor: Number, of: t.Int) -> tuple[N
         divisor = _limit_degree(divisor)
         quotient = divisor.explorer.divide(dividend, divisor)
     elif isinstance(dividend, Term):
-        least, most = of.low // divisor, of.high // divisor
+        least = of.low // divisor
+        most = of.high // divisor
         if most - least < FEW_QUOTIENTS:
             quotient = next((q for q in range(least, most) if dividend < (q + 1) * divisor), most)
         else:
@@ -115,7 +131,8 @@ def refuse_loop(count: int, use: str, span: Span) -> NoReturn:
 
 def index_sequence(edit: Callable[..., Value], count: int, span: Span, *args: Value) -> Value:
     """Apply an operator whose arguments begin with a sequence and `count` positions in it."""
-    sequence, positions = args[0], args[1 : 1 + count]
+    sequence = args[0]
+    positions = args[1 : 1 + count]
     if not all(-1 <= position <= len(sequence) for position in positions):
         raise RangeError("the index is out of range")
     return edit(sequence, *settle(positions, "an index", span), *args[1 + count :])
@@ -283,31 +300,35 @@ def make_converter(source: Type, target: Type, narrow: int, span: Span) -> Chang
             bound = getattr(target, "bound", None)
             return lambda value: check_capacity(map(each, value) if each else value, bound)
         case (t.Option() | t.Tuple() | t.Record(), t.Option() | t.Tuple() | t.Record()):
-            cases = [
-                [
-                    make_converter(old, new, narrow, span)
-                    for old, new in zip(
-                        t.field_types(source, n), t.field_types(target, n), strict=True
-                    )
-                ]
-                for n in range(len(t.cases(source)))
-            ]
-            return functools.partial(_convert_fields, cases) if any(map(any, cases)) else None
+            return _make_variant_converter(source, target, narrow, span)
         case _:
             return lambda value: convert(value, source, target)
 
 
-def _convert_fields(cases: Sequence[Sequence[Change | None]], value: Value) -> Value:
-    fields = zip(cases[value[0]], value[1:], strict=True)
-    return (value[0], *[change(field) if change else field for change, field in fields])
+def _make_variant_converter(source: Type, target: Type, narrow: int, span: Span) -> Change | None:
+    assert isinstance(source, t.VARIANTS)
+    by_case = []
+    for case in range(len(t.cases(source))):
+        types = zip(t.field_types(source, case), t.field_types(target, case), strict=True)
+        by_case.append([make_converter(old, new, narrow, span) for old, new in types])
+
+    def convert_fields(value: Value) -> Value:
+        case = value[0]
+        fields = zip(by_case[case], value[1:], strict=True)
+        return (case, *[change(field) if change else field for change, field in fields])
+
+    changes_a_field = any(map(any, by_case))
+    return convert_fields if changes_a_field else None
 
 
 def _make_integer_converter(source: t.Int, target: t.Int, narrow: int, span: Span) -> Change | None:
-    may_be_low, may_be_high = source.low < target.low, source.high > target.high
+    may_be_low = source.low < target.low
+    may_be_high = source.high > target.high
     settles = not is_wide_integer(target, narrow)
 
     def check(value: Number) -> Number:
-        if (may_be_low and value < target.low) or (may_be_high and value > target.high):
+        is_too_low = may_be_low and value < target.low
+        if is_too_low or (may_be_high and value > target.high):
             raise RangeError("the value is out of range")
         return settle(value, "a narrow value", span) if settles and type(value) is Term else value
 

@@ -2,6 +2,11 @@
 
 A `Term` behaves like an `int`. Where code compares terms, the `Explorer` asks Z3 which outcomes are
 feasible. If both are, it takes one, and later runs the code again from its start to take the other.
+
+Example: `min(a, 10)` with `0 <= a <= 99` runs twice. It returns 10 where `a >= 11`, and `a` where `a <= 10`.
+
+The code is deterministic, so repeating the same outcomes leads to the same fork. An outcome is left out only
+if it has no solution. If that stays open, the list of paths ends with an `UnsupportedError`.
 """
 
 from __future__ import annotations
@@ -49,7 +54,8 @@ class UnsupportedError(Exception):
 
     def __init__(self, operation: str, span: Span = NOWHERE) -> None:
         super().__init__(operation)
-        self.operation, self.span = operation, span
+        self.operation = operation
+        self.span = span
 
 
 class BlockedError(Exception):
@@ -80,6 +86,7 @@ class Condition:
         self.fresh = fresh
         #: What the unknowns stand for that code has introduced, in the order of their numbers.
         self.origins = origins
+        #: Caches the results of the explorer's operations under this condition, by their arguments.
         self.known: dict[object, Any] = {}
 
     def extend(self, *added: Constraint) -> Condition:
@@ -129,7 +136,9 @@ class Explorer:
     def __init__(
         self, solver: LinearSolver, *, trusts_intervals: bool = False, eager: bool = False
     ) -> None:
-        self.solver, self._trusts_intervals, self.is_eager = solver, trusts_intervals, eager
+        self.solver = solver
+        self._trusts_intervals = trusts_intervals
+        self.is_eager = eager
         self.condition = Condition()
         self.chosen: tuple[Chosen, ...] = ()
         #: The number of branches that were infeasible.
@@ -137,7 +146,9 @@ class Explorer:
         #: The alternative taken at each fork of the current path, and how many alternatives it has.
         self._taken: list[int] = []
         self._counts: list[int] = []
-        self._passed = self._forks = 0
+        #: How many forks the running code has passed, and how many of those compared unknowns.
+        self._passed = 0
+        self._forks = 0
         #: The place of the last nonlinear operation on the current path.
         self._nonlinear = NOWHERE
         #: For the place of each nonlinear operation, its first condition and the operands to fork on.
@@ -176,14 +187,18 @@ class Explorer:
     def _list_paths(
         self, condition: Condition, code: Callable[..., Any], args: Sequence[Any]
     ) -> list[Path]:
+        """Run code repeatedly, and go through the alternatives of its forks depth-first."""
         paths: list[Path] = []
-        self._taken, self._counts = [], []
-        taken, counts = self._taken, self._counts
+        taken = self._taken = []
+        counts = self._counts = []
         while True:
             if due:
                 poll()
-            self.condition, self.chosen, self._passed, self._forks = condition, (), 0, 0
+            self.condition = condition
+            self.chosen = ()
+            self._passed = self._forks = 0
             self._nonlinear = NOWHERE
+
             try:
                 result = code(*args)
             except BlockedError:
@@ -197,6 +212,8 @@ class Explorer:
                 return [*paths, Path(result, self.condition, self.chosen)]
             if result is not None:
                 paths.append(Path(result, self.condition, self.chosen))
+
+            # Go back to the last fork that has an untried alternative.
             while taken and taken[-1] + 1 == counts[-1]:
                 taken.pop()
                 counts.pop()
@@ -226,7 +243,8 @@ class Explorer:
         self, left: Linear, relation: Relation, right: Linear | int, margin: int = 0
     ) -> bool:
         """Compare `left + margin` with `right`, and fork if both outcomes are feasible."""
-        condition, key = self.condition, (left, relation, right, margin)
+        condition = self.condition
+        key = (left, relation, right, margin)
         if (fork := condition.known.get(key)) is None:
             other = Linear((), right) if isinstance(right, int) else right
             difference = Linear(left.form, left.offset + margin).plus(other, -1)
@@ -235,7 +253,8 @@ class Explorer:
         if yes is None or no is None:
             if pruner and not self.is_repeating:
                 self.pruned[pruner] += 1
-            return no is None
+            return no is None  # the only feasible outcome
+
         self._forks += 1
         if self._forks > MOST_FORKS:
             raise UnsupportedError(f"a loop that compares unknowns more than {MOST_FORKS} times")
@@ -243,6 +262,7 @@ class Explorer:
         return self.condition is yes
 
     def _split(self, constraint: Constraint | bool) -> _Fork:
+        """Return the present condition with a constraint and with its negation, where each is feasible."""
         condition = self.condition
         if isinstance(constraint, bool):
             return _Fork(condition, None) if constraint else _Fork(None, condition)
@@ -267,7 +287,8 @@ class Explorer:
 
     def assume(self, value: Linear, relation: Relation) -> None:
         """Add a comparison with zero that is known to be feasible."""
-        condition, key = self.condition, (relation, value)
+        condition = self.condition
+        key = (relation, value)
         if key not in condition.known:
             constraint = constrain(value, relation)
             added = (constraint,) if isinstance(constraint, Constraint) else ()
@@ -276,7 +297,8 @@ class Explorer:
 
     def _introduce(self, kind: type[Choice | Quotient], *operands: Linear) -> Term:
         """Return an unknown without constraints."""
-        condition, key = self.condition, (kind, *operands)
+        condition = self.condition
+        key = (kind, *operands)
         if key not in condition.known:
             origins = (*condition.origins, kind(condition.fresh, *operands))
             condition.known[key] = Condition(condition.constraints, condition.fresh + 1, origins)
@@ -294,14 +316,20 @@ class Explorer:
 
     def divide(self, dividend: Number, divisor: Number) -> Term:
         """Return an unknown for the quotient by a positive number, rounded down."""
-        above, below = linearise(dividend), linearise(divisor)
+        numerator = linearise(dividend)
+        denominator = linearise(divisor)
         for known in self.condition.origins:
-            if isinstance(known, Quotient) and (known.dividend, known.divisor) == (above, below):
+            if isinstance(known, Quotient) and (known.dividend, known.divisor) == (
+                numerator,
+                denominator,
+            ):
                 return Term(name_unknown(known.unknown), self)
-        quotient = self._introduce(Quotient, above, below)
-        remainder = above.plus(quotient.linear.multiply(below), -1)
+
+        # The quotient is the one integer for which `0 <= remainder < divisor`.
+        quotient = self._introduce(Quotient, numerator, denominator)
+        remainder = numerator.plus(quotient.linear.multiply(denominator), -1)
         self.assume(remainder, AT_LEAST)
-        self.assume(remainder.plus(below, -1).plus(Linear((), 1)), AT_MOST)
+        self.assume(remainder.plus(denominator, -1).plus(Linear((), 1)), AT_MOST)
         return quotient
 
     def settle_operand(
@@ -314,7 +342,8 @@ class Explorer:
         intervals = collect_intervals(self.condition.constraints)
         for index, term in enumerate(operands):
             low, high, _ = estimate_interval(term.linear.form, intervals)
-            if (self.is_eager or high - low < few) and (values := self.list_values(term)):
+            is_worth_listing = self.is_eager or high - low < few
+            if is_worth_listing and (values := self.list_values(term)):
                 return index, self.settle(term, values)
         self._nonlinear = span
         self._operands.setdefault(span, (self.condition, operands))
@@ -322,7 +351,9 @@ class Explorer:
 
     def could_fork(self) -> bool:
         """Return whether an eager explorer would have avoided some nonlinear operation."""
-        for condition, operands in () if self.is_eager else self._operands.values():
+        if self.is_eager:
+            return False
+        for condition, operands in self._operands.values():
             with suppress(OpenQueryError):
                 if any(self._list_values(term, condition) for term in operands):
                     return True
@@ -361,7 +392,8 @@ class Term:
     __hash__ = None  # type: ignore[assignment]
 
     def __init__(self, linear: Linear, explorer: Explorer) -> None:
-        self.linear, self.explorer = linear, explorer
+        self.linear = linear
+        self.explorer = explorer
 
     def _wrap(self, linear: Linear) -> Number:
         return Term(linear, self.explorer) if linear.form else linear.offset

@@ -1,4 +1,8 @@
-"""The machine for random runs of a system whose wide choices are too many to enumerate."""
+"""The machine for random runs of a system whose wide choices are too many to enumerate.
+
+Example: if a spec tests `amount > 5000`, a choice of `amount` takes some uniform values and one of 4999, 5000
+and 5001. Each lies in the range of the choice, so a run is always real. Finding none proves nothing.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +67,9 @@ class RandomisedMachine(SampledMachine):
     def __init__(self, system: y.System, seed: int, offers: Offers | None = None) -> None:
         self._generator = Random()  # noqa: S311
         super().__init__(system, offers, self._generator)
-        self._seed, self._run, self._restarts = seed, 0, 0
+        self._seed = seed
+        self._run = 0
+        self._restarts = 0
         #: That of the step that was listed last.
         self._sampling: Sampling | None = None
 
@@ -101,7 +107,8 @@ class RandomisedMachine(SampledMachine):
 
     def _record_steps(self, state: State | None) -> _Steps:
         """Take the steps from a state, or the initialisation, and note their choices."""
-        targets, violated = _Recorder(self._copy_taken), _Recorder(self._copy_taken)
+        targets = _Recorder(self._copy_taken)
+        violated = _Recorder(self._copy_taken)
         self._sampling = None
         if state is None:
             self._initial(targets, violated)
@@ -122,21 +129,26 @@ class RandomisedMachine(SampledMachine):
 
     def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
         values = super()._draw(state, count, of, ends)
-        if ends and (near := [n for n in self._boundaries if ends[0] < n < ends[1]]):
+        if ends and (near := self._list_boundaries(*ends)):
             values.append(self._generator.choice(near))
         return values
 
+    def _list_boundaries(self, low: int, high: int) -> list[int]:
+        return [value for value in self._boundaries if low < value < high]
+
     def _identify(self, state: State | None) -> object:
-        """Leave out the observers, whose states each process numbers in its own order."""
+        """Return a state without its observers, whose states each process numbers in its own order."""
         if state is None or not self.system.observers:
             return state
-        return self.encode(self.decode(state) | {one.variable: 0 for one in self.system.observers})
+        return self.encode(
+            self.decode(state) | {observer.variable: 0 for observer in self.system.observers}
+        )
 
     @cached_property
     def _boundaries(self) -> Sequence[int]:
         """The large constants of the spec, such as thresholds, and their neighbours."""
         system = self.system
-        code = (*system.init, *(one for action in system.actions for one in action.body))
+        code = (*system.init, *(part for action in system.actions for part in action.body))
         roots = [e for statement in s.walk(code) for e in s.exprs_of(statement)]
         roots += (e for action in system.actions for e in head_of(action))
         roots += (function.body for function in system.functions)
@@ -157,21 +169,24 @@ class AdvancingMachine(RandomisedMachine):
     stride: int | None = None
 
     def _draw(self, state: State | None, count: int, of: Type, ends: Ends) -> list[Register]:
-        values, random = super()._draw(state, count, of, ends), self._generator
+        values = super()._draw(state, count, of, ends)
         witnesses = self._find_witnesses(state).values.get(of, ())
-        if not ends:
+        if ends:
+            low, _ = ends
+            bases = [low, *(witness for witness in witnesses if isinstance(witness, int))]
+            for _ in range(count):
+                values.append(self._draw_advance(ends) + self._generator.choice(bases))
+        else:
             # There is a witness for each value of the narrow fields, but its wide ones are the smallest.
             shapes = [*values, *witnesses]
-            return [
-                *values,
-                *(encode(of, self._redraw(of, decode(of, one))) for one in shapes * count),
-            ]
-        bases = [ends[0], *(one for one in witnesses if isinstance(one, int))]
-        return [*values, *(self._draw_advance(ends) + random.choice(bases) for _ in range(count))]
+            for shape in shapes * count:
+                values.append(encode(of, self._redraw(of, decode(of, shape))))
+        return values
 
     def _draw_advance(self, ends: Ends) -> int:
         random = self._generator
-        most = self.stride or 1 << random.randint(0, (ends[1] - ends[0]).bit_length())
+        low, high = ends
+        most = self.stride or 1 << random.randint(0, (high - low).bit_length())
         return random.randint(0, most)
 
     def _redraw(self, of: Type, value: t.Value) -> t.Value:
@@ -180,7 +195,7 @@ class AdvancingMachine(RandomisedMachine):
             return value
         if not isinstance(of, t.Int):
             return tuple(map(self._redraw, list_part_types(of, value), value))
-        near = [n for n in self._boundaries if of.low < n < of.high]
+        near = self._list_boundaries(of.low, of.high)
         if near and not self._generator.randrange(_CONSTANT_INTERVAL):
             return self._generator.choice(near)
         return min(value + self._draw_advance((of.low, of.high)), of.high)

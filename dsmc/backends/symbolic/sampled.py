@@ -6,6 +6,9 @@ shown, and for each path through the step the smallest that take it, which Z3 fi
 of the system. And whether an action is enabled, can change the state, or can fail is the same as with all
 values.
 
+Example: `pick a in 0..1000000; if a > 700 { … }` tries 0, 701 and 1000000. The values 0 and 701 are the
+*witnesses* of its two paths.
+
 The machine lacks most states, so a search of it proves nothing unless it `has_all_steps` in each state that
 it visits. The engines use `exact`.
 """
@@ -30,6 +33,7 @@ from dsmc.backends.symbolic.paths import (
     Condition,
     Explorer,
     Path,
+    Term,
     UnsupportedError,
     list_terms,
     map_terms,
@@ -53,7 +57,8 @@ from dsmc.smt.linear.constraints import (
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The random values of each choice in each state, and in the initialisation.
-_DRAWS, _INITIAL_DRAWS = 2, 6
+_DRAWS = 2
+_INITIAL_DRAWS = 6
 #: A step with too many choices for a grid takes so many random combinations for each of those values.
 _COMBINATIONS = 12
 #: Stands for the initialisation where the number of an action is expected.
@@ -73,7 +78,8 @@ class SampledMachine(PythonMachine):
         self, system: System, offers: Offers | None = None, random: Random | None = None
     ) -> None:
         super().__init__(system, self._sample)
-        self._offers, self._random = Offers() if offers is None else offers, random
+        self._offers = Offers() if offers is None else offers
+        self._random = random
         #: The values for the paths from each state, and from None for those of the initialisation.
         self._witnesses: dict[State | None, Offers] = {}
         #: The states in which the symbolic engine cannot follow every path, with those actions' numbers.
@@ -97,14 +103,22 @@ class SampledMachine(PythonMachine):
     def admit(self, path: Sequence[State]) -> None:
         """See `PythonMachine`."""
         for here, there in pairwise((None, *path)):
-            if not self.is_wait(here, there) and there not in self._list_successors(here):
-                self._add_choices(self._offers, self._list_paths_to(here, there))
-                if there not in self._list_successors(here):
-                    if not self._may_miss(here):
-                        return  # it is no run, so its later states may be no states
-                    self._enumerated.add(here)
-                    if there not in self._list_successors(here):
-                        return
+            if not self._admit_step(here, there):
+                return  # it is no run, so its later states may be no states
+
+    def _admit_step(self, here: State | None, there: State) -> bool:
+        """Add values until the machine has a step between two states. Return whether there is one."""
+        if self.is_wait(here, there) or there in self._list_successors(here):
+            return True
+
+        self._add_choices(self._offers, self._list_paths_to(here, there))
+        if there in self._list_successors(here):
+            return True
+
+        if not self._may_miss(here):
+            return False
+        self._enumerated.add(here)
+        return there in self._list_successors(here)
 
     def aim(self, state: State | None, values: Mapping[str, Value]) -> None:
         """See `PythonMachine`. If no step gives all the variables their values, each is tried alone."""
@@ -115,13 +129,14 @@ class SampledMachine(PythonMachine):
             for n, v in enumerate(variables)
             if v.name in values and has_wide_integer(v.type, termless)
         ]
-        wanted, paths = tuple(values.get(v.name) for v in variables), self._list_paths(state)
+        wanted = tuple(values.get(variable.name) for variable in variables)
+        paths = self._list_paths(state)
 
         def list_agreeing(numbers: Sequence[int]) -> list[Path]:
             return [part for path in paths for part in self._list_equal(path, wanted, numbers)]
 
-        found = list_agreeing(wide) or [path for n in wide for path in list_agreeing([n])]
-        self._add_choices(self._offers, found)
+        agreeing = list_agreeing(wide) or [path for n in wide for path in list_agreeing([n])]
+        self._add_choices(self._offers, agreeing)
 
     def has_all_steps(self, state: State | None) -> bool:
         """See `PythonMachine`. It has if all values that take one path lead to the same state."""
@@ -133,10 +148,16 @@ class SampledMachine(PythonMachine):
     def _has_one_target(self, path: Path) -> bool:
         if isinstance(path.result, Exception):
             return True
-        observed = tuple(chosen.value for chosen in path.chosen) if self.system.observers else ()
-        solver, constraints = self._symbolic.explorer.solver, path.condition.constraints
-        terms = list_terms((path.result[0], observed))
-        return all(len(solver.list_values(constraints, term.linear, 2)) == 1 for term in terms)
+        terms = list_terms(_get_target(path))
+        if self.system.observers:  # they may remember any chosen value
+            terms += _list_chosen_terms(path)
+        return self._are_determined(terms, path)
+
+    def _are_determined(self, terms: Iterable[Term], path: Path) -> bool:
+        """Return whether each term has only one value on a path. Raises `OpenQueryError`."""
+        solver = self._symbolic.explorer.solver
+        constraints = path.condition.constraints
+        return all(len(solver.list_values(constraints, term.linear, most=2)) == 1 for term in terms)
 
     def has_all_fair_steps(self, state: State) -> bool:
         """See `PythonMachine`. A fair action has one constraint for each value of its parameters."""
@@ -179,7 +200,9 @@ class SampledMachine(PythonMachine):
         return self._begin_sampling(step, state).list_values
 
     def _begin_sampling(self, step: WideChoices, state: State | None) -> Sampling:
-        draws = 0 if self._random is None else _INITIAL_DRAWS if state is None else _DRAWS
+        draws = 0
+        if self._random is not None:
+            draws = _INITIAL_DRAWS if state is None else _DRAWS
         generators = self._make_generators(state, draws * _COMBINATIONS)
         draw = partial(self._draw, state, draws)
         return Sampling(step, self._find_witnesses(state), self._offers, draw, generators)
@@ -222,22 +245,22 @@ class SampledMachine(PythonMachine):
         return [n for n, action in enumerate(self.system.actions) if chooses_widely(action)]
 
     def _decode_values(self, state: State) -> Values:
-        return (
-            *map(self.decode(state).__getitem__, self._names),
-            t.default(self._symbolic.types[-1]),
-        )
+        values = self.decode(state)
+        nothing_reported = t.default(self._symbolic.reported.type)
+        return (*map(values.__getitem__, self._names), nothing_reported)
 
     def _list_paths(self, state: State | None) -> list[Path]:
         """Return the paths through the steps from a state that make a wide choice."""
         return [path for paths in self._group_paths(state).values() for path in paths]
 
     def _group_paths(self, state: State | None) -> dict[int, list[Path]]:
-        """Return the same paths by the number of their action."""
+        """Return the paths with a wide choice by the number of their action, and note unsupported ones."""
         machine = self._symbolic
         if state is None:
             groups = {_INIT: machine.list_initial()}
         else:
-            values, start = self._decode_values(state), Condition()
+            values = self._decode_values(state)
+            start = Condition()
             groups = {n: machine.list_steps(n, values, start) for n in self._wide_actions}
         for number, paths in groups.items():
             if _has_unsupported(paths):
@@ -248,28 +271,32 @@ class SampledMachine(PythonMachine):
         """Split a path by whether it leads to the `other` state."""
         if isinstance(path.result, Exception):
             return [path]
-        parts = self._symbolic.compare(path.result[0], other, path.condition, variables)
+        parts = self._symbolic.compare(_get_target(path), other, path.condition, variables)
         return [part._replace(chosen=path.chosen) for part in parts]
 
     def _list_equal(self, path: Path, other: Values, variables: Sequence[int]) -> list[Path]:
         """Return parts of a path that lead to the `other` state, if it has any."""
         if isinstance(path.result, Exception):
             return []
-        if condition := self._symbolic.equate(path.result[0], other, path.condition, variables):
+        if condition := self._symbolic.equate(_get_target(path), other, path.condition, variables):
             return [path._replace(condition=condition)]
         return [part for part in self._compare(path, other, variables) if part.result is True]
 
     def _find_witnesses(self, state: State | None) -> Offers:
-        if (witnesses := self._witnesses.get(state)) is None:
-            if len(self._witnesses) >= _REMEMBERED:
-                self._witnesses.clear()
-            witnesses = self._witnesses[state] = Offers()
-            for number, paths in self._group_paths(state).items():
-                parts = paths if state is None else self._split_by_change(state, number, paths)
-                if not self._add_choices(witnesses, parts) or _has_unsupported(parts):
-                    self._unsupported.setdefault(state, set()).add(number)
-                if state is None:  # a trace shows the initial values that could have been others
-                    self._add_largest_choices(witnesses, paths)
+        """Return values that take each path from a state. If some are missing, it counts as unsupported."""
+        if state in self._witnesses:
+            return self._witnesses[state]
+        if len(self._witnesses) >= _REMEMBERED:
+            self._witnesses.clear()
+
+        witnesses = self._witnesses[state] = Offers()
+        for number, paths in self._group_paths(state).items():
+            parts = paths if state is None else self._split_by_change(state, number, paths)
+            has_all = self._add_choices(witnesses, parts)
+            if not has_all or _has_unsupported(parts):
+                self._unsupported.setdefault(state, set()).add(number)
+            if state is None:  # a trace shows the initial values that could have been others
+                self._add_largest_choices(witnesses, paths)
         return witnesses
 
     def _split_by_change(self, state: State, number: int, paths: Sequence[Path]) -> list[Path]:
@@ -282,25 +309,23 @@ class SampledMachine(PythonMachine):
         return parts
 
     def _has_several_choices(self, path: Path) -> bool:
-        solver, constraints = self._symbolic.explorer.solver, path.condition.constraints
-        terms = list_terms(tuple(chosen.value for chosen in path.chosen))
         with suppress(OpenQueryError):
-            return any(len(solver.list_values(constraints, term.linear, 2)) > 1 for term in terms)
+            return not self._are_determined(_list_chosen_terms(path), path)
         return True
 
     def _list_observer_changes(self, state: State, number: int) -> Iterator[Path]:
         """Yield the paths through an action that fail, or change an observer and nothing else."""
         values = self._decode_values(state)
         self._observing.reported.continue_from(self.decode(state))
+        observers = set(range(len(self.system.variables))).difference(self._visible)
         for path in self._observing.list_steps(number, values, Condition()):
             for part in self._compare(path, values, self._visible):
-                is_observed = part.result is True and any(
-                    path.result[0][n] != values[n]
-                    for n in range(len(self.system.variables))
-                    if n not in self._visible
-                )
-                if is_observed or isinstance(part.result, Exception):
+                if isinstance(part.result, Exception):
                     yield part
+                elif part.result is True:  # the visible variables are unchanged
+                    target = _get_target(path)
+                    if any(target[observer] != values[observer] for observer in observers):
+                        yield part
 
     def _list_paths_to(self, here: State | None, there: State) -> Iterator[Path]:
         for path in self._list_paths(here):
@@ -310,7 +335,7 @@ class SampledMachine(PythonMachine):
         """Add the smallest choices that take each path. Return whether Z3 has found them all."""
         has_all = True
         for path in paths:
-            terms = list_terms(tuple(chosen.value for chosen in path.chosen))
+            terms = _list_chosen_terms(path)
             try:
                 smallest = self._find_smallest(path.condition, [term.linear for term in terms])
             except OpenQueryError:
@@ -320,20 +345,20 @@ class SampledMachine(PythonMachine):
         return has_all
 
     def _add_largest_choices(self, offers: Offers, paths: Iterable[Path]) -> None:
-        """Add the largest choices that take each path."""
+        """Add the largest choices that take each path, by minimising their gaps to an upper bound."""
         for path in paths:
-            terms = list_terms(tuple(chosen.value for chosen in path.chosen))
+            terms = _list_chosen_terms(path)
             constraints = path.condition.constraints
             intervals = collect_intervals(constraints)
             ends = [estimate_interval(term.linear.form, intervals).high for term in terms]
             tops = [int(end) if is_finite(end) else 0 for end in ends]
             gaps = [Linear(term.linear.form, -top) for term, top in zip(terms, tops, strict=True)]
             with suppress(OpenQueryError):
-                if found := self._symbolic.explorer.solver.minimise(constraints, gaps):
-                    _record(offers, path, map(int.__add__, found, tops))
+                if least_gaps := self._symbolic.explorer.solver.minimise(constraints, gaps):
+                    _record(offers, path, map(int.__add__, least_gaps, tops))
 
     def _find_smallest(self, condition: Condition, unknowns: Sequence[Linear]) -> Iterator[int]:
-        """Most paths only bound each unknown, which needs no solver."""
+        """Return the values nearest to zero. Most paths only bound each unknown, which needs no solver."""
         intervals = collect_intervals(condition.constraints)
         if all(len(unpack_form(form)) == 1 for form in intervals):
             return (intervals[unknown.form].find_smallest() for unknown in unknowns)
@@ -359,6 +384,17 @@ class SampledMachine(PythonMachine):
         if state not in self._unsupported:
             return bool({**exact.rest_deciders, **exact.stuck_deciders}[number](state))
         return self._may_enumerate and number in expand(exact, state).judge_end(number.__eq__)
+
+
+def _get_target(path: Path) -> Values:
+    """Return the state after a path through a step, which must have no error."""
+    target: Values
+    target, _failed_assertions = path.result
+    return target
+
+
+def _list_chosen_terms(path: Path) -> list[Term]:
+    return list_terms(tuple(chosen.value for chosen in path.chosen))
 
 
 def _record(offers: Offers, path: Path, values: Iterator[int]) -> None:

@@ -3,6 +3,9 @@
 A state is a tuple with the value of each variable, and last the values reported to observers (`tokens`).
 The function for an action returns the next state and the assertions that failed, or None if the path is no
 step. Choices are calls of the `Explorer`, which runs the function again for each alternative.
+
+Example: `require x > 0; x -= 1` unpacks the state into local names, and returns None unless `variable_0 > 0`.
+No value is ever changed in place, so each run of the function starts from the same state.
 """
 
 from __future__ import annotations
@@ -37,7 +40,9 @@ class Compiler:
     def __init__(
         self, system: System, expressions: Expressions, chooser: Chooser, reported: Reported
     ) -> None:
-        self._system, self._e, self._chooser = system, expressions, chooser
+        self._system = system
+        self._e = expressions
+        self._chooser = chooser
         self._assertions = list_assertions(system)
         self._variables = "".join(f"variable_{n}, " for n in range(len(system.variables)))
         self._reported = expressions.refer(reported)
@@ -104,7 +109,8 @@ class Compiler:
             case s.Choose(branches):
                 yield f"branch = {e.call(self._chooser.pick, e.refer(range(len(branches))))}"
                 for number, branch in enumerate(branches):
-                    yield from self._nest(f"{'el' * bool(number)}if branch == {number}:", branch)
+                    keyword = "elif" if number else "if"
+                    yield from self._nest(f"{keyword} branch == {number}:", branch)
             case s.If():
                 yield from self._branch(statement, "if")
             case s.For(name, _, domain, body):
@@ -120,9 +126,10 @@ class Compiler:
             case s.Scoped(name, body):
                 yield from self._nest("try:", body)
                 yield f"except {self._name_exit(name)}: pass"
-            case s.Leave(name):
-                end = f"return ({self._variables}{self._reported}.values,), failed"
-                yield f"raise {self._name_exit(name)}" if name else end
+            case s.Leave(name) if name:
+                yield f"raise {self._name_exit(name)}"
+            case s.Leave():
+                yield f"return ({self._variables}{self._reported}.values,), failed"
             case s.Mark():
                 pass
             case _:
@@ -143,7 +150,9 @@ class Compiler:
                 yield from self._nest("else:", statement.orelse)
 
     def _pick(self, pick: s.Pick) -> Iterator[str]:
-        e, chooser = self._e, self._chooser
+        """Yield the code of a choice, which forks if it is narrow and makes unknowns if it is wide."""
+        e = self._e
+        chooser = self._chooser
         named = (self._e.refer(pick.name), self._e.refer(pick.type))
         if not is_wide_domain(pick.domain, chooser.narrow):
             yield f"elements = {e.list_elements(pick.domain, is_ordered=False)}"
@@ -158,17 +167,23 @@ class Compiler:
 
     def _assign(self, place: s.Place, value: x.Expr) -> Iterator[str]:
         """Take the variable apart along the path of the place, and put it together around the value."""
-        e, of = self._e, place.base.type
+        e = self._e
         yield f"new = {e.write(value)}"
-        whole, rebuild = e.write(place.base), []
+
+        whole = e.write(place.base)
+        of = place.base.type
+        rebuild = []
         for depth, step in enumerate(place.path):
             if isinstance(step, s.Key):
                 assert isinstance(of, t.Map)
                 yield f"index_{depth} = {e.rank(step.key, of.key)}"
-                index, part, of = f"index_{depth}", f"{whole}[index_{depth}]", of.value
+                index = f"index_{depth}"
+                part = f"{whole}[{index}]"
+                of = of.value
             else:
                 assert isinstance(of, t.VARIANTS)
-                index, of = str(step.index + 1), t.field_types(of, step.case)[step.index]
+                index = str(step.index + 1)  # the case comes first
+                of = t.field_types(of, step.case)[step.index]
                 part = e.call(field, whole, str(step.case), str(step.index))
             yield f"part_{depth} = {part}"
             rebuild.append(f"new = {e.call(run.replace_item, whole, index, 'new')}")

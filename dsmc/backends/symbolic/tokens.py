@@ -3,6 +3,9 @@
 Most observers only compare values for equality. So a state lists the distinct wide values that have been
 reported to such an observer. A new value is compared with them, which may fork, and the observer receives
 the token for its place in that list. The history of tokens has the same verdict as that of the values.
+
+Example: a register starts at 0, and a client writes the unknown `a`. Where `a == 0` the observer sees 0, and
+otherwise the token 1. A later read of `b` then gives it 0, 1 or 2.
 """
 
 from __future__ import annotations
@@ -62,6 +65,7 @@ class Reported:
         self.values: Value = t.default(self.type)
 
     def _list_wide_types(self, observer: Observer) -> list[t.Int]:
+        """Return the integer types in an observer's events that get tokens. Those of the client get none."""
         given = (of for occasion in observer.occasions for of in occasion.types[2:])
         parts = dict.fromkeys(part for of in given for part in t.inside(of))
         if any(occasion.method == RECOVER for occasion in observer.occasions):
@@ -82,17 +86,13 @@ class Reported:
         """
         for (name, of), table in self.tables.items():
             observer = self._observers[name]
-            reported = [
-                integer
-                for _, (event, _, registers) in numbered(observer).list_origins([states[name]])
-                for own, register in zip(observer.occasions[event].types, registers, strict=True)
-                for integer in _list_integers(own, decode(own, register))
-            ]
+            reported = _list_reported(observer, states[name])
             self.tables[name, of] = _make_table(table.place, observer, of, reported)
 
     def observe(self, name: str, event: int, span: Span, state: int, *args: Value) -> int:
         """Return the state of an observer after an event. The first two arguments name the client."""
-        observer, types = self._observers[name], self.get_types(name, event)
+        observer = self._observers[name]
+        types = self.get_types(name, event)
         if name in self._tokenised:
             values = zip(types[2:], args[2:], strict=True)
             args = (*args[:2], *(self._tokenise(name, of, value, span) for of, value in values))
@@ -101,6 +101,7 @@ class Reported:
         return numbered(observer).after(event, state, registers)
 
     def _tokenise(self, name: str, of: Type, value: Value, span: Span) -> Value:
+        """Replace each wide integer in a value by its token for the named observer."""
         if isinstance(of, t.Set):
             elements = sort_set(of.of, value)
             return frozenset(self._tokenise(name, of.of, element, span) for element in elements)
@@ -111,6 +112,7 @@ class Reported:
         return self._find_token(table, value, span) if table else value
 
     def _find_token(self, table: Table, value: Number, span: Span) -> int:
+        """Return the token of an equal earlier value, or else record the value under the next free token."""
         earlier = self.values[table.place]
         for other, token in zip((*table.fixed, *earlier), table.fixed + table.tokens, strict=False):
             if value == other:
@@ -122,6 +124,13 @@ class Reported:
         return table.tokens[len(earlier)]
 
 
+def _list_reported(observer: Observer, state: int) -> Iterator[int]:
+    """Yield the integers in the events that have led an observer to a state."""
+    for _, (event, _, registers) in numbered(observer).list_origins([state]):
+        for of, register in zip(observer.occasions[event].types, registers, strict=True):
+            yield from _list_integers(of, decode(of, register))
+
+
 def _only_compares(observer: Observer) -> bool:
     """Return whether an observer does nothing with values but compare them for equality."""
     history = observer.history
@@ -129,6 +138,7 @@ def _only_compares(observer: Observer) -> bool:
 
 
 def _make_table(place: int, observer: Observer, of: t.Int, reported: Iterable[int] = ()) -> Table:
+    """Return a table whose tokens differ from the initial values and from those already `reported`."""
     history = observer.history
     known = list(_list_integers(history.type, history.start)) if history.type else []
     if history.object == "replicas":  # each replica first shows the default value
@@ -143,10 +153,14 @@ def _make_table(place: int, observer: Observer, of: t.Int, reported: Iterable[in
 def _list_integers(of: Type, value: Value) -> Iterator[int]:
     """Yield the integers in a value, which may be None."""
     if isinstance(value, frozenset):
-        of, value = t.Seq(t.parts(of)[0]), sort_set(t.parts(of)[0], value)
-    if isinstance(value, tuple):
+        element_type = t.parts(of)[0]
+        for element in sort_set(element_type, value):
+            yield from _list_integers(element_type, element)
+    elif isinstance(value, tuple):
         parts = list(zip(list_part_types(of, value), value, strict=True))
-        for own, part in parts[isinstance(of, t.VARIANTS) :]:
-            yield from _list_integers(own, part)
+        if isinstance(of, t.VARIANTS):
+            del parts[0]  # the number of its case
+        for part_type, part in parts:
+            yield from _list_integers(part_type, part)
     elif isinstance(of, t.Int) and value is not None:
         yield value
