@@ -82,7 +82,7 @@ FALSE_PROOFS = {
     ),
     "false proof: a loop's condition is read only on entry": Fault(
         "smt/test_unencoded.py::test_a_claim_at_a_loop_covers_every_test_of_its_condition",
-        Edit("smt.havoc", "0 if isinstance(statement, s.While) else 1 :", "1:"),
+        Edit("smt.havoc", "[statement, *inner]", "inner"),
     ),
     "false proof: a refusal reports a tally": Fault(
         "reduce/test_composition.py::test_a_counter_that_bounds_an_unsent_rejection_is_no_tally",
@@ -288,11 +288,11 @@ SYMBOLIC = {
     ),
     "projection: a split loses its upper side": Fault(
         _PROJECTION_TEST,
-        Edit("smt.linear.projection", "((AT_MOST, -1), (AT_LEAST, 1))", "((AT_MOST, -1),)"),
+        Edit("smt.linear.projection", ", [*rest, above]", ""),
     ),
     "projection: a lower bound is rounded down": Fault(
         _PROJECTION_TEST,
-        Edit("smt.linear.constraints", " + bool(remainder and relation is AT_LEAST)", ""),
+        Edit("smt.linear.constraints", "quotient += 1", "pass"),
     ),
     "subsumption: excluded values are ignored": Fault(
         _name_case("growing_regions"),
@@ -326,7 +326,7 @@ SYMBOLIC = {
     ),
     "symbolic rest: a lower bound is rounded down": Fault(
         _name_case("own_choices_at_rest"),
-        Edit("smt.linear.exclusions", "abs(weight) - (one.relation is not DIFFERENT)", "0"),
+        Edit("smt.linear.exclusions", "value.plus(Linear((), margin))", "value"),
     ),
     "products: related constraints are dropped": Fault(
         _name_case("hidden_factors"),

@@ -2,6 +2,10 @@
 
 The steps are over-approximated (see `havoc` and `cone`): a proof is valid for the system, and a failed
 proof says nothing.
+
+Example: to prove that `round >= 2` is stable, each step runs from an arbitrary state in which it holds. The
+solver must then show that no way through the step ends with it false or undefined. A query that the solver
+leaves open counts as a counterexample.
 """
 
 from __future__ import annotations
@@ -9,7 +13,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from dsmc.base.frozen import replace
 from dsmc.base.work import is_out_of_work
@@ -42,6 +46,13 @@ _MAX_REFINEMENTS = 60
 def _answers(*_question: Hashable) -> list[Any]:
     """The answer to a question, as a list that is empty until it is known."""
     return []
+
+
+class _Move(NamedTuple):
+    """A way through a step: when it is taken, and the value of each predicate after it."""
+
+    taken: Truth
+    after: list[Truth]
 
 
 class Prover:
@@ -111,20 +122,24 @@ class Prover:
     def stable_region(
         self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
     ) -> list[Cube] | None:
-        """A weak combination of the predicates that implies `goal` and that no step falsifies.
+        """Return a weak combination of the predicates that implies `goal` and that no step falsifies.
 
         It is guessed from sampled states and steps, and refined until the solver has no counterexample.
         Predicates that may be undefined are not used. None if a limit was reached.
         """
         usable = [n for n, predicate in enumerate(predicates) if self.proves_defined(predicate)]
-        tests, steps = tuple(predicates[n] for n in usable), tuple(steps)
+        tests = tuple(predicates[n] for n in usable)
+        steps = tuple(steps)
         cubes = self._reuse(Prover._find_region, goal, tests, self._restrict(steps, tests))
-        if cubes:
-            inside = c.Evaluates(disj(*(_express(cube, tests) for cube in cubes)))
-            self._report(c.After(inside, ((),), c.Evaluates(goal)))
-            if steps:
-                self._report(c.After(inside, steps, inside))
-        return cubes and [{usable[n]: value for n, value in cube.items()} for cube in cubes]
+        if not cubes:
+            return cubes
+
+        inside = c.Evaluates(disj(*(_express(cube, tests) for cube in cubes)))
+        empty_step: s.Block = ()
+        self._report(c.After(inside, (empty_step,), c.Evaluates(goal)))
+        if steps:
+            self._report(c.After(inside, steps, inside))
+        return [{usable[n]: value for n, value in cube.items()} for cube in cubes]
 
     # ------------------------------------------------------------ claims
 
@@ -153,7 +168,8 @@ class Prover:
             case c.Always(c.Evaluates(e, c.Outcome.NOT_TRUE)):
                 return not self._queries.is_possible(self._holds(e, self._other))
             case c.Always(c.Evaluates(e, c.Outcome.DEFINED)):
-                return not self._queries.is_possible(self._encode(e, self._other)[1])
+                _, is_undefined = self._encode(e, self._other)
+                return not self._queries.is_possible(is_undefined)
             case c.After(
                 c.Evaluates(pre, c.Outcome.TRUE), steps, c.Evaluates(post, c.Outcome.TRUE)
             ):
@@ -166,107 +182,133 @@ class Prover:
                 raise AssertionError(claim)
 
     def _prove_after(self, pre: x.Expr, steps: Iterable[s.Block], post: x.Expr) -> bool:
-        before, broken = self._holds(pre, self._state), []
-        for way in self._ways_of(steps):
-            broken.append(sc.both((before, way.taken, sc.negated(self._holds(post, way.state)))))
-            if self._queries.samples.satisfying(broken[-1]):
+        before = self._holds(pre, self._state)
+        violations = []
+        for way in self._list_ways(steps):
+            violations.append(
+                sc.both((before, way.taken, sc.negated(self._holds(post, way.state))))
+            )
+            if self._queries.samples.satisfying(violations[-1]):
                 return False
-        return not self._queries.is_possible(sc.both((before, sc.either(broken))))
+        return not self._queries.is_possible(sc.both((before, sc.either(violations))))
 
     def _prove_within(self, step: s.Block, wanted: dict[s.Statement, x.Expr]) -> bool:
+        """Prove each condition on every way that reaches its statement."""
         if not wanted.keys() <= set(s.walk(step)):
             raise ValueError("a claim is about a statement that the step lacks")
         if step not in self._reached:
             try:
                 self._reached[step] = self._recorder.record(step, self._state)
             except Unsupported:
+                # Without an encoding, each statement may be reached in any state.
                 self._reached[step] = [(st, Way(self._other, {})) for st in s.walk(step)]
-        broken = []
+        violations = []
         for statement, way in self._reached[step]:
             if claim := wanted.get(statement):
                 fails = sc.negated(self._holds(claim, way.state, way.names))
-                broken.append(sc.both((way.taken, fails)))
-                if self._queries.samples.satisfying(broken[-1]):
+                violations.append(sc.both((way.taken, fails)))
+                if self._queries.samples.satisfying(violations[-1]):
                     return False
-        return not self._queries.is_possible(sc.either(broken))
+        return not self._queries.is_possible(sc.either(violations))
 
     def _prove_equivalent(self, first: s.Block, second: s.Block) -> bool:
-        system, code = self._steps.system, (*first, *second)
-        written, expressions = sorted(s.assigned(code)), list(s.all_exprs(code))
-        read = {
-            p.name for e in expressions for p in self._encoder.inputs(e) if isinstance(p, x.Global)
-        }
-        observes = any(isinstance(p, x.Observe) for e in expressions for p in x.walk(e))
-        is_bounded = all(t.fixed(st.type) for st in code if isinstance(st, s.Pick))
-        if observes or not is_bounded or not read.union(written) <= self._state.keys():
+        """Prove that two steps have no error, are enabled in the same states, and have the same effect."""
+        system = self._steps.system
+        code = (*first, *second)
+        if not self._has_exact_inputs(code):
             return False
         try:
-            ours, theirs = (Steps(system, Fresh()).run(b, self._state) for b in (first, second))
+            ours = Steps(system, Fresh()).run(first, self._state)
+            theirs = Steps(system, Fresh()).run(second, self._state)
         except Unsupported:
             return False
-        wrong = [way.error for way in (*ours, *theirs)]
-        can_run = (sc.either(way.path for way in ways) for ways in (ours, theirs))
-        wrong.append(sc.negated(sc.same(*can_run)))
-        for a, b in itertools.product(ours, theirs):
-            same = (equal(system.variable(v).type, a.state[v], b.state[v]) for v in written)
-            wrong.append(sc.both((a.path, b.path, sc.negated(sc.both(same)))))
-        return not self._queries.is_possible(sc.either(wrong))
+
+        violations = [way.error for way in (*ours, *theirs)]
+        we_can_run = sc.either(way.path for way in ours)
+        they_can_run = sc.either(way.path for way in theirs)
+        violations.append(sc.negated(sc.same(we_can_run, they_can_run)))
+
+        written = list(map(system.variable, sorted(s.assigned(code))))
+        for our, their in itertools.product(ours, theirs):
+            agree = sc.both(equal(v.type, our.state[v.name], their.state[v.name]) for v in written)
+            violations.append(sc.both((our.path, their.path, sc.negated(agree))))
+        return not self._queries.is_possible(sc.either(violations))
+
+    def _has_exact_inputs(self, code: s.Block) -> bool:
+        """Return whether code uses no observer, no unbounded choice, and only encoded variables."""
+        variables = set(s.assigned(code))
+        for e in s.all_exprs(code):
+            if any(isinstance(part, x.Observe) for part in x.walk(e)):
+                return False
+            variables |= {
+                read.name for read in self._encoder.inputs(e) if isinstance(read, x.Global)
+            }
+        is_bounded = all(t.fixed(pick.type) for pick in code if isinstance(pick, s.Pick))
+        return is_bounded and variables <= self._state.keys()
 
     def _find_region(
         self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
     ) -> list[Cube] | None:
-        wanted, *now = (self._holds(e, self._state) for e in (goal, *predicates))
-        region, moves = Region(self._queries.samples, wanted, now), []
-        for way in self._ways_of(steps):
+        """Guess a stable region from samples, and refine it if the solver does not confirm it."""
+        wanted = self._holds(goal, self._state)
+        now = [self._holds(predicate, self._state) for predicate in predicates]
+        region = Region(self._queries.samples, wanted, now)
+        moves = []
+        for way in self._list_ways(steps):
             if not region.inside:
                 return []
-            moves.append((way.taken, [self._holds(p, way.state) for p in predicates]))
-            region.add_step(*moves[-1])
+            move = _Move(way.taken, [self._holds(predicate, way.state) for predicate in predicates])
+            moves.append(move)
+            region.add_step(move.taken, move.after)
+
         with suppress(UndecidedError):
             cubes = region.guess()
-            before = _formula(cubes, now)
-            leaves = (
-                sc.both((before, taken, sc.negated(_formula(cubes, then)))) for taken, then in moves
-            )
-            is_wrong = self._queries.is_possible(
-                sc.both((before, sc.either((sc.negated(wanted), *leaves))))
-            )
-            return self._refine(region, wanted, now, moves) if is_wrong else cubes
+            is_inside = _encode_cubes(cubes, now)
+            violations = [sc.negated(wanted)]
+            for move in moves:
+                ends_outside = sc.negated(_encode_cubes(cubes, move.after))
+                violations.append(sc.both((is_inside, move.taken, ends_outside)))
+            if self._queries.is_possible(sc.both((is_inside, sc.either(violations)))):
+                return self._refine(region, wanted, now, moves)
+            return cubes
         return None
 
     def _refine(
-        self, region: Region, goal: Truth, now: list[Truth], moves: list[tuple[Truth, list[Truth]]]
+        self, region: Region, goal: Truth, now: list[Truth], moves: list[_Move]
     ) -> list[Cube]:
         """Correct a guess by the solver's counterexamples, which assign a flag to each predicate."""
-        old, new = ([sc.flag(f"{at}.{n}") for n in range(len(now))] for at in "pq")
+        old = [sc.flag(f"p.{n}") for n in range(len(now))]
+        new = [sc.flag(f"q.{n}") for n in range(len(now))]
+        # A counterexample either fails the goal, or takes a step from the `old` flags to the `new` ones.
         fails = sc.flag("fails")
-        step = sc.either(sc.both((taken, *map(sc.same, new, then))) for taken, then in moves)
+        step = sc.either(sc.both((move.taken, *map(sc.same, new, move.after))) for move in moves)
         facts = sc.both((*map(sc.same, old, now), sc.chosen(fails, sc.negated(goal), step)))
         with self._queries.assuming(facts):
             for _ in range(_MAX_REFINEMENTS):
                 cubes = region.guess()
-                leaves = sc.either((fails, sc.negated(_formula(cubes, new))))
-                with self._queries.assuming(sc.both((_formula(cubes, old), leaves))):
+                leaves = sc.either((fails, sc.negated(_encode_cubes(cubes, new))))
+                with self._queries.assuming(sc.both((_encode_cubes(cubes, old), leaves))):
                     if not self._queries.check():
                         return cubes
                     source, target, failed = self._queries.read_flags(old, new, [fails])
                 if failed or target in region.outside:
                     region.exclude(source)
                 else:
-                    region.inside[target] = 0
+                    region.inside[target] = 0  # no sample has it
         raise UndecidedError
 
     # ------------------------------------------------------------ encoding
 
     def _restrict(self, steps: Iterable[s.Block], after: Iterable[x.Expr]) -> tuple[s.Block, ...]:
-        """The parts of some steps that bear on conditions after them."""
+        """Return the distinct parts of some steps that bear on conditions after them."""
         variables = frozenset[str]().union(*map(self._list_inputs, after))
-        for step in (steps := tuple(steps)):
-            if (step, variables) not in self._restricted:
-                self._restricted[step, variables] = restrict_step(
-                    step, variables, self._list_inputs
-                )
-        return tuple(dict.fromkeys(self._restricted[step, variables] for step in steps))
+        restricted = []
+        for step in steps:
+            key = (step, variables)
+            if key not in self._restricted:
+                self._restricted[key] = restrict_step(step, variables, self._list_inputs)
+            restricted.append(self._restricted[key])
+        return tuple(dict.fromkeys(restricted))
 
     def _list_inputs(self, e: x.Expr) -> frozenset[str]:
         """What an expression reads. A variable without an encoding has any value, whatever was assigned.
@@ -278,7 +320,8 @@ class Prover:
             p.name for p in inputs if isinstance(p, x.Local) or p.name not in self._unencoded
         )
 
-    def _ways_of(self, steps: Iterable[s.Block]) -> Iterator[Way]:
+    def _list_ways(self, steps: Iterable[s.Block]) -> Iterator[Way]:
+        """Yield the ways through some steps. A step without an encoding may lead to any state."""
         for step in steps:
             if step not in self._ways:
                 try:
@@ -300,11 +343,11 @@ class Prover:
         return sc.both([sc.both((value, sc.negated(error))) for value, error in parts])
 
 
-def _formula(cubes: Sequence[Cube], predicates: Sequence[Truth]) -> Truth:
-    return sc.either(
-        sc.both(predicates[n] if value else sc.negated(predicates[n]) for n, value in cube.items())
-        for cube in cubes
-    )
+def _encode_cubes(cubes: Sequence[Cube], predicates: Sequence[Truth]) -> Truth:
+    def encode_literal(number: int, is_true: bool) -> Truth:
+        return predicates[number] if is_true else sc.negated(predicates[number])
+
+    return sc.either(sc.both(itertools.starmap(encode_literal, cube.items())) for cube in cubes)
 
 
 def _express(cube: Cube, predicates: Sequence[x.Expr]) -> x.Expr:

@@ -2,6 +2,10 @@
 
 Actions and conditions are encoded for an arbitrary state, as in a proof, and concrete values are substituted
 afterwards. Encoding a concrete state would only test constant folding.
+
+Example: the engine takes `x += 1` from 2 to 3. The formula of that action must be satisfiable with these
+values, or a proof would have missed a real step. This is a test: a disagreement withdraws a proof, and an
+agreement never establishes one.
 """
 
 from __future__ import annotations
@@ -58,7 +62,8 @@ class Agreement:
     def __init__(
         self, system: y.System, spend: Callable[[int], None], bounds: Bounds = UNBOUNDED
     ) -> None:
-        self._spend, self._rounds = spend, bounds.rounds
+        self._spend = spend
+        self._rounds = bounds.rounds
         self._types = {variable.name: variable.type for variable in system.variables}
         self._state = _make_symbols(self._types.items(), "now.", bounds)
         self._old = _make_symbols(
@@ -68,6 +73,7 @@ class Agreement:
         self._has_states = len(self._state) == len(self._types)
         self._mentions = Mentions()
         self._encoded: dict[Hashable, Any] = {}
+        #: The solver's names in each symbolic value, as a bit set, by the identity of the value.
         self._names: dict[int, int] = {}
         self._samples = Samples()
         self._solver: Solver | None = None
@@ -116,24 +122,30 @@ class Agreement:
     def _leads_to(
         self, way: Way, given: dict[terms.Name, Scalar], before: Values, after: Values
     ) -> bool:
-        written = {n: new for n, new in way.state.items() if new is not self._state.get(n)}
+        """Return whether a way through a step, with the `given` parameters, can join two states."""
+        written = {name: new for name, new in way.state.items() if new is not self._state.get(name)}
         if any(before[name] != after[name] for name in way.state.keys() - written.keys()):
             return False
-        scalars = [way.taken, *(leaf for new in written.values() for leaf in v.leaves(new))]
+
+        taken = way.taken
+        scalars = [taken, *(leaf for new in written.values() for leaf in v.leaves(new))]
         replaced = Replaced(self._mentions, given | self._assign(scalars, self._state, before))
-        if replaced.of(scalars[0]) is False:
+        if replaced.of(taken) is False:
             return False
-        values = iter(self._substitute(replaced, scalars))
-        wanted = [next(values)]
+
+        is_taken, *leaves = self._substitute(replaced, scalars)
+        remaining_leaves = iter(leaves)
+        conditions = [is_taken]
         for name, new in written.items():
             of = self._types[name]
-            wanted.append(v.equal(of, v.rebuilt(new, values), v.constant(of, after[name])))
-        return self._is_possible(sc.both(wanted))
+            value = v.rebuilt(new, remaining_leaves)
+            conditions.append(v.equal(of, value, v.constant(of, after[name])))
+        return self._is_possible(sc.both(conditions))
 
     def _assign(
         self, scalars: Sequence[Scalar], symbols: State, values: Values
     ) -> dict[terms.Name, Scalar]:
-        """The values of the variables that some terms mention."""
+        """Return the concrete value of each scalar of the variables that some terms mention."""
         used = self._mentions.all(scalars)
         for symbol in symbols.values():
             if id(symbol) not in self._names:
@@ -146,7 +158,7 @@ class Agreement:
         return replaced.all(scalars)
 
     def _is_possible(self, formula: Truth) -> bool:
-        """The names that remain stand for choices within a step."""
+        """Return whether some choices within a step satisfy a formula, or the solver gives up."""
         if sc.known(formula):
             return bool(formula)
         parts = terms.inside((formula,), lambda _: False)
@@ -181,6 +193,7 @@ def _make_symbols(
 
 
 def _bind(symbols: State, labels: Labels) -> dict[terms.Name, Scalar]:
+    """Map the solver's names in some symbolic values to the matching parts of concrete ones."""
     return {
         symbol: constant
         for name, value, of in labels

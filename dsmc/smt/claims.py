@@ -2,6 +2,9 @@
 
 A claim is about all states, reachable or not, and all values of its free local names. A step is a block
 without free names. Its runs that are blocked or have a range error do not count.
+
+Example: that `round >= 2` is stable is an `After` with this condition as `pre` and `post`. The audit runs
+its steps from concrete states, so a defect of the encoding cannot confirm itself.
 """
 
 from __future__ import annotations

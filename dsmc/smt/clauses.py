@@ -1,4 +1,8 @@
-"""A solver for queries under tens of thousands of short clauses."""
+"""A solver for queries under tens of thousands of short clauses.
+
+Example: excluding the cube `[1, -2]` adds the clause "not atom 1, or atom 2". A condition counts as refuted
+only if Z3 says so: a query that it leaves open is continued, or raises `GaveUp`.
+"""
 
 from __future__ import annotations
 
@@ -68,6 +72,7 @@ class ClauseSolver:
             self._solver.pop()
 
     def _check(self, assumed: Sequence[z3.BoolRef]) -> bool:
+        """Return whether some assumptions are satisfiable, running Z3 one slice of work at a time."""
         solver = self._solver
         while True:
             before = count_resources(solver)

@@ -3,6 +3,8 @@
 The result has every run of the step, with the same values of those variables. It may have more runs,
 because it lacks the range errors of the other statements. Steps that differ only elsewhere, as in a monitor
 or in how they store messages, become equal, so the prover can reuse its answers about them.
+
+Example: for the variable `x`, the step `y := 1; z := 2; x := y` becomes `y := 1; x := y`.
 """
 
 from __future__ import annotations
@@ -24,36 +26,38 @@ def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInp
     needed = set(variables)
 
     def restrict_block(block: s.Block) -> s.Block:
-        kept = [found for st in reversed(block) if (found := restrict_statement(st))]
+        kept = list(filter(None, map(restrict_statement, reversed(block))))
         return tuple(reversed(kept))
 
-    def restrict_statement(st: s.Statement) -> s.Statement | None:
-        if isinstance(st, s.For | s.While):
-            return restrict_loop(st)
-        if s.blocks_of(st):
-            st = map_blocks(st, restrict_block)
-        if not is_needed(st):
+    def restrict_statement(statement: s.Statement) -> s.Statement | None:
+        if isinstance(statement, s.For | s.While):
+            return restrict_loop(statement)
+        if s.blocks_of(statement):
+            statement = map_blocks(statement, restrict_block)
+        if not is_needed(statement):
             return None
-        needed.update(*map(list_inputs, s.exprs_of(st)))
-        return st
+        needed.update(*map(list_inputs, s.exprs_of(statement)))
+        return statement
 
     def restrict_loop(loop: s.For | s.While) -> s.Statement | None:
+        """Read the body until nothing more is needed, since each iteration feeds the next."""
         while True:
-            size, kept = len(needed), map_blocks(loop, restrict_block)
+            size = len(needed)
+            kept = s.map_parts(loop, lambda e: e, restrict_block)
             if not is_needed(kept):
                 return None
             needed.update(*map(list_inputs, s.exprs_of(loop)))
             if len(needed) == size:
                 return kept
 
-    def is_needed(st: s.Statement) -> bool:
-        match st:
+    def is_needed(statement: s.Statement) -> bool:
+        match statement:
             case s.Assign(place):
                 return place.base.name in needed
             case s.Let(name):
                 return name in needed
             case s.Pick() | s.Require() | s.Leave():
                 return True
-        return any(s.blocks_of(st))
+        return any(s.blocks_of(statement))
 
     return restrict_block(step)

@@ -1,4 +1,8 @@
-"""The context in which an expression is encoded: names, the path condition and range errors."""
+"""The context in which an expression is encoded: names, the path condition and range errors.
+
+Example: in `y != 0 and x div y > 1`, the division is encoded while `y != 0` is assumed. Its error is recorded
+as `y != 0 and y == 0`. So an error counts exactly where the engines would evaluate that part.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +26,12 @@ class World(Frozen):
     names: Names = {}  # noqa: RUF012
 
     def with_name(self, name: str, value: Symbolic) -> World:
-        """With one more name."""
+        """Return the world with one more local name."""
         return World(self.state, self.old, {**self.names, name: value})
 
 
 class Assuming:
-    """While a condition is assumed. There are so many that `contextmanager` would take too long."""
+    """Adds a condition to the path for the length of a block. `contextmanager` would be too slow."""
 
     __slots__ = ("_at", "_condition", "_outer")
 
@@ -56,15 +60,17 @@ class Context(ABC):
         """Return the symbolic value of an expression."""
 
     def assuming(self, condition: Truth) -> Assuming:
-        """What is looked at only where a condition is true."""
+        """Return the context for code that is evaluated only where a condition is true."""
         return Assuming(self, condition)
 
     def matters(self, since: int, condition: Truth) -> None:
-        """The errors, but for so many, only matter where a condition is true."""
+        """Restrict the errors from position `since` on to where a condition is true."""
         self.errors[since:] = [sc.both((condition, error)) for error in self.errors[since:]]
 
     def refuse(self, condition: Truth) -> None:
         """Record a range error where the condition is true."""
-        bad = condition is not False and sc.both((*self.path, condition))
-        if bad is not False:
-            self.errors.append(bad)
+        if condition is False:
+            return
+        error = sc.both((*self.path, condition))
+        if error is not False:
+            self.errors.append(error)

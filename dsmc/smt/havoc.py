@@ -3,12 +3,17 @@
 Whatever cannot be encoded (channels, observers, unbounded loops) takes an arbitrary value or has a range
 error, anew at every evaluation: only exact encodings are ever reused. The steps are therefore
 over-approximated.
+
+Example: if `queue` is unbounded, `x := queue.len; y := queue.len` gives `x` and `y` unrelated values. To
+reuse the first would be wrong as soon as a statement between them changes the queue. To *havoc* something
+is to give it such an arbitrary value.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 from contextlib import suppress
+from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
@@ -52,16 +57,42 @@ def make_arbitrary_values(typed: Iterable[tuple[str, t.Type]], prefix: str) -> S
     return values
 
 
+class _Encoding(NamedTuple):
+    """The value of an expression, and the conditions under which it is undefined."""
+
+    value: Symbolic
+    errors: list[Truth]
+    #: Kept alive, because the cache knows them by their identities.
+    inputs: list[Symbolic]
+
+
+def _look_up(name: x.Local | x.Global, world: World) -> Symbolic:
+    """Return the value of a name, or None if it has no encoding."""
+    if isinstance(name, x.Local):
+        return world.names.get(name.name)
+    state = world.old if name.old else world.state
+    return state.get(name.name)
+
+
+def _is_unencoded(e: x.Expr, world: World) -> bool:
+    if isinstance(e, x.Global):
+        return e.name not in world.state
+    if isinstance(e, x.Local):
+        return e.name not in world.names
+    return isinstance(e, x.Observe)
+
+
 class HavocEncoder(Encoder):
     """An expression without an encoding has any value, or a range error."""
 
     def __init__(self, functions: tuple[y.Function, ...]) -> None:
         super().__init__(functions)
         self._havocs = 0
+        #: The subexpressions so far of the outermost quantifier or call. None outside one.
         self._unrolled: int | None = None
         self._too_large: set[x.Expr] = set()
         self._inputs: dict[x.Expr, frozenset[x.Local | x.Global]] = {}
-        self._values: dict[Hashable, tuple[Symbolic, list[Truth], list[Symbolic]]] = {}
+        self._values: dict[Hashable, _Encoding] = {}
 
     def havoc(self, of: t.Type) -> Symbolic:
         """Return a new unconstrained value."""
@@ -70,40 +101,43 @@ class HavocEncoder(Encoder):
 
     def inputs(self, e: x.Expr) -> frozenset[x.Local | x.Global]:
         """The names in an expression, and the variables that a function might read."""
-        if (found := self._inputs.get(e)) is None:
+        if (names := self._inputs.get(e)) is None:
             own = (e,) if isinstance(e, x.Local | x.Global) else ()
-            found = frozenset(own).union(*map(self.inputs, x.children(e)))
+            names = frozenset(own).union(*map(self.inputs, x.children(e)))
             if isinstance(e, x.Call):
                 parts = (part for f in self._functions.values() for part in x.walk(f.body))
-                found |= {part for part in parts if isinstance(part, x.Global)}
-            self._inputs[e] = found
-        return found
+                names |= {part for part in parts if isinstance(part, x.Global)}
+            self._inputs[e] = names
+        return names
 
     def value(self, e: x.Expr, world: World) -> Symbolic:
-        """Most steps leave most inputs alone, so an exact encoding is reused for the same inputs."""
+        """Encode an expression. Most steps leave most inputs alone, so exact encodings are reused."""
         if not isinstance(e, (x.Apply, x.Fold, x.Call)):
             return self._encode(e, world)
-        given = [
-            (world.names if isinstance(p, x.Local) else world.old if p.old else world.state).get(
-                p.name
-            )
-            for p in self.inputs(e)
-        ]
-        key = (e, *map(id, given))  # the entry keeps them alive
-        if (found := self._values.get(key)) is None:
-            outer, havocs = (self.errors, self.path), self._havocs
-            self.errors, self.path = [], ()
+
+        inputs = [_look_up(name, world) for name in self.inputs(e)]
+        key = (e, *map(id, inputs))
+        encoding = self._values.get(key)
+        if encoding is None:
+            havocs_before = self._havocs
+            # The errors are collected without the present path, so that they fit any other.
+            outer = (self.errors, self.path)
+            self.errors = []
+            self.path = ()
             try:
-                found = self._encode(e, world), self.errors, given
+                encoding = _Encoding(self._encode(e, world), self.errors, inputs)
             finally:
                 self.errors, self.path = outer
-            if havocs == self._havocs:
-                self._values[key] = found
-        for error in found[1]:
+            is_exact = self._havocs == havocs_before
+            if is_exact:
+                self._values[key] = encoding
+
+        for error in encoding.errors:
             self.refuse(error)
-        return found[0]
+        return encoding.value
 
     def _once(self, e: x.Fold | x.Call, world: World) -> Symbolic:
+        """Encode a quantifier or call. Raises `Unsupported` if the outermost one unrolls too far."""
         self._known.clear()  # its entries may be inexact
         if self._unrolled is not None:
             return super()._once(e, world)
@@ -118,24 +152,25 @@ class HavocEncoder(Encoder):
         raise Unsupported("a large quantifier")
 
     def _encode(self, e: x.Expr, world: World) -> Symbolic:
+        """Encode an expression exactly if possible, and otherwise as any value or an error."""
         if self._unrolled is not None:
             self._unrolled += 1
             if self._unrolled > MAX_UNROLLED:
                 raise _TooLargeError
-        path, inside_call = self.path, self._depth > 0
-        missing = (
-            isinstance(e, x.Observe)
-            or (isinstance(e, x.Global) and e.name not in world.state)
-            or (isinstance(e, x.Local) and e.name not in world.names)
-        )
-        if not missing:
+
+        path = self.path
+        inside_call = self._depth > 0
+        if not _is_unencoded(e, world):
             try:
                 return super().value(e, world)
             except Unsupported:
                 pass
         if inside_call:
             raise Unsupported("a part of a function")
-        self.path, self._depth = path, 0
+
+        # The failed attempt may have left these changed.
+        self.path = path
+        self._depth = 0
         self.refuse(self.havoc(t.BOOL))
         return self.havoc(e.type)
 
@@ -173,29 +208,34 @@ class HavocSteps(Steps):
         return super()._round(way, loop, member)
 
     def _matters(self, statement: s.Statement, way: Way) -> bool:
-        return (
-            isinstance(statement, s.Let | s.Pick | s.Require)
-            or not s.assigned((statement,)).isdisjoint(way.state)
-            or any(isinstance(st, s.Leave) for st in s.walk((statement,)))
-        )
+        """Return whether a statement is worth encoding. To skip any other only adds runs."""
+        if isinstance(statement, s.Let | s.Pick | s.Require):
+            return True
+        writes_state = not s.assigned((statement,)).isdisjoint(way.state)
+        return writes_state or any(isinstance(part, s.Leave) for part in s.walk((statement,)))
 
     def _is_costly(self, statement: s.Statement) -> bool:
         binds_bag = isinstance(statement, s.Let) and isinstance(statement.value.type, t.Bag)
         return binds_bag or isinstance(statement, s.While)
 
     def _havoc(self, statement: s.Statement, way: Way) -> list[Way]:
-        written = sorted(s.assigned((statement,)) & way.state.keys())
-        leaves = dict.fromkeys(st.name for st in s.walk((statement,)) if isinstance(st, s.Leave))
-        self._at.taken()
-        state = {**way.state, **{name: self._encoder.havoc(self._types[name]) for name in written}}
-        bound = {name for st in s.walk((statement,)) for name in s.binds(st)}
-        names = {name: v for name, v in way.names.items() if name not in bound}
+        """Give any value to what a statement writes, and go on after it or take any of its jumps."""
+        self._at.taken()  # discard the errors of the failed attempt
+        state = dict(way.state)
+        for name in sorted(s.assigned((statement,)) & way.state.keys()):
+            state[name] = self._encoder.havoc(self._types[name])
+
+        parts = list(s.walk((statement,)))
+        bound = {name for part in parts for name in s.binds(part)}
+        names = {name: value for name, value in way.names.items() if name not in bound}
+        exits = dict.fromkeys(part.name for part in parts if isinstance(part, s.Leave))
         return [
             replace(way, state=state, names=names, leaving=leaving, choices=(*way.choices, number))
-            for number, leaving in enumerate((None, *leaves))
+            for number, leaving in enumerate((None, *exits))
         ]
 
     def _any(self, way: Way, name: str, of: t.Type, domain: x.Expr, where: x.Expr) -> Way:
+        """Bind a name to any value of a domain that satisfies a condition."""
         label = f"step.{name}:{t.show(of)}"
         value = self._encoder.havoc(of) if name in self._picked else _arbitrary(of, label)
         self._picked.add(name)
@@ -234,6 +274,7 @@ class RecordingSteps(HavocSteps):
     def _havoc(self, statement: s.Statement, way: Way) -> list[Way]:
         """Each part of it may run after any other. So may a `while` itself, which repeats its test."""
         ways = super()._havoc(statement, way)
-        parts = list(s.walk((statement,)))[0 if isinstance(statement, s.While) else 1 :]
+        _, *inner = s.walk((statement,))
+        parts = [statement, *inner] if isinstance(statement, s.While) else inner
         self._reached += ((part, ways[0]) for part in parts)
         return ways

@@ -3,6 +3,10 @@
 Each transition is executed symbolically once, from an arbitrary state. A *cell* is one scalar of that
 state. The state after two transitions is obtained by substituting for the cells that the first writes.
 Variables that no action assigns keep their initial values.
+
+Example: `seen += 1` and `seen += 2` on a set write different cells, so they are independent. `x := 1` and
+`x := 2` are dependent, because their two orders differ. The arbitrary state includes every reachable one, so
+an independence that is proved there holds in every run.
 """
 
 from __future__ import annotations
@@ -26,7 +30,8 @@ from dsmc.smt.scalar import Scalar, Truth
 from dsmc.smt.steps import State, Steps, Way
 
 #: Z3's resource limit for one query, and the work of a query that this unit leaves out.
-_EFFORT, _QUERY_WORK = 400_000, 3e-4
+_EFFORT = 400_000
+_QUERY_WORK = 3e-4
 #: Samples remember each term that they evaluate, so they are renewed after this many queries.
 _SAMPLED_QUERIES = 500
 
@@ -44,13 +49,18 @@ class Effect:
     """One path through a transition: when it is `taken`, and the new values of the cells that it writes."""
 
     def __init__(self, way: Way, changes: dict[Scalar, Scalar], mentions: Mentions) -> None:
-        self.way, self.taken, self.changes = way, way.taken, changes
-        self.reads, self.writes = (
-            mentions.all((self.taken, *changes.values())),
-            mentions.all(changes),
-        )
+        self.way = way
+        self.taken = way.taken
+        self.changes = changes
+        #: The cells that it reads and writes, as bit sets.
+        self.reads = mentions.all((self.taken, *changes.values()))
+        self.writes = mentions.all(changes)
         #: Turns a term about the state after the step into one about the state before it.
         self.after = Replaced(mentions, changes).of
+
+    def overlaps(self, other: Effect) -> bool:
+        """Return whether either effect writes a cell that the other uses."""
+        return bool(other.writes & (self.reads | self.writes) or self.writes & other.reads)
 
 
 class Relations:
@@ -63,9 +73,14 @@ class Relations:
     def __init__(
         self, system: y.System, guards: Sequence[x.Expr], heads: Sequence[s.Block]
     ) -> None:
-        self._system, self._guards, self._heads = system, guards, heads
+        self._system = system
+        self._guards = guards
+        self._heads = heads
         self._steps = Steps(system, v.Fresh(), _check_work)
-        self._mentions, self._queries, self._count = Mentions(), Queries(_EFFORT), 0
+        self._mentions = Mentions()
+        self._queries = Queries(_EFFORT)
+        self._count = 0
+
         self._starts = self._steps.initial("start.")
         self._assigned = [s.assigned(action.body) for action in system.actions]
         first = self._starts[0].state if len(self._starts) == 1 else {}
@@ -90,16 +105,12 @@ class Relations:
 
     def list_reachable(self) -> list[int]:
         """Return the actions whose guard may hold initially, or after a step of such an action."""
-        waiting = dict(enumerate(self._guards))
-        found = [n for n, guard in waiting.items() if self._may_start(guard)]
-        for number in found:
-            waiting.pop(number, None)
-            found += (
-                n
-                for n, guard in waiting.items()
-                if n not in found and self._can_make(number, self.may_hold(guard))
-            )
-        return sorted(found)
+        reachable = [number for number, guard in enumerate(self._guards) if self._may_start(guard)]
+        for enabler in reachable:  # the list grows meanwhile
+            for number, guard in enumerate(self._guards):
+                if number not in reachable and self._can_make(enabler, self.may_hold(guard)):
+                    reachable.append(number)
+        return sorted(reachable)
 
     def list_enablers(self, formula: Truth, among: Sequence[int]) -> Iterator[int]:
         """Yield the actions that can make a false formula true."""
@@ -107,20 +118,20 @@ class Relations:
 
     def find_decision(self, number: int, prop: y.Property) -> list[Truth]:
         """Return the satisfiable formulas under which a step of the action itself decides a property."""
-        found: list[Truth] = []
+        formulas: list[Truth] = []
         for effect in self._list_effects(number):
             match prop:
                 case y.NoError():
-                    found.append(effect.way.error)
+                    formulas.append(effect.way.error)
                 case y.Assertion(_, wanted):
                     fails = sc.either(where for n, where in effect.way.failed if n == wanted)
-                    found.append(sc.both((effect.taken, fails)))
+                    formulas.append(sc.both((effect.taken, fails)))
                 case y.Fires(_, names) if self._system.actions[number].name in names:
-                    found.append(effect.taken)
+                    formulas.append(effect.taken)
                 case y.Transition(_, e):
                     value, error = self._steps.truth(e, effect.way.state, self._state)
-                    found.append(sc.both((effect.taken, sc.either((sc.negated(value), error)))))
-        return [formula for formula in found if self._is_possible(formula)]
+                    formulas.append(sc.both((effect.taken, sc.either((sc.negated(value), error)))))
+        return [formula for formula in formulas if self._is_possible(formula)]
 
     def always_moves(self, number: int) -> bool:
         """Does the action change the state, or fail, wherever its guard holds?"""
@@ -151,6 +162,7 @@ class Relations:
     # ------------------------------------------------------------ queries
 
     def _solve(self, formula: Truth) -> bool:
+        """Return whether a formula may be satisfiable, and charge the work."""
         if not sc.known(formula):
             _check_work()
             add_work(_QUERY_WORK)
@@ -176,22 +188,19 @@ class Relations:
         """Where the guard of an action holds, can the other falsify it, or fail to commute with it?"""
         guard = self.may_hold(self._guards[number])
         for theirs in self._list_effects(other):
-            ours = [
-                effect
-                for effect in self._list_effects(number)
-                if theirs.writes & (effect.reads | effect.writes) or effect.writes & theirs.reads
-            ]
+            ours = [effect for effect in self._list_effects(number) if effect.overlaps(theirs)]
             if not (ours or theirs.writes & self._mentions.of(guard)):
                 continue
-            both = sc.both((guard, theirs.taken))
-            if both is False:
+            both_enabled = sc.both((guard, theirs.taken))
+            if both_enabled is False:
                 continue
-            conflicts = [sc.negated(theirs.after(guard)), *(_differ(one, theirs) for one in ours)]
-            if self._is_possible(sc.both((both, sc.either(conflicts)))):
+            conflicts = [sc.negated(theirs.after(guard)), *(_differ(our, theirs) for our in ours)]
+            if self._is_possible(sc.both((both_enabled, sc.either(conflicts)))):
                 return True
         return False
 
     def _is_monotonic(self, cell: Scalar, effects: Sequence[Effect]) -> bool:
+        """Return whether a cell only rises towards a bound, or only falls. Every cell has a lowest value."""
         steps = [(e.taken, e.changes[cell]) for e in effects if cell in e.changes]
 
         def can_lower(taken: Truth, old: Scalar, new: Scalar) -> bool:
@@ -205,11 +214,12 @@ class Relations:
 
     def _changes_one(self, number: int, cells: set[Scalar]) -> bool:
         """Does every step of the action change one of the cells?"""
-        keeps = (
-            sc.both((e.taken, *(sc.same(*pair) for pair in e.changes.items() if pair[0] in cells)))
-            for e in self._list_effects(number)
-        )
-        return not self._is_possible(sc.either(keeps))
+
+        def keeps_all(effect: Effect) -> Truth:
+            kept = [sc.same(cell, new) for cell, new in effect.changes.items() if cell in cells]
+            return sc.both((effect.taken, *kept))
+
+        return not self._is_possible(sc.either(map(keeps_all, self._list_effects(number))))
 
     # ------------------------------------------------------------ encoding
 
@@ -217,6 +227,7 @@ class Relations:
         return self._steps.by(action, self._state, {}, f"step{number}.")
 
     def _execute(self, number: int) -> list[Effect]:
+        """Return the effect of each way through an action."""
         effects = []
         for way in self._run(number, self._system.actions[number]):
             changes = {
@@ -242,15 +253,14 @@ def _is_constant(value: v.Symbolic) -> bool:
 
 def _differ(ours: Effect, theirs: Effect) -> Truth:
     """Return where our step is enabled before or after theirs, but the two orders do not agree."""
-    same = (
-        sc.same(
-            theirs.after(ours.changes.get(cell, cell)), ours.after(theirs.changes.get(cell, cell))
-        )
-        for cell in {**ours.changes, **theirs.changes}
-    )
-    later = theirs.after(ours.taken)
-    agree = sc.both((ours.taken, later, ours.after(theirs.taken), *same))
-    return sc.both((sc.either((ours.taken, later)), sc.negated(agree)))
+    enabled_after = theirs.after(ours.taken)
+    conditions = [ours.taken, enabled_after, ours.after(theirs.taken)]
+    for cell in ours.changes | theirs.changes:
+        if_ours_is_last = theirs.after(ours.changes.get(cell, cell))
+        if_theirs_is_last = ours.after(theirs.changes.get(cell, cell))
+        conditions.append(sc.same(if_ours_is_last, if_theirs_is_last))
+    agree = sc.both(conditions)
+    return sc.both((sc.either((ours.taken, enabled_after)), sc.negated(agree)))
 
 
 def _list_measures(of: t.Type, value: v.Symbolic) -> Iterator[Scalar]:
@@ -260,9 +270,10 @@ def _list_measures(of: t.Type, value: v.Symbolic) -> Iterator[Scalar]:
             for part in value:
                 yield from _list_measures(entry, part)
         case t.Tuple() | t.Record():
-            for field, part in zip(t.field_types(of, 0), value[1][0], strict=True):
+            _tag, (fields,) = value
+            for field, part in zip(t.field_types(of, 0), fields, strict=True):
                 yield from _list_measures(field, part)
         case _:
             is_whole = isinstance(of, (t.Set, t.Bag, *t.SCALARS))
-            cells = v.leaves(value if is_whole else value[0])
+            cells = v.leaves(value if is_whole else value[0])  # else only its tag or length
             yield from (cell for cell in cells if not sc.known(cell))

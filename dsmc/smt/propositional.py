@@ -2,6 +2,9 @@
 
 A variable is a positive number, and a literal is a variable or its negative. Z3's Python classes
 take longer than such a query, so this module calls the C interface.
+
+Example: with the clause `[-1, 2]`, the assumptions `[1, -2, 3]` are unsatisfiable, and `[1, -2]` is a core.
+A query runs until Z3 answers or `spend` raises, so a limit is never taken for an answer.
 """
 
 from __future__ import annotations
@@ -19,9 +22,13 @@ from dsmc.smt.translation import make_solver
 #: Z3 returns after so many conflicts, so that a budget, a limit or Ctrl-C can end a hard query.
 _CONFLICTS = 2_000
 #: The work of a query, and what each assumption, variable and resource unit of Z3 adds to it.
-_QUERY_WORK, _ASSUMPTION_WORK, _VARIABLE_WORK, _RESOURCE_WORK = 5e-5, 1e-7, 4e-9, 8e-8
+_QUERY_WORK = 5e-5
+_ASSUMPTION_WORK = 1e-7
+_VARIABLE_WORK = 4e-9
+_RESOURCE_WORK = 8e-8
 #: The work of adding a clause, and of one variable of a model.
-_CLAUSE_WORK, _MODEL_WORK = 6e-6, 6e-8
+_CLAUSE_WORK = 6e-6
+_MODEL_WORK = 6e-8
 
 
 class _Terms(dict[int, int]):
@@ -31,13 +38,16 @@ class _Terms(dict[int, int]):
     """
 
     def __init__(self, context: z3.Context, preferred: Collection[int]) -> None:
-        self._context, self._sort, self._preferred = context.ref(), z3.BoolSort(context), preferred
+        self._context = context.ref()
+        self._sort = z3.BoolSort(context)
+        self._preferred = preferred
         self.literals: dict[int, int] = {}
         #: For each variable, the declaration of its constant and the literal that this stands for.
         self.constants: dict[int, tuple[Any, int]] = {}
 
     def __missing__(self, literal: int) -> int:
-        context, variable = self._context, abs(literal)
+        context = self._context
+        variable = abs(literal)
         positive = -variable if variable in self._preferred else variable
         constant = z3.Z3_mk_const(context, z3.Z3_mk_int_symbol(context, variable), self._sort.ast)
         self._keep(positive, constant)
@@ -47,7 +57,8 @@ class _Terms(dict[int, int]):
 
     def _keep(self, literal: int, term: Any) -> None:
         z3.Z3_inc_ref(self._context, term)
-        self[literal], self.literals[term.value] = term.value, literal
+        self[literal] = term.value
+        self.literals[term.value] = literal
 
     def pack(self, literals: Sequence[int]) -> tuple[int, Any]:
         """Return the length and the C array of the terms of some literals."""
@@ -83,20 +94,22 @@ class SatSolver:
     @heeded()
     def add_clauses(self, clauses: Sequence[Sequence[int]]) -> None:
         """Require some disjunctions from now on."""
-        context, solver, pack = self._context, self._solver.solver, self._terms.pack
         for clause in clauses:
-            z3.Z3_solver_assert(context, solver, z3.Z3_mk_or(context, *pack(clause)))
+            disjunction = z3.Z3_mk_or(self._context, *self._terms.pack(clause))
+            z3.Z3_solver_assert(self._context, self._solver.solver, disjunction)
         self._spend(_CLAUSE_WORK * len(clauses))  # last, so that no gate stays half defined
 
     @heeded()
     def solve(self, assumptions: Sequence[int]) -> bool:
         """Return whether some literals can be true together."""
-        solver, packed = self._solver, self._terms.pack(assumptions)
+        solver = self._solver
+        packed = self._terms.pack(assumptions)
         work = _QUERY_WORK + _ASSUMPTION_WORK * len(assumptions)
         work += _VARIABLE_WORK * len(self._terms.constants)
         while True:
             answer = z3.Z3_solver_check_assumptions(self._context, solver.solver, *packed)
-            before, self._resources = self._resources, count_resources(solver)
+            before = self._resources
+            self._resources = count_resources(solver)
             self._spend(work + _RESOURCE_WORK * (self._resources - before))
             if answer != z3.Z3_L_UNDEF:
                 return bool(answer == z3.Z3_L_TRUE)
@@ -104,7 +117,8 @@ class SatSolver:
     @heeded()
     def get_core(self) -> list[int]:
         """Return the assumptions that the last query needed, if it was unsatisfiable."""
-        core, literals = self._solver.unsat_core(), self._terms.literals
+        core = self._solver.unsat_core()
+        literals = self._terms.literals
         terms = (z3.Z3_ast_vector_get(self._context, core.vector, n) for n in range(len(core)))
         return [literals[term.value] for term in terms]
 
@@ -119,7 +133,9 @@ class Assignment(dict[int, int]):
     """The true literal of each variable. Only those that are looked up are read from Z3."""
 
     def __init__(self, model: z3.ModelRef, terms: _Terms, true: int) -> None:
-        self._model, self._terms, self._true = model, terms, true
+        self._model = model
+        self._terms = terms
+        self._true = true
 
     def __missing__(self, variable: int) -> int:
         if variable not in self._terms.constants:  # nothing constrains it

@@ -1,4 +1,8 @@
-"""Satisfiability queries with a counted effort. Samples answer most satisfiable ones without Z3."""
+"""Satisfiability queries with a counted effort. Samples answer most satisfiable ones without Z3.
+
+Example: some sample satisfies `x < y`. None satisfies `x < y and y < x`, so that goes to Z3. Only an answer
+from Z3 makes such a formula impossible, and one that it leaves open counts as possible.
+"""
 
 from __future__ import annotations
 

@@ -1,12 +1,17 @@
 """Guesses a stable combination of predicates from examples of states and steps.
 
 A valuation is an integer whose bit n is the truth value of predicate n.
+
+Example: the goal is `p`, and some step falsifies it where `q` is false. Then only the valuation with both
+predicates stays inside, and the guess is `p and q`. The solver checks each guess, so it may be wrong here.
 """
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Sequence
-from typing import TypeAlias
+from itertools import accumulate
+from typing import NamedTuple, TypeAlias
 
 from dsmc.smt.sampling import ALL, Samples
 from dsmc.smt.scalar import Truth
@@ -20,6 +25,13 @@ _MAX_CUBES = 32
 
 class UndecidedError(Exception):
     """The solver or the guess reached its limit."""
+
+
+class _Patch(NamedTuple):
+    """A cube, and the inside valuations that it covers."""
+
+    cube: Cube
+    covered: set[int]
 
 
 class Region:
@@ -42,13 +54,16 @@ class Region:
 
     def add_step(self, taken: Truth, after: Sequence[Truth]) -> None:
         """Exclude the valuations from which a step, in some sample, leads outside."""
-        satisfying, changed, leaving = self._samples.satisfying, 0, 0
+        changed = 0
         for old, new in zip(self._truths, after, strict=True):
-            changed |= old ^ satisfying(new)
-        moving = changed & satisfying(taken) & self._remaining
+            changed |= old ^ self._samples.satisfying(new)
+        moving = changed & self._samples.satisfying(taken) & self._remaining
+
+        leaving = 0
         for valuation, sources in self._samples.partition(moving, after).items():
             self._sources[valuation] = self._sources.get(valuation, 0) | sources
-            leaving |= sources if valuation in self.outside else 0
+            if valuation in self.outside:
+                leaving |= sources
         self._exclude_samples(leaving)
 
     def exclude(self, valuation: int) -> None:
@@ -62,7 +77,7 @@ class Region:
             samples |= self._move_outside(valuation)
 
     def _move_outside(self, valuation: int) -> int:
-        """Return the samples from which a step leads to the valuation."""
+        """Move one valuation outside, and return the samples from which a step leads to it."""
         bit = 1 << len(self.outside)
         for n, agreeing in enumerate(self._agreeing):
             agreeing[valuation >> n & 1] |= bit
@@ -71,31 +86,38 @@ class Region:
         return self._sources.get(valuation, 0)
 
     def guess(self) -> list[Cube]:
-        """A few short cubes that cover every inside valuation and no outside one."""
-        cover: list[tuple[Cube, set[int]]] = []
-        left = set(self.inside)
-        while left:
-            if len(cover) == _MAX_CUBES:
+        """Return a few short cubes that cover every inside valuation and no outside one."""
+        patches: list[_Patch] = []
+        uncovered = set(self.inside)
+        while uncovered:
+            if len(patches) == _MAX_CUBES:
                 raise UndecidedError
-            valuation = min(left)
+            valuation = min(uncovered)
             cube = self._generalise(valuation)
-            tested = sum(1 << n for n in cube)
-            cover.append((cube, {v for v in self.inside if not (v ^ valuation) & tested}))
-            left -= cover[-1][1]
-        for entry in sorted(cover, key=lambda entry: -len(entry[0])):
-            if not entry[1].difference(*(other[1] for other in cover if other is not entry)):
-                cover.remove(entry)
-        return [cube for cube, _ in cover]
+            tested = sum(1 << predicate for predicate in cube)
+            covered = {other for other in self.inside if other & tested == valuation & tested}
+            patches.append(_Patch(cube, covered))
+            uncovered -= covered
+
+        # Drop the cubes that the others make redundant, the longest first.
+        for patch in sorted(patches, key=lambda patch: -len(patch.cube)):
+            others = [other.covered for other in patches if other is not patch]
+            if not patch.covered.difference(*others):
+                patches.remove(patch)
+        return [patch.cube for patch in patches]
 
     def _generalise(self, valuation: int) -> Cube:
         """Drop literals, the last first, while the cube covers no outside valuation."""
-        literals = [agreeing[valuation >> n & 1] for n, agreeing in enumerate(self._agreeing)]
-        earlier = [later := (1 << len(self.outside)) - 1]
-        for agreeing in literals:
-            earlier.append(earlier[-1] & agreeing)
+        # Each of these bit sets has the outside valuations that some literals admit.
+        everything = (1 << len(self.outside)) - 1
+        by_literal = [agreeing[valuation >> n & 1] for n, agreeing in enumerate(self._agreeing)]
+        by_earlier = list(accumulate(by_literal, operator.and_, initial=everything))
+        by_kept = everything
+
         kept = []
-        for n in reversed(range(len(literals))):
-            if earlier[n] & later:
-                later &= literals[n]
+        for n in reversed(range(len(by_literal))):
+            is_needed = by_earlier[n] & by_kept
+            if is_needed:
+                by_kept &= by_literal[n]
                 kept.append(n)
         return {n: bool(valuation >> n & 1) for n in reversed(kept)}

@@ -2,6 +2,8 @@
 
 Most satisfiable formulas have a model among them, which saves a call to the solver. Nothing is ever proved
 this way.
+
+Example: with four samples, `p` may be `0b0011` and `q` `0b0101`. Then `p and q` is `0b0001`, which is not 0.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ import functools
 import operator
 import random
 from collections.abc import Callable, Iterable, Sequence
+from itertools import cycle
 from typing import Any, TypeAlias
 
 from dsmc.smt import scalar as sc
@@ -64,6 +67,7 @@ class Samples:
         return self._known.get(number) or {number: ALL}
 
     def _evaluate(self, term: t.Term) -> int | _Spread:
+        """Return the samples that satisfy a formula, or the spread of a number. Its parts are known."""
         known = self._known
         match term:
             case t.Not((inner,)):
@@ -73,10 +77,9 @@ class Samples:
             case t.Choice((test, yes, no)) if term.ends is None:
                 return int(known[no] ^ (known[test] & (known[yes] ^ known[no])))
             case t.Choice((test, yes, no)):
-                branches = (yes, known[test]), (no, ALL ^ known[test])
-                return _gather(
-                    (v, m & at) for b, at in branches for v, m in self._spread(b).items()
-                )
+                if_true = _restrict(self._spread(yes), known[test])
+                if_false = _restrict(self._spread(no), ALL ^ known[test])
+                return _gather(if_true + if_false)
             case t.Equal((number, value)):
                 return self._spread(number).get(value, 0)
             case t.AtMost((number, most)):
@@ -98,15 +101,23 @@ class Samples:
         return self._draw(int(low), int(high if is_finite(high) else low + _MAX_UNBOUNDED))
 
     def _draw(self, low: int, high: int) -> _Spread:
+        """Distribute the samples at random over the values of a range."""
         values = [*range(low, min(high, low + _MAX_VALUES - 1)), high]
         noise = self._random()
-        often = noise | noise >> _COUNT // 2
-        lowest, highest = often & _MOSTLY_LOW, often & _MOSTLY_HIGH
+        often = noise | noise >> _COUNT // 2  # three in four of its lower bits are set
+        lowest = often & _MOSTLY_LOW
+        highest = often & _MOSTLY_HIGH
+
+        # Halve the other samples until each value has a share. Some then get two.
         masks = [ALL ^ lowest ^ highest]
         while len(masks) < len(values):
             half = self._random()
             masks = [part for mask in masks for part in (mask & half, mask & ~half)]
-        return _gather([(low, lowest), (high, highest), *zip(values * 2, masks, strict=False)])
+        return _gather([(low, lowest), (high, highest), *zip(cycle(values), masks)])
+
+
+def _restrict(spread: _Spread, samples: int) -> list[tuple[int, int]]:
+    return [(value, mask & samples) for value, mask in spread.items()]
 
 
 def _gather(pairs: Iterable[tuple[int, int]]) -> _Spread:

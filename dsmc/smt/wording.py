@@ -1,4 +1,8 @@
-"""Writes simple conditions on a symbolic state in the terms of the spec."""
+"""Writes simple conditions on a symbolic state in the terms of the spec.
+
+Example: a lemma excludes `x != none` together with `x? <= 2`. It is written `x != none implies x? >= 3`.
+A condition comes before those that it makes defined. No proof depends on this text.
+"""
 
 from __future__ import annotations
 
@@ -98,10 +102,10 @@ class _Entry(NamedTuple):
 
 def write_exclusion(phrases: Iterable[Phrase]) -> str:
     """Return the implication which says that some conditions are never true together."""
-    ordered = sorted(dict.fromkeys(phrases), key=lambda one: (one.is_negative, one.depth))
-    count = sum(not one.is_negative for one in ordered[:-1])
-    premises = " and ".join(one.text for one in ordered[:count])
-    conclusions = " or ".join(one.opposite for one in ordered[count:])
+    ordered = sorted(dict.fromkeys(phrases), key=lambda phrase: (phrase.is_negative, phrase.depth))
+    premise_count = sum(not phrase.is_negative for phrase in ordered[:-1])
+    premises = " and ".join(phrase.text for phrase in ordered[:premise_count])
+    conclusions = " or ".join(phrase.opposite for phrase in ordered[premise_count:])
     return f"{premises} implies {conclusions}" if premises else conclusions
 
 
@@ -131,12 +135,13 @@ def _write_value(of: t.Type, value: t.Value) -> str:
 
 
 def describe_message(of: t.Record, message: t.Value, bag: str) -> tuple[str, str]:
-    """Return the pattern of a message, and the part of a bag that has its ends. None matches all."""
-    fields = zip(of.fields, message[1:], strict=True)
-    sender, receiver, *content = (
-        "due: " * (name == DUE) + ("_" if value is None else _write_value(part, value))
-        for (name, part), value in fields
-    )
+    """Return a message's pattern, and the part of a bag between its two nodes. A field of None is `_`."""
+    fields = []
+    for (name, field_type), value in zip(of.fields, message[1:], strict=True):
+        text = "_" if value is None else _write_value(field_type, value)
+        fields.append(f"due: {text}" if name == DUE else text)
+
+    sender, receiver, *content = fields
     pattern = f"{of.carries}({', '.join(content)})" if content else of.carries
     ends = [f"{end}: {node}" for end, node in (("from", sender), ("to", receiver)) if node != "_"]
     return pattern, f"{bag}({', '.join(ends)})" if ends else bag
@@ -186,6 +191,7 @@ class Glossary:
     # ------------------------------------------------------------ places
 
     def _add(self, place: Place, of: t.Type, value: Symbolic) -> None:
+        """Record the place of each scalar in a symbolic value."""
         match v.form(of):
             case t.Set(element):
                 size = sc.total(map(sc.counted, value))
@@ -234,6 +240,7 @@ class Glossary:
             self._add(place, of, value)
 
     def _locate_field(self, whole: Place, of: t.Variant, case: int, position: int) -> Place:
+        """Return the place of a field: `x.name`, `x?`, or a name that a `match` binds."""
         variant, fields = t.cases(of)[case]
         field = shown(fields[position][0])
         if t.is_sparse(of):
@@ -307,6 +314,7 @@ class Glossary:
                 return place.describe(place.text, f"not {place.text}")
 
     def _describe_equation(self, name: Scalar, value: int) -> Phrase:
+        """Return the phrase which says that a scalar has a value."""
         place, of, element = self._entries[name]
         text = place.text
         if element:  # a count is compared only with zero, or with one if it cannot be larger

@@ -3,6 +3,8 @@
 Z3 allows one thread in a context, and its answers depend on what the context has seen before. So each
 check has a workspace of its own, and so has each thread outside a check. A term must not be used outside
 the workspace that made it.
+
+Example: two checks of one spec in the same process each run in `new_workspace()`, and so do the same work.
 """
 
 from __future__ import annotations
@@ -37,10 +39,12 @@ def new_workspace() -> Iterator[None]:
     """
     outer = current.terms, current.caches
     try:
-        current.terms, current.caches = {}, {}
+        current.terms = {}
+        current.caches = {}
         yield
     finally:
-        terms, caches = current.terms, current.caches
+        terms = current.terms
+        caches = current.caches
         current.terms, current.caches = outer
         for term in terms.values():  # terms form cycles, which would keep the context alive
             term.formula = None

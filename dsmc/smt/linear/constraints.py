@@ -2,6 +2,8 @@
 
 A product of unknowns counts as one more unknown in such an expression (see `products`). Reasoning that
 ignores its factors considers too many solutions, so it can show that there are none, but not the opposite.
+
+Example: `5 - 2a <= 0` has the normal form `a >= 3`. Rounding the bound is exact, as `a` is an integer.
 """
 
 from __future__ import annotations
@@ -10,7 +12,8 @@ import enum
 import functools
 import itertools
 import math
-from collections.abc import Iterable, Mapping, Sequence
+import operator
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
 from dsmc.smt.linear.products import UNKNOWNS, list_factors, number_product
@@ -45,9 +48,12 @@ class Linear(NamedTuple):
         """Return `self * other`, multiplied out."""
         total = other.times(self.offset)
         for unknown, weight in self.form:
-            own = list_factors(unknown)
-            products = ((number_product(own + list_factors(u)), w) for u, w in other.form)
-            total = total.plus(Linear(tuple(sorted(products))), weight)
+            factors = list_factors(unknown)
+            products = sorted(
+                (number_product(factors + list_factors(other_unknown)), other_weight)
+                for other_unknown, other_weight in other.form
+            )
+            total = total.plus(Linear(tuple(products)), weight)
             total = total.plus(name_unknown(unknown), weight * other.offset)
         return total
 
@@ -63,7 +69,7 @@ class Linear(NamedTuple):
         weights: dict[int, int] = {}
         offset = self.offset
         for unknown, weight in self.form:
-            if unknown > UNKNOWNS:
+            if unknown > UNKNOWNS:  # a product
                 factors = (values.get(u) or name_unknown(u) for u in list_factors(unknown))
                 value = functools.reduce(Linear.multiply, factors)
             elif unknown in values:
@@ -126,6 +132,12 @@ class Relation(enum.IntEnum):
 
 AT_MOST, AT_LEAST, EQUAL, DIFFERENT = Relation
 _MIRRORED = {AT_MOST: AT_LEAST, AT_LEAST: AT_MOST, EQUAL: EQUAL, DIFFERENT: DIFFERENT}
+_COMPARE: dict[Relation, Callable[[int, int], bool]] = {
+    AT_MOST: operator.le,
+    AT_LEAST: operator.ge,
+    EQUAL: operator.eq,
+    DIFFERENT: operator.ne,
+}
 
 
 class Constraint(NamedTuple):
@@ -164,20 +176,25 @@ class Constraint(NamedTuple):
 
 def constrain(value: Linear, relation: Relation) -> Constraint | bool:
     """Compare an expression with zero. The result is a truth value if no unknown can change it."""
-    form, bound = value.form, -value.offset
+    form = value.form
+    bound = -value.offset
     if not form:
-        return (bound >= 0, bound <= 0, bound == 0, bound != 0)[relation]
-    divisor = form[0][1]
-    if divisor == 1:
+        return _COMPARE[relation](0, bound)
+
+    _, first_weight = form[0]
+    if first_weight == 1:
         return Constraint(form, relation, bound)
-    if divisor < 0:
+    if first_weight < 0:
         return constrain(value.times(-1), _MIRRORED[relation])
+
     divisor = math.gcd(*(weight for _, weight in form))
     form = tuple((unknown, weight // divisor) for unknown, weight in form)
     quotient, remainder = divmod(bound, divisor)
     if remainder and relation in (EQUAL, DIFFERENT):
-        return relation is DIFFERENT
-    return Constraint(form, relation, quotient + bool(remainder and relation is AT_LEAST))
+        return relation is DIFFERENT  # no integers give the bound
+    if remainder and relation is AT_LEAST:
+        quotient += 1
+    return Constraint(form, relation, quotient)
 
 
 class Interval(NamedTuple):
@@ -220,8 +237,8 @@ class Interval(NamedTuple):
         if self.low == self.high:
             return [Constraint(form, EQUAL, int(self.low))]
         ends = ((AT_MOST, self.high), (AT_LEAST, self.low))
-        found = [Constraint(form, relation, int(end)) for relation, end in ends if is_finite(end)]
-        return found + [Constraint(form, DIFFERENT, value) for value in sorted(self.excluded)]
+        bounds = [Constraint(form, relation, int(end)) for relation, end in ends if is_finite(end)]
+        return bounds + [Constraint(form, DIFFERENT, value) for value in sorted(self.excluded)]
 
 
 UNBOUNDED = Interval()
@@ -267,7 +284,7 @@ def estimate_product(product: int, intervals: Mapping[Form, Interval]) -> Interv
 
 def is_nonlinear(constraints: Iterable[Constraint]) -> bool:
     """Return whether some constraint multiplies unknowns."""
-    return any(has_product(one.form) for one in constraints)
+    return any(has_product(constraint.form) for constraint in constraints)
 
 
 def list_unknowns(constraints: Iterable[Constraint]) -> set[int]:
@@ -277,16 +294,19 @@ def list_unknowns(constraints: Iterable[Constraint]) -> set[int]:
 
 def select_connected(constraints: Iterable[Constraint], form: Form) -> list[Constraint]:
     """Return the constraints that share unknowns with a form, directly or through each other."""
-    reached, found, rest = set(unpack_form(form)), list[Constraint](), list(constraints)
+    reached = set(unpack_form(form))
+    connected = []
+    rest = list(constraints)
     while True:
-        known, apart = len(reached), []
+        count_before = len(reached)
+        apart = []
         for constraint in rest:
             unknowns = unpack_form(constraint.form)
             if reached.isdisjoint(unknowns):
                 apart.append(constraint)
             else:
                 reached.update(unknowns)
-                found.append(constraint)
-        if len(reached) == known:
-            return found
+                connected.append(constraint)
+        if len(reached) == count_before:
+            return connected
         rest = apart

@@ -1,4 +1,8 @@
-"""Solves constraints that only bound unknowns and their differences, which is much faster without Z3."""
+"""Solves constraints that only bound unknowns and their differences, which is much faster without Z3.
+
+Example: `a >= 2` and `b - a >= 3` raise `a` to 2 and `b` to 5. With `b <= 4`, the values would rise forever.
+They rise only as far as a bound demands, so they settle exactly if there is a solution, and stay integers.
+"""
 
 from __future__ import annotations
 
@@ -30,27 +34,36 @@ def decide_differences(intervals: Mapping[Form, Interval]) -> bool | None:
     """Return whether integers satisfy some bounds, or None unless they are all of that kind."""
     if (edges := _list_edges(intervals)) is None:
         return None
-    return _raise_values(edges, {unknown: 0 for edge in edges for unknown in edge[:2]})
+    return _raise_values(edges, dict.fromkeys(_list_ends(edges), 0))
 
 
 def find_least_solution(intervals: Mapping[Form, Interval]) -> dict[int, int] | None:
     """Return the least value of each unknown, or None unless such bounds have a least solution."""
     edges = _list_edges(intervals) or []
-    values = {unknown: -math.inf for edge in edges for unknown in edge[:2]} | {None: 0}
+    values = dict.fromkeys(_list_ends(edges), -math.inf) | {None: 0}
     if not (edges and _raise_values(edges, values) and all(map(is_finite, values.values()))):
         return None
     return {unknown: int(value) for unknown, value in values.items() if unknown is not None}
 
 
+def _list_ends(edges: list[_Edge]) -> list[int | None]:
+    return [unknown for edge in edges for unknown in (edge.lower, edge.higher)]
+
+
 def _list_edges(intervals: Mapping[Form, Interval]) -> list[_Edge] | None:
+    """Return an edge for each finite bound, or None if some constraint is no bound on a difference."""
     edges = []
     for form, (low, high, excluded) in intervals.items():
         if excluded or not is_difference(form):
             return None
-        plus, minus = form[0][0], form[1][0] if len(form) > 1 else None
-        edges += [
-            e for e in (_Edge(minus, plus, low), _Edge(plus, minus, -high)) if is_finite(e.gap)
-        ]
+        plus, _ = form[0]
+        minus = None
+        if len(form) > 1:
+            minus, _ = form[1]
+        if is_finite(low):
+            edges.append(_Edge(minus, plus, gap=low))
+        if is_finite(high):
+            edges.append(_Edge(plus, minus, gap=-high))
     add_work(_WORK * len(edges))
     return edges
 
@@ -61,7 +74,8 @@ def _raise_values(edges: list[_Edge], values: dict[int | None, float]) -> bool:
         is_settled = True
         for lower, higher, gap in edges:
             if values[lower] + gap > values[higher]:
-                values[higher], is_settled = values[lower] + gap, False
+                values[higher] = values[lower] + gap
+                is_settled = False
         if is_settled:
             return True
     return False

@@ -2,6 +2,8 @@
 
 The distinct values of a history differ in pairs, which gives hundreds of disequalities. Z3 splits each into
 two cases, although a wide unknown has enough values to avoid all of its own.
+
+Example: with `0 <= a <= 1000`, some `a` satisfies `a != b` and `a != c`, whatever `b` and `c` are.
 """
 
 from __future__ import annotations
@@ -26,7 +28,11 @@ _WORK = 2e-6
 
 def list_many_disequalities(constraints: Collection[Constraint]) -> list[Constraint]:
     """Return the disequalities that relate several unknowns, or nothing if they are few."""
-    pairs = [one for one in constraints if one.relation is DIFFERENT and len(one.form) > 1]
+    pairs = [
+        constraint
+        for constraint in constraints
+        if constraint.relation is DIFFERENT and len(constraint.form) > 1
+    ]
     return pairs if len(pairs) >= _MANY else []
 
 
@@ -40,7 +46,7 @@ def drop_avoidable(constraints: Collection[Constraint]) -> Collection[Constraint
     if not pairs or is_nonlinear(constraints):
         return constraints
     add_work(_WORK * len(constraints))
-    degrees = Counter(unknown for one in pairs for unknown, _ in one.form)
+    degrees = Counter(unknown for constraint in pairs for unknown, _ in constraint.form)
     intervals = collect_intervals(set(constraints).difference(pairs))
     tied = {unknown for form in intervals for unknown, _ in form if form != ((unknown, 1),)}
     free = set()
@@ -48,4 +54,8 @@ def drop_avoidable(constraints: Collection[Constraint]) -> Collection[Constraint
         low, high, excluded = intervals.get(((unknown, 1),), UNBOUNDED)
         if low + len(excluded) + degrees[unknown] <= high:
             free.add(unknown)
-    return [one for one in constraints if free.isdisjoint(unknown for unknown, _ in one.form)]
+    return [
+        constraint
+        for constraint in constraints
+        if free.isdisjoint(unknown for unknown, _ in constraint.form)
+    ]

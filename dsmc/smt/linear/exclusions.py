@@ -2,6 +2,9 @@
 
 Z3 often fails on a quantified unknown that has no unit coefficient, such as a quotient. Projection cannot
 remove such an unknown either. But a few candidates for its value may stand for all of them.
+
+Example: if any `q` satisfies `a <= 3q <= b`, then the least one above the lower bound does. So "there is no
+such `q`" needs to be stated only for `q = (a + 2) div 3`.
 """
 
 from __future__ import annotations
@@ -83,20 +86,30 @@ def _list_candidates(unknown: int, constraints: Sequence[Constraint], count: int
     The least solution is at a lower bound, or just above an excluded value. The list is empty if the unknown
     is a factor, has no lower bound, or is compared with one that is not among the first `count`.
     """
-    candidates, is_bounded = [], False
-    for one in constraints:
-        if unknown not in unpack_form(one.form):
+    candidates = []
+    has_lower_bound = False
+    for constraint in constraints:
+        if unknown not in unpack_form(constraint.form):
             continue
-        weight = find_weight(one.form, unknown)
+        weight = find_weight(constraint.form, unknown)
+        rest = constraint.difference.plus(name_unknown(unknown), -weight)
         # The constraint compares `abs(weight) * unknown` with this value.
-        value = one.difference.plus(name_unknown(unknown), -weight).times(-1 if weight > 0 else 1)
+        value = rest.times(-1) if weight > 0 else rest
         if any(other >= count for other in unpack_form(value.form)):
             return []
-        if one.relation is not (AT_MOST if weight > 0 else AT_LEAST):
-            is_bounded |= one.relation is not DIFFERENT
-            rounded_up = value.plus(Linear((), abs(weight) - (one.relation is not DIFFERENT)))
-            candidates.append(Quotient(unknown, rounded_up, Linear((), abs(weight))))
-    return candidates if is_bounded else []
+
+        is_upper_bound = constraint.relation is (AT_MOST if weight > 0 else AT_LEAST)
+        if is_upper_bound:
+            continue
+        if constraint.relation is DIFFERENT:
+            margin = abs(weight)  # the next integer
+        else:
+            margin = abs(weight) - 1  # round up
+            has_lower_bound = True
+        candidates.append(
+            Quotient(unknown, value.plus(Linear((), margin)), Linear((), abs(weight)))
+        )
+    return candidates if has_lower_bound else []
 
 
 def _merge_unknowns(constraints: Sequence[Constraint], hidden: Sequence[int]) -> list[Constraint]:
@@ -105,19 +118,31 @@ def _merge_unknowns(constraints: Sequence[Constraint], hidden: Sequence[int]) ->
     This is Euclid's algorithm on their coefficients, and maps their integer values one to one. The result is
     empty if there is no such sum.
     """
-    free = set(hidden) - collect_factors(one.form for one in constraints)
+    free = set(hidden) - collect_factors(constraint.form for constraint in constraints)
 
     def list_free(form: Form) -> list[tuple[int, int]]:
-        return sorted((item for item in form if item[0] in free), key=lambda item: abs(item[1]))
+        """Return the free unknowns of a form with their weights, the smallest weight first."""
+        items = [(unknown, weight) for unknown, weight in form if unknown in free]
+        return sorted(items, key=lambda item: abs(item[1]))
 
     intervals = collect_intervals(constraints).items()
-    sums = [(own.high - own.low, form) for form, own in intervals if len(list_free(form)) > 1]
+    sums = [
+        (interval.high - interval.low, form)
+        for form, interval in intervals
+        if len(list_free(form)) > 1
+    ]
     if not sums:
         return []
-    tightest, values = Linear(min(sums)[1]), [one.difference for one in constraints]
+    _, tightest_form = min(sums)
+
+    tightest = Linear(tightest_form)
+    values = [constraint.difference for constraint in constraints]
     while len(items := list_free(tightest.form)) > 1:
         (least, divisor), (other, weight), *_ = items
         change = {least: name_unknown(least).plus(name_unknown(other), -(weight // divisor))}
-        tightest, values = tightest.substitute(change), [v.substitute(change) for v in values]
-    changed = (constrain(v, one.relation) for v, one in zip(values, constraints, strict=True))
-    return [one for one in changed if isinstance(one, Constraint)]
+        tightest = tightest.substitute(change)
+        values = [value.substitute(change) for value in values]
+    changed = (
+        constrain(v, constraint.relation) for v, constraint in zip(values, constraints, strict=True)
+    )
+    return [constraint for constraint in changed if isinstance(constraint, Constraint)]

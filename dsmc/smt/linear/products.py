@@ -2,6 +2,8 @@
 
 The number of a product encodes its factors, and is above that of every unknown. So equal products have
 equal numbers, and a sorted sum has its products last.
+
+Example: `a * b` and `b * a` have the same sorted factors, so `a * b - b * a` cancels like any other sum.
 """
 
 from __future__ import annotations

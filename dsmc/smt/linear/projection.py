@@ -4,6 +4,10 @@ After a step, the integers of a state are expressions over the unknowns of all e
 restates their possible values in terms of the state alone, so that two states can be compared. It removes
 an unknown by substitution or by Fourier-Motzkin elimination, but only where that is exact for integers.
 Any other unknown stays, as a hidden one. So does a factor of a product, unless it can be substituted.
+
+Example: a state has one integer, or *slot*, with the value `a + b`, where both are in `0..5`. Substituting
+`a = slot - b` and then eliminating `b` leaves `0 <= slot <= 10`. For a slot of `2a`, the unknown stays
+hidden, since bounds alone would admit odd values.
 """
 
 from __future__ import annotations
@@ -21,6 +25,7 @@ from dsmc.smt.linear.constraints import (
     UNBOUNDED,
     Constraint,
     Form,
+    Interval,
     Linear,
     collect_intervals,
     constrain,
@@ -36,7 +41,8 @@ from dsmc.smt.linear.products import UNKNOWNS, list_factors
 
 #: An unknown stays hidden if its elimination would combine more pairs of bounds than this, or would
 #: split the result at more disequalities than that.
-_MOST_PAIRS, _MOST_SPLITS = 64, 3
+_MOST_PAIRS = 64
+_MOST_SPLITS = 3
 #: More than the number of any unknown.
 _OLD = UNKNOWNS // 2
 
@@ -61,7 +67,10 @@ class Polyhedron(NamedTuple):
         """Return constraints in which unknown `i` stands for slot `i`, for every slot."""
         slots = enumerate(self.slots)
         equations = (constrain(slot.plus(name_unknown(i), -1), EQUAL) for i, slot in slots)
-        return (*self.constraints, *(one for one in equations if isinstance(one, Constraint)))
+        return (
+            *self.constraints,
+            *(constraint for constraint in equations if isinstance(constraint, Constraint)),
+        )
 
 
 def project(slots: Sequence[Linear], constraints: Iterable[Constraint]) -> list[Polyhedron]:
@@ -81,48 +90,50 @@ def _make_old(form: Form) -> Form:
 
 
 def _list_forms(slots: Iterable[Linear], constraints: Iterable[Constraint]) -> list[Form]:
-    return [slot.form for slot in slots] + [one.form for one in constraints]
+    return [slot.form for slot in slots] + [constraint.form for constraint in constraints]
 
 
 def _eliminate(slots: list[Linear], given: Sequence[Constraint | bool]) -> Iterator[Polyhedron]:
+    """Remove old unknowns until none can go exactly. Yield nothing if the constraints contradict."""
     while (constraints := _tidy(given)) is not None:
         poll()
         factors = collect_factors(_list_forms(slots, constraints))
         if solved := _solve_equation(constraints, factors) or _solve_slots(slots, factors):
             slots, given = _substitute(solved, slots, constraints)
             continue
+
         in_slots = {unknown for slot in slots for unknown, _ in slot.form}
-        unused = sorted(u for u in list_unknowns(constraints) - in_slots - factors if u < 0)
-        bounds = [_collect_bounds(unknown, constraints) for unknown in unused]
-        chosen = min(filter(_is_exact, bounds), key=_count_pairs, default=None)
+        chosen = _choose_unknown(constraints, kept=in_slots | factors)
         if chosen is None:
             yield _number_hidden(slots, constraints)
             return
         if chosen.disequalities and not _has_room(chosen):
-            split = chosen.disequalities[0]
-            rest = [one for one in constraints if one != split]
-            for relation, step in ((AT_MOST, -1), (AT_LEAST, 1)):
-                side = Constraint(split.form, relation, split.bound + step)
-                yield from _eliminate(slots, [*rest, side])
+            for side in _split_disequality(chosen.disequalities[0], constraints):
+                yield from _eliminate(slots, side)
             return
-        pairs = product(chosen.lower, chosen.upper)
-        combined = [constrain(_combine(chosen.unknown, *pair), AT_LEAST) for pair in pairs]
-        given = [*(c for c in constraints if not find_weight(c.form, chosen.unknown)), *combined]
+        given = _remove_unknown(chosen, constraints)
+
+
+def _can_violate(values: Interval, constraint: Constraint) -> bool:
+    opposite = constraint.negate()
+    return not values.restrict(opposite.relation, opposite.bound).is_empty
 
 
 def _tidy(given: Sequence[Constraint | bool]) -> list[Constraint] | None:
     """Drop the constraints that others plainly imply. Return None if they plainly contradict."""
     if False in given:
         return None
-    intervals = collect_intervals(one for one in given if isinstance(one, Constraint))
+    intervals = collect_intervals(
+        constraint for constraint in given if isinstance(constraint, Constraint)
+    )
     constraints = []
     for form, interval in intervals.items():
         if interval.is_empty:
             return None
         implied = estimate_interval(form, intervals) if len(form) > 1 else UNBOUNDED
-        for one in interval.list_constraints(form):
-            if implied is UNBOUNDED or not implied.restrict(*one.negate()[1:]).is_empty:
-                constraints.append(one)
+        for constraint in interval.list_constraints(form):
+            if implied is UNBOUNDED or _can_violate(implied, constraint):
+                constraints.append(constraint)
     return constraints
 
 
@@ -141,7 +152,9 @@ def _list_solvable(form: Form, factors: set[int]) -> list[int]:
     One of the `factors` is never replaced by a product, which could contain it or would raise the degree.
     """
     units = [unknown for unknown, weight in form if abs(weight) == 1]
-    return [u for u in units if u < UNKNOWNS and u not in factors] if has_product(form) else units
+    if not has_product(form):
+        return units
+    return [unknown for unknown in units if unknown < UNKNOWNS and unknown not in factors]
 
 
 def _isolate(zero: Linear, unknown: int) -> Linear:
@@ -151,10 +164,10 @@ def _isolate(zero: Linear, unknown: int) -> Linear:
 
 def _solve_equation(constraints: Sequence[Constraint], factors: set[int]) -> dict[int, Linear]:
     """Solve one equation for an old unknown, or else for that of the last slot."""
-    for one in constraints:
-        if one.relation is EQUAL and (units := _list_solvable(one.form, factors)):
+    for constraint in constraints:
+        if constraint.relation is EQUAL and (units := _list_solvable(constraint.form, factors)):
             unknown = units[0] if units[0] < 0 else units[-1]
-            return {unknown: _isolate(one.difference, unknown)}
+            return {unknown: _isolate(constraint.difference, unknown)}
     return {}
 
 
@@ -164,36 +177,47 @@ def _solve_slots(slots: Sequence[Linear], factors: set[int]) -> dict[int, Linear
     has_old = False  # whether some solution has an old unknown
     for index, given in enumerate(slots):
         slot = given.substitute(solved)
-        if units := [u for u in _list_solvable(slot.form, factors) if u < 0]:
-            found = {units[0]: _isolate(slot.plus(name_unknown(index), -1), units[0])}
-            if units[0] in factors:  # other unknowns become factors in its place
-                return solved or found
-            if has_old:
-                solved = {unknown: value.substitute(found) for unknown, value in solved.items()}
-            solved |= found
-            has_old |= len(slot.form) > 1
+        solvable = [unknown for unknown in _list_solvable(slot.form, factors) if unknown < 0]
+        if not solvable:
+            continue
+
+        old = solvable[0]
+        solution = {old: _isolate(slot.plus(name_unknown(index), -1), old)}
+        if old in factors:
+            # Other unknowns become factors in its place, so it must be substituted on its own.
+            return solved or solution
+        if has_old:
+            solved = {unknown: value.substitute(solution) for unknown, value in solved.items()}
+        solved |= solution
+        has_old |= len(slot.form) > 1
     return solved
 
 
 def _substitute(
     solved: Mapping[int, Linear], slots: list[Linear], constraints: list[Constraint]
 ) -> tuple[list[Linear], list[Constraint | bool]]:
-    changed = [constrain(one.difference.substitute(solved), one.relation) for one in constraints]
+    changed = [
+        constrain(constraint.difference.substitute(solved), constraint.relation)
+        for constraint in constraints
+    ]
     return [slot.substitute(solved) for slot in slots], changed
 
 
 def solve_equations(constraints: Iterable[Constraint], kept: Container[int]) -> dict[int, Linear]:
     """Express as many unknowns as the linear equations allow by the others, except the `kept` ones."""
     solved: dict[int, Linear] = {}
-    for one in constraints:
-        if one.relation is not EQUAL:
+    for constraint in constraints:
+        if constraint.relation is not EQUAL:
             continue
-        zero = one.difference.substitute(solved)
+        zero = constraint.difference.substitute(solved)
         units = [u for u, weight in zero.form if abs(weight) == 1 and u not in kept]
         if units and not has_product(zero.form):
-            found = {units[0]: _isolate(zero, units[0])}
-            users = [u for u, value in solved.items() if find_weight(value.form, units[0])]
-            solved |= {u: solved[u].substitute(found) for u in users} | found
+            unknown = units[0]
+            solution = {unknown: _isolate(zero, unknown)}
+            for earlier, value in solved.items():
+                if find_weight(value.form, unknown):
+                    solved[earlier] = value.substitute(solution)
+            solved |= solution
     return solved
 
 
@@ -209,16 +233,43 @@ class _Bounds(NamedTuple):
     disequalities: list[Constraint]
 
 
+def _choose_unknown(constraints: list[Constraint], kept: set[int]) -> _Bounds | None:
+    """Return the bounds of the old unknown that is the cheapest to eliminate exactly, if any."""
+    old = sorted(unknown for unknown in list_unknowns(constraints) - kept if unknown < 0)
+    bounds = [_collect_bounds(unknown, constraints) for unknown in old]
+    return min(filter(_is_exact, bounds), key=_count_pairs, default=None)
+
+
+def _split_disequality(split: Constraint, constraints: list[Constraint]) -> list[list[Constraint]]:
+    """Return the constraints twice, with `<` and with `>` in place of one `!=`."""
+    rest = [constraint for constraint in constraints if constraint != split]
+    below = Constraint(split.form, AT_MOST, split.bound - 1)
+    above = Constraint(split.form, AT_LEAST, split.bound + 1)
+    return [[*rest, below], [*rest, above]]
+
+
+def _remove_unknown(bounds: _Bounds, constraints: list[Constraint]) -> list[Constraint | bool]:
+    """Replace the constraints on an unknown by the claim that no lower bound exceeds an upper one."""
+    unrelated = [other for other in constraints if not find_weight(other.form, bounds.unknown)]
+    return [*unrelated, *(constrain(gap, AT_LEAST) for gap in _list_gaps(bounds))]
+
+
+def _list_gaps(bounds: _Bounds) -> Iterator[Linear]:
+    for lower, upper in product(bounds.lower, bounds.upper):
+        yield _combine(bounds.unknown, lower, upper)
+
+
 def _collect_bounds(unknown: int, constraints: Iterable[Constraint]) -> _Bounds:
     bounds = _Bounds(unknown, [], [], [])
-    for one in constraints:
-        if not (weight := find_weight(one.form, unknown)):
+    for constraint in constraints:
+        if not (weight := find_weight(constraint.form, unknown)):
             continue
-        if one.relation is DIFFERENT:
-            bounds.disequalities.append(one)
+        if constraint.relation is DIFFERENT:
+            bounds.disequalities.append(constraint)
             continue
-        for sign in {AT_LEAST: (1,), AT_MOST: (-1,), EQUAL: (1, -1)}[one.relation]:
-            (bounds.lower if sign * weight > 0 else bounds.upper).append(one.difference.times(sign))
+        for sign in {AT_LEAST: (1,), AT_MOST: (-1,), EQUAL: (1, -1)}[constraint.relation]:
+            side = bounds.lower if sign * weight > 0 else bounds.upper
+            side.append(constraint.difference.times(sign))
     return bounds
 
 
@@ -228,9 +279,9 @@ def _count_pairs(bounds: _Bounds) -> int:
 
 def _combine(unknown: int, lower: Linear, upper: Linear) -> Linear:
     """Return the expression that is at least zero if a rational number lies between two bounds."""
-    return lower.times(-find_weight(upper.form, unknown)).plus(
-        upper, find_weight(lower.form, unknown)
-    )
+    lower_weight = find_weight(lower.form, unknown)
+    upper_weight = -find_weight(upper.form, unknown)
+    return lower.times(upper_weight).plus(upper, lower_weight)
 
 
 def _is_exact(bounds: _Bounds) -> bool:
@@ -244,7 +295,8 @@ def _is_exact(bounds: _Bounds) -> bool:
     if len(bounds.disequalities) > _MOST_SPLITS and not _has_room(bounds):
         return False
     for lower, upper in product(bounds.lower, bounds.upper):
-        a, b = find_weight(lower.form, bounds.unknown), -find_weight(upper.form, bounds.unknown)
+        a = find_weight(lower.form, bounds.unknown)
+        b = -find_weight(upper.form, bounds.unknown)
         if a > 1 and b > 1:
             gap = _combine(bounds.unknown, lower, upper)
             if gap.form or gap.offset < (a - 1) * (b - 1):
@@ -254,20 +306,23 @@ def _is_exact(bounds: _Bounds) -> bool:
 
 def _has_room(bounds: _Bounds) -> bool:
     """Return whether the unknown always has more values than its disequalities exclude."""
-    gaps = (_combine(bounds.unknown, *pair) for pair in product(bounds.lower, bounds.upper))
-    has_units = all(
-        abs(find_weight(bound.form, bounds.unknown)) == 1
-        for bound in (*bounds.lower, *bounds.upper)
-    )
-    return has_units and all(not g.form and g.offset >= len(bounds.disequalities) for g in gaps)
+    for bound in (*bounds.lower, *bounds.upper):
+        if abs(find_weight(bound.form, bounds.unknown)) != 1:
+            return False
+    excluded = len(bounds.disequalities)
+    return all(not gap.form and gap.offset >= excluded for gap in _list_gaps(bounds))
 
 
 def _number_hidden(slots: list[Linear], constraints: list[Constraint]) -> Polyhedron:
     """Number the remaining old unknowns after the slots, in an order that their old numbers rarely affect."""
 
-    def drop_numbers(one: Constraint) -> tuple[object, ...]:
-        items = (([max(f, -1) for f in list_factors(u)], abs(w)) for u, w in one.form)
-        return sorted(items), abs(one.bound)
+    def drop_numbers(constraint: Constraint) -> tuple[object, ...]:
+        """Return a sort key in which all old unknowns look alike."""
+        items = []
+        for unknown, weight in constraint.form:
+            factors = [max(factor, -1) for factor in list_factors(unknown)]
+            items.append((factors, abs(weight)))
+        return sorted(items), abs(constraint.bound)
 
     hidden: dict[int, None] = {}
     if any(form and min(unpack_form(form)) < 0 for form in _list_forms(slots, constraints)):
@@ -275,5 +330,5 @@ def _number_hidden(slots: list[Linear], constraints: list[Constraint]) -> Polyhe
         hidden = dict.fromkeys(u for form in forms for u in unpack_form(form) if u < 0)
         numbers = {unknown: len(slots) + n for n, unknown in enumerate(hidden)}
         slots = [slot.rename(numbers) for slot in slots]
-        constraints = [one.rename(numbers) for one in constraints]
+        constraints = [constraint.rename(numbers) for constraint in constraints]
     return Polyhedron(tuple(slots), tuple(sorted(constraints)), tuple(u + _OLD for u in hidden))

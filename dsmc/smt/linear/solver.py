@@ -2,6 +2,9 @@
 
 A search asks many thousands of small questions. So formulas and answers are cached, and the calls use
 Z3's C interface, because its Python classes would take longer than Z3 itself.
+
+Example: `a + b == 1` with `a == b` is unsatisfiable, as all unknowns are integers. Each query is asserted
+in a scope of its own. One that Z3 leaves open raises `OpenQueryError`, and never counts as an answer.
 """
 
 from __future__ import annotations
@@ -44,7 +47,8 @@ QUERY_WORK = 2.0
 #: The work for the first of two attempts at a query with products.
 _FIRST_WORK = 0.25
 #: The work of a query apart from what Z3 counts, and of each formula in it.
-_WORK_PER_QUERY, _WORK_PER_FORMULA = 1.5e-4, 2e-5
+_WORK_PER_QUERY = 1.5e-4
+_WORK_PER_FORMULA = 2e-5
 #: The further work of a query with products.
 _WORK_WITH_PRODUCTS = 1e-3
 _COMPARE = {AT_MOST: z3.Z3_mk_le, AT_LEAST: z3.Z3_mk_ge, EQUAL: z3.Z3_mk_eq}
@@ -82,7 +86,7 @@ class LinearSolver:
                 self._answers[key] = self.has_solution(sorted(key))
             except OpenQueryError:
                 if self._is_nonlinear and not self._hurried_work:
-                    self._answers[key] = None
+                    self._answers[key] = None  # a full attempt is too costly to repeat
                 raise
         if (answer := self._answers[key]) is None:
             raise OpenQueryError
@@ -91,7 +95,8 @@ class LinearSolver:
     @contextmanager
     def hurry(self, work: float) -> Iterator[None]:
         """Give the queries with products only one attempt, with this much work. That suits optional ones."""
-        outer, self._hurried_work = self._hurried_work, work
+        outer = self._hurried_work
+        self._hurried_work = work
         try:
             yield
         finally:
@@ -105,11 +110,13 @@ class LinearSolver:
     def drop_implied(self, constraints: Sequence[Constraint]) -> tuple[Constraint, ...]:
         """Leave out each constraint on several unknowns that the others imply, unless it is avoidable."""
         kept = list(constraints)
-        for one in drop_avoidable(constraints):
-            if len(one.form) > 1:
-                others = select_connected((other for other in kept if other != one), one.form)
-                if not self.is_satisfiable((*others, one.negate())):
-                    kept.remove(one)
+        for constraint in drop_avoidable(constraints):
+            if len(constraint.form) > 1:
+                others = select_connected(
+                    (other for other in kept if other != constraint), constraint.form
+                )
+                if not self.is_satisfiable((*others, constraint.negate())):
+                    kept.remove(constraint)
         return tuple(kept)
 
     def list_values(self, constraints: Sequence[Constraint], of: Linear, most: int) -> list[int]:
@@ -132,18 +139,20 @@ class LinearSolver:
         The first is as near to zero as possible, then the second, and so on. A tie is won by the positive
         value. With a `count`, the targets after that many are only evaluated.
         """
-        constraints = [one for one in facts if isinstance(one, Constraint)]
-        exclusions = [one for one in facts if isinstance(one, Exclusion)]
-        if is_nonlinear(constraints):  # Z3 is slow to see that products of equal unknowns are equal
-            solved = solve_equations(
-                constraints, {u for one in exclusions for u in one.list_used()}
-            )
-            changed = (constrain(c.difference.substitute(solved), c.relation) for c in constraints)
-            rest = [*exclusions, *dict.fromkeys(changed)]
-            return self._minimise_all(
-                rest, [target.substitute(solved) for target in targets], count
-            )
-        return self._minimise_all(facts, targets, count)
+        constraints = [fact for fact in facts if isinstance(fact, Constraint)]
+        if not is_nonlinear(constraints):
+            return self._minimise_all(facts, targets, count)
+
+        # Z3 is slow to see that products of equal unknowns are equal, so the equations are solved first.
+        exclusions = [fact for fact in facts if isinstance(fact, Exclusion)]
+        kept = {unknown for exclusion in exclusions for unknown in exclusion.list_used()}
+        solved = solve_equations(constraints, kept)
+        simplified = dict.fromkeys(
+            constrain(constraint.difference.substitute(solved), constraint.relation)
+            for constraint in constraints
+        )
+        targets = [target.substitute(solved) for target in targets]
+        return self._minimise_all([*exclusions, *simplified], targets, count)
 
     def _minimise_all(
         self,
@@ -166,18 +175,24 @@ class LinearSolver:
             with self._assume(facts):
                 return self._answering.model() if self._check() else None
 
-        best, low = self._read(target, model), 0
+        best = self._read(target, model)
+        low = 0  # no solution is nearer to zero than this
         middle = abs(best) - 1  # the first value is often the only one
         with suppress(OpenQueryError), self.hurry(_FIRST_WORK):  # a larger value will do
             while low < abs(best):
-                found = find(_compare(target, AT_MOST, middle), _compare(target, AT_LEAST, -middle))
-                if found is None:
+                solution = find(
+                    _compare(target, AT_MOST, middle), _compare(target, AT_LEAST, -middle)
+                )
+                if solution is None:
                     low = middle + 1
                 else:
-                    model, best = found, self._read(target, found)
+                    model = solution
+                    best = self._read(target, solution)
+                # Most answers are small, so the bound grows from zero before it bisects.
                 middle = min((low + abs(best)) // 2, 256 * low)
-            if best < 0 and (found := find(_compare(target, EQUAL, -best))) is not None:
-                model, best = found, -best
+            if best < 0 and (solution := find(_compare(target, EQUAL, -best))) is not None:
+                model = solution
+                best = -best
         self._add([_compare(target, EQUAL, best)])
         return model
 
@@ -218,7 +233,8 @@ class LinearSolver:
         """Run a solver with a limit on its work, and charge what Z3 has counted."""
         poll()
         add_work(_WORK_PER_QUERY)
-        self._answering, before = solver, count_resources(solver)
+        self._answering = solver
+        before = count_resources(solver)
         if self._is_nonlinear:
             solver.set(rlimit=int(work * RESOURCE_UNITS))
             add_work(_WORK_WITH_PRODUCTS)
@@ -235,8 +251,8 @@ class LinearSolver:
         """Return the value of an expression in a solution."""
         if not value.form:
             return value.offset
-        found = model.eval(self._make_sum(value.form), model_completion=True)
-        return int(found.as_long()) + value.offset
+        term = model.eval(self._make_sum(value.form), model_completion=True)
+        return int(term.as_long()) + value.offset
 
     def _translate(self, fact: Constraint | Exclusion | bool) -> Any:
         if isinstance(fact, bool):
@@ -253,11 +269,13 @@ class LinearSolver:
         form, relation, bound = constraint
         if relation is DIFFERENT:
             return self._negate(self._translate(constraint.negate()))
-        sides = self._make_sum(form), z3.IntVal(bound, self._context)
-        return z3.BoolRef(_COMPARE[relation](self._ref, sides[0].ast, sides[1].ast), self._context)
+        left = self._make_sum(form)
+        right = z3.IntVal(bound, self._context)
+        return z3.BoolRef(_COMPARE[relation](self._ref, left.ast, right.ast), self._context)
 
     def _make_exclusion(self, exclusion: Exclusion) -> Any:
-        parts = [self._translate(one).ast for one in exclusion.constraints]
+        """Return "for all quantified unknowns, not all constraints", with the quotients substituted."""
+        parts = [self._translate(constraint).ast for constraint in exclusion.constraints]
         joined = z3.Z3_mk_and(self._ref, len(parts), (z3.Ast * len(parts))(*parts))
         formula = self._negate(z3.BoolRef(joined, self._context))
         for unknown, dividend, divisor in reversed(exclusion.defined):
@@ -279,20 +297,21 @@ class LinearSolver:
         return self._make_sum(value.form) + offset if value.offset else self._make_sum(value.form)
 
     def _make_sum(self, form: Form) -> Any:
-        if (found := self._sums.get(form)) is None:
+        """Return Z3's term for a form. Its parts are cached too, since forms share them."""
+        if (term := self._sums.get(form)) is None:
             (unknown, weight), *others = form
             if others:
-                found = self._make_sum(form[:1]) + self._make_sum(form[1:])
+                term = self._make_sum(form[:1]) + self._make_sum(form[1:])
             elif weight != 1:
-                found = weight * self._make_sum(name_unknown(unknown).form)
+                term = weight * self._make_sum(name_unknown(unknown).form)
             elif has_product(form):
                 self._is_nonlinear = True
                 factors = (self._make_sum(name_unknown(u).form) for u in list_factors(unknown))
-                found = functools.reduce(operator.mul, factors)
+                term = functools.reduce(operator.mul, factors)
             else:
-                found = z3.Int(f"unknown.{unknown}", self._context)
-            self._sums[form] = found
-        return found
+                term = z3.Int(f"unknown.{unknown}", self._context)
+            self._sums[form] = term
+        return term
 
 
 def _compare(value: Linear, relation: Relation, bound: int) -> Constraint | bool:
