@@ -38,7 +38,7 @@ def has_states_of(
 
     def matches(header: str) -> bool:
         hashes = (_hash_code(header + code + observer) for observer in observers)
-        return identity.get("model") in hashes
+        return identity.get("model", "") in hashes
 
     if matches(""):
         return True
