@@ -148,8 +148,8 @@ def test_a_cause_is_found_at_the_same_cost_however_long_the_wait(kind, spec, mon
 
 
 def test_a_wait_is_lifted_through_a_reduction_of_messages_as_one_step(spec, monkeypatch):
-    calls, moves = [], Expansion._moves
-    monkeypatch.setattr(Expansion, "_moves", lambda *args: calls.append(1) or moves(*args))
+    calls, moves = [], Expansion._list_moves
+    monkeypatch.setattr(Expansion, "_list_moves", lambda *args: calls.append(1) or moves(*args))
     path = spec(f"spec s\nconst T = 0\n{CAUSES[findings.Missed]}")
 
     def count(duration):

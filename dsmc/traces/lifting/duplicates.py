@@ -14,18 +14,29 @@ from dsmc.traces.runs.validate import decides
 
 
 def consume_messages(machine: PythonMachine, number: int, run: Run) -> Run:
-    """The run with each message consumed unless it is needed again to decide the property."""
-    consuming = {a.name: b.name for a, b in pair_deliveries(machine.system).items()}
-    states, follower = run.path, Follower(machine)
-    steps = [machine.list_steps_between(*pair)[0] for pair in pairwise(states)] if consuming else []
+    """Return the run with each message consumed, unless it is needed again to decide the property."""
+    pairs = pair_deliveries(machine.system).items()
+    consuming_names = {copying.name: consuming.name for copying, consuming in pairs}
+    if not consuming_names:
+        return run
+
+    states = run.path
+    follower = Follower(machine)
+    steps = [machine.list_steps_between(*pair)[0] for pair in pairwise(states)]
     keys = [step.key for step in steps]
-    for n, key in reversed(list(enumerate(keys))):
-        if key.action not in consuming:
+    # Go backwards, so that the states before each change stay valid.
+    for place in reversed(range(len(keys))):
+        key = keys[place]
+        if key.action not in consuming_names:
             continue
-        rest = [key._replace(action=consuming[key.action]), *keys[n + 1 :]]
-        later = _list_targets(follower, states[n], rest, steps[n:])
-        if later and decides(machine, number, other := run.with_path([*states[: n + 1], *later])):
-            run, keys[n:] = other, rest
+        changed_keys = [key._replace(action=consuming_names[key.action]), *keys[place + 1 :]]
+        later_states = _list_targets(follower, states[place], changed_keys, steps[place:])
+        if not later_states:
+            continue
+        candidate = run.with_path([*states[: place + 1], *later_states])
+        if decides(machine, number, candidate):
+            run = candidate
+            keys[place:] = changed_keys
     return run
 
 
@@ -33,7 +44,8 @@ def _list_targets(
     follower: Follower, state: State, keys: Sequence[StepKey], originals: Sequence[TracedStep]
 ) -> list[State]:
     """Return the states after some steps, which choose like the originals; none if one is disabled."""
-    machine, states = follower.machine, [state]
+    machine = follower.machine
+    states = [state]
     for key, original in zip(keys, originals, strict=True):
         targets = [step.target for step in follower.repeat(states[-1], *key)]
         if not targets:

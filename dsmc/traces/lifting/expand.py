@@ -10,6 +10,8 @@ from __future__ import annotations
 import functools
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from enum import IntEnum
+from itertools import pairwise
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.events import Event, MessageEvent, Received, Sent
@@ -61,6 +63,25 @@ class _Position(NamedTuple):
         return _Position(self.state, self.done + 1, later)
 
 
+class _Priority(IntEnum):
+    """The kinds of move, in the order in which the search tries them."""
+
+    COMPLETE_STEP = 0
+    COLLECT_EARLY = 1
+    TAKE_PART = 2
+    #: A step of the source that belongs to no reduced step.
+    DETOUR = 3
+    #: Complete a step that lacks only events that an earlier step had too.
+    COMPLETE_WITH_REPEATS = 4
+
+
+class _Move(NamedTuple):
+    """A way to go on, and the position that it leads to."""
+
+    priority: _Priority
+    position: _Position
+
+
 class _Path(NamedTuple):
     """The states that lead to a position. Paths share their beginnings, so extending one is cheap."""
 
@@ -87,7 +108,9 @@ class Expansion:
         rewriting: Rewriting,
         forgotten: Sequence[str],
     ) -> None:
-        self._source, self._reduced, self._rewriting = source, reduced, rewriting
+        self._source = source
+        self._reduced = reduced
+        self._rewriting = rewriting
         self._combined = dict(rewriting.combined)
         hidden = {*source.system.channels, *rewriting.collections}
         shown = [v for v in reduced.system.variables if v.name not in hidden]
@@ -98,7 +121,7 @@ class Expansion:
         self._decode = functools.cache(PythonMachine.decode)
 
     def expand(self, run: Run, name: str) -> Run | None:
-        """A run of the source that decides the named property; None if none was found."""
+        """Return a run of the source that decides the named property, or None if none was found."""
         if not run.states:
             return run
         properties = self._source.system.properties
@@ -106,65 +129,87 @@ class Expansion:
         steps = self._list_steps(run)
         if run.in_step:
             steps.append(find_deciding_step(self._reduced, properties[number], run))
+
         for early in (False, True):
             for states in self._follow(run.states[0], steps, run.in_step, early):
                 targets: list[State | None] = [None]
                 if run.target is not None:
                     targets = [step.target for step in self._steps_from(states[-1])]
                 for target in targets:
-                    if decides(self._source, number, found := Run(states, run.in_step, target)):
-                        return found
+                    expanded = Run(states, run.in_step, target)
+                    if decides(self._source, number, expanded):
+                        return expanded
         return None
 
     def expand_path(self, run: Run) -> Run | None:
-        """A run of the source with the same steps, whatever it decides; None if none was found."""
-        found = self._follow(run.states[0], self._list_steps(run), in_step=False, early=False)
-        return next(map(Run, found), None)
+        """Return a run of the source with the same steps, whatever it decides, or None if none was found."""
+        paths = self._follow(run.states[0], self._list_steps(run), in_step=False, early=False)
+        return next(map(Run, paths), None)
 
     def _list_steps(self, run: Run) -> list[TracedStep]:
         """Return the reduced steps. A long wait is one, unless its ticks stand for other steps too."""
-        ticks, steps = Ticks(self._reduced), list[TracedStep]()
-        for here, there in zip(run.states, run.states[1:], strict=False):
+        ticks = Ticks(self._reduced)
+        steps: list[TracedStep] = []
+        for here, there in pairwise(run.states):
             tick = ticks.find(here, there) if steps and is_plain_tick(steps[-1]) else None
-            steps.append(tick or min(self._reduced.list_steps_between(here, there), key=_cost))
-        is_combined = any(is_plain_tick(one) and one.action.name in self._combined for one in steps)
-        return steps if is_combined else group_ticks(steps)
+            if tick:
+                steps.append(tick)
+            else:
+                # Of equivalent steps, prefer the smallest quorum with the fewest faults.
+                equivalent = self._reduced.list_steps_between(here, there)
+                steps.append(min(equivalent, key=lambda step: len(_list_message_events(step))))
+
+        if any(is_plain_tick(step) and step.action.name in self._combined for step in steps):
+            return steps
+        return group_ticks(steps)
 
     def _list_enabled(self, state: State) -> list[TracedStep]:
         return self._source.steps_from(state) if is_within(self._source, state) else []
 
-    def _values(self, machine: PythonMachine, state: State) -> list[Value]:
-        values = self._decode(machine, state)
+    def _read_compared(self, state: State) -> list[Value]:
+        """Return those values of a state of the source that the reduced system has unchanged."""
+        values = self._decode(self._source, state)
         return [values[name] for name in self._compared]
 
     def _agrees(self, state: State, reduced: State | None) -> bool:
-        """Whether the variables are equal, except where a dead value may have been reset."""
+        """Return whether the variables are equal, except where a dead value may have been reset."""
         if reduced is None:
             return False
-        full, less = self._decode(self._source, state), self._decode(self._reduced, reduced)
-        return all(full[name] == less[name] for name in self._compared) and all(
-            full[v.name] == less[v.name] or is_reset(v.type, full[v.name], less[v.name])
-            for v in self._forgotten
-        )
+        source_values = self._decode(self._source, state)
+        reduced_values = self._decode(self._reduced, reduced)
+        if any(source_values[name] != reduced_values[name] for name in self._compared):
+            return False
 
-    def _rank(self, step: TracedStep, reduced: TracedStep) -> tuple[int, int]:
-        """A live value that equals the default looks reset, so `_agrees` accepts any value in its
-        place. To find the right one first, prefer the same choices, and then the same values.
-        """
-        others = sum(label not in reduced.labels for label in step.labels)
+        for variable in self._forgotten:
+            original = source_values[variable.name]
+            kept = reduced_values[variable.name]
+            if original != kept and not is_reset(variable.type, original, kept):
+                return False
+        return True
+
+    def _count_differences(self, step: TracedStep, reduced: TracedStep) -> tuple[int, int]:
+        """Return in how many choices, and in how many forgotten variables, two steps differ."""
+        choices = sum(label not in reduced.labels for label in step.labels)
         if step.target is None or reduced.target is None:
-            return others, 0
-        full = self._decode(self._source, step.target)
-        less = self._decode(self._reduced, reduced.target)
-        return others, sum(full[v.name] != less[v.name] for v in self._forgotten)
+            return choices, 0
+        source_values = self._decode(self._source, step.target)
+        reduced_values = self._decode(self._reduced, reduced.target)
+        variables = sum(source_values[v.name] != reduced_values[v.name] for v in self._forgotten)
+        return choices, variables
 
     def _follow(
         self, first: State, steps: list[TracedStep], in_step: bool, early: bool
     ) -> Iterator[tuple[State, ...]]:
-        """The runs that have taken all reduced steps, or all but a part of the last (`in_step`)."""
+        """Yield the paths of the source that take all reduced steps, by a depth-first search.
+
+        With `in_step`, the last step may be incomplete. With `early`, a message may be collected before
+        the step of its quorum.
+        """
         events = tuple(map(self._list_events, steps))
         repeated = _list_repeated(events)
-        for start in self._source.initial()[0]:
+        required_steps = len(steps) - 1 if in_step else len(steps)
+        initial_states, _ = self._source.initial()
+        for start in initial_states:
             if not self._agrees(start, first):
                 continue
             stack = [(_Position(start), _Path(None, (start,)))]
@@ -176,15 +221,19 @@ class Expansion:
                     continue
                 seen.add(position)
                 done = position.done
-                if len(steps) - done <= in_step:
+                if done >= required_steps:
                     yield path.list_states()
 
-                moves = list(self._moves(position, steps, events, early))
+                moves = list(self._list_moves(position, steps, events, early))
                 if position.begun and self._agrees(position.state, steps[done].target):
                     lacking = set(position.find_missing(done, events))
-                    if lacking <= repeated[done]:
-                        moves.append((4 if lacking else 0, position.complete_step()))
-                moves.sort(key=lambda move: move[0])
+                    if not lacking:
+                        moves.append(_Move(_Priority.COMPLETE_STEP, position.complete_step()))
+                    elif lacking <= repeated[done]:
+                        moves.append(
+                            _Move(_Priority.COMPLETE_WITH_REPEATS, position.complete_step())
+                        )
+                moves.sort(key=lambda move: move.priority)
                 for _, after in reversed(moves):
                     moved = after.state != position.state
                     stack.append((after, _Path(path, (after.state,)) if moved else path))
@@ -201,63 +250,93 @@ class Expansion:
         rest = replace(reduced.schedule, order=reduced.schedule.order[position.waited :])
         return self._ticks.wait(position.state, rest)
 
-    def _moves(
+    def _list_moves(
         self, position: _Position, reduced: list[TracedStep], events: Sequence[Events], early: bool
-    ) -> Iterator[tuple[int, _Position]]:
-        """The positions after one step, each with a rank: the lowest is tried first."""
-        state, done = position.state, position.done
+    ) -> Iterator[_Move]:
+        """Yield the moves that take one step of the source."""
+        done = position.done
         current = reduced[done] if done < len(reduced) else None
         missing = position.find_missing(done, events) if current else ()
-        steps = self._steps_from(state)
+        steps = self._steps_from(position.state)
         if current and (self._forgotten or self._rewriting.blanked):
-            steps = sorted(steps, key=lambda step: self._rank(step, current))
+            # A live value that equals the default looks reset, so `_agrees` accepts any value in its
+            # place. The most similar step probably has the right one.
+            steps = sorted(steps, key=lambda step: self._count_differences(step, current))
+
         for step in steps:
             if step.target is None:
                 continue
             if current and (not position.begun or current.action.name in self._combined):
-                rest = self._account(step, current, missing)
+                rest = self._subtract_events(step, current, missing)
                 if rest is not None:
-                    yield 2, position.take_part(step.target, done, rest)._replace(begun=True)
-            is_detour = step.action.name in self._rewriting.detours
-            if is_detour and not (current and _events(step) and not self._unblocks(step, missing)):
-                yield 3, position._replace(state=step.target)
-            if self._values(self._source, step.target) != self._values(self._source, state):
+                    after = position.take_part(step.target, done, rest)
+                    yield _Move(_Priority.TAKE_PART, after._replace(begun=True))
+
+            if step.action.name in self._rewriting.detours:
+                must_unblock = current and _list_message_events(step)
+                if not must_unblock or self._unblocks(step, missing):
+                    yield _Move(_Priority.DETOUR, position._replace(state=step.target))
+
+            # Any other step out of turn must be invisible in the reduced system.
+            if self._read_compared(step.target) != self._read_compared(position.state):
                 continue
-            collects = any(event.text == "collected" for event in step.events)
-            for later in range(done + 1, len(reduced) if early and collects else 0):
-                rest = self._account(step, reduced[later], position.find_missing(later, events))
-                if rest is not None:
-                    yield 1, position.take_part(step.target, later, rest)
-                    break
+            if early and (collected := self._collect_early(position, step, reduced, events)):
+                yield _Move(_Priority.COLLECT_EARLY, collected)
             is_useful = self._unblocks(step, missing) if current else not _only_sends(step)
             if step.action.origin.kind.is_own and is_useful:
-                yield 3, position._replace(state=step.target)
+                yield _Move(_Priority.DETOUR, position._replace(state=step.target))
 
-    def _account(self, step: TracedStep, reduced: TracedStep, missing: Events) -> Events | None:
-        """The events still missing after a step; None if it is no part of the reduced step."""
+    def _collect_early(
+        self,
+        position: _Position,
+        step: TracedStep,
+        reduced: list[TracedStep],
+        events: Sequence[Events],
+    ) -> _Position | None:
+        """Return the position after a step that collects a message, if a later quorum needs that."""
+        if not any(event.text == "collected" for event in step.events):
+            return None
+        for later in range(position.done + 1, len(reduced)):
+            rest = self._subtract_events(step, reduced[later], position.find_missing(later, events))
+            if rest is not None:
+                return position.take_part(step.target, later, rest)
+        return None
+
+    def _subtract_events(
+        self, step: TracedStep, reduced: TracedStep, missing: Events
+    ) -> Events | None:
+        """Return the events that are still missing after a step, or None if it is no part of `reduced`."""
         name = reduced.action.name
         if isinstance(reduced, Wait) or step.action.name not in self._combined.get(name, (name,)):
             return None
-        events, wanted = Counter(self._list_events(step)), Counter(missing)
+
+        # Another node takes part only by handling a message that the reduced step sends.
         is_notified = step.action.name in dict(self._rewriting.notifications)
         is_remote = is_notified or (step.action.name != name and _receives_own_message(reduced))
-        fits = (is_remote or _node(step) == _node(reduced)) and events <= wanted
-        return tuple((wanted - events).elements()) if fits else None
+        if not is_remote and _find_node(step) != _find_node(reduced):
+            return None
+
+        events = Counter(self._list_events(step))
+        wanted = Counter(missing)
+        return tuple((wanted - events).elements()) if events <= wanted else None
 
     def _list_events(self, step: TracedStep) -> Events:
-        """Its events, without the fields of the messages that may have been blanked in flight."""
+        """Return a step's events, without the fields of the messages that may be blanked in flight."""
+        blanked = self._rewriting.blanked
 
         def mask(event: MessageEvent) -> MessageEvent:
             if event.name not in blanked or isinstance(event, Sent):
                 return event
             return event.drop_fields()
 
-        blanked = self._rewriting.blanked
-        return tuple(map(mask, _events(step))) if blanked else _events(step)
+        events = _list_message_events(step)
+        return tuple(map(mask, events)) if blanked else events
 
     def _unblocks(self, step: TracedStep, missing: Events) -> bool:
         """Does the step receive from a queue from which another message is needed?"""
-        return self._rewriting.shortens_queues and bool(_links(step.events) & _links(missing))
+        if not self._rewriting.shortens_queues:
+            return False
+        return bool(_find_links(step.events) & _find_links(missing))
 
 
 def _list_repeated(events: Sequence[Events]) -> list[set[MessageEvent]]:
@@ -273,7 +352,7 @@ def _list_repeated(events: Sequence[Events]) -> list[set[MessageEvent]]:
     return repeated
 
 
-def _events(step: TracedStep) -> Events:
+def _list_message_events(step: TracedStep) -> Events:
     return tuple(
         event for event in MessageEvent.among(step.events) if event.kind in _MESSAGE_EVENTS
     )
@@ -287,17 +366,12 @@ def _receives_own_message(step: TracedStep) -> bool:
 
 def _only_sends(step: TracedStep) -> bool:
     """Such a step brings a run no closer to quiescence, and a retransmission can repeat it forever."""
-    return {event.kind for event in _events(step)} == {"send"}
+    return {event.kind for event in _list_message_events(step)} == {"send"}
 
 
-def _cost(step: TracedStep) -> int:
-    """Of equivalent steps, prefer the smallest quorum with the fewest faults."""
-    return len(_events(step))
-
-
-def _links(events: Sequence[Event]) -> set[tuple[Value, ...]]:
+def _find_links(events: Sequence[Event]) -> set[tuple[Value, ...]]:
     return {event.link for event in Received.among(events)}
 
 
-def _node(step: TracedStep) -> Value:
+def _find_node(step: TracedStep) -> Value:
     return next((value for name, value, _ in step.labels if name == SELF), None)

@@ -1,7 +1,8 @@
 """Finds a lasso of the original system along a lasso of a reduced system.
 
 The reduced lasso only selects the states to expand. The result is found by the ordinary fair-cycle search
-among those states, so it is a real counterexample.
+among those states, so it is a real counterexample. An original state lies *above* the reduced state that
+stands for it.
 """
 
 from __future__ import annotations
@@ -58,6 +59,15 @@ def follow_to_end(
 
     Every run of the original must end. The slice may have ghost variables of its own.
     """
+    path, has_leaps = _follow_slice(original, sliced, run)
+    ending, ends_with_leaps = _continue_fairly(original, path)
+    return [*path, *ending], has_leaps or ends_with_leaps
+
+
+def _follow_slice(
+    original: PythonMachine, sliced: PythonMachine, run: Run
+) -> tuple[list[State], bool]:
+    """Return the original states along a run of a slice, and whether there are leaps between them."""
     names = {v.name for v in original.system.variables}
     shared = [v.name for v in sliced.system.variables if v.name in names]
 
@@ -65,36 +75,56 @@ def follow_to_end(
         values = machine.decode(state)
         return [values[name] for name in shared]
 
+    def find_above(state: State, candidates: Sequence[State | None]) -> State:
+        wanted = project(sliced, state)
+        defined = (candidate for candidate in candidates if candidate is not None)
+        return next(candidate for candidate in defined if project(original, candidate) == wanted)
+
     share_choices(sliced, run.path)
-    path, has_leaps = list[State](), False
-    for before, state in pairwise((None, *run.states)):
-        ticks = sliced.leaps.count(before, state) if sliced.leaps and path else 0
+    initial_states, _ = original.initial()
+    path = [find_above(run.states[0], initial_states)]
+    has_leaps = False
+    for before, state in pairwise(run.states):
+        ticks = sliced.leaps.count(before, state) if sliced.leaps else 0
         if ticks > 1 and (leap := Ticks(original).leap(path[-1], ticks)):
-            path, has_leaps = [*path, *leap.states], True
-            continue
-        steps, wanted = original.steps_from(path[-1]) if path else (), project(sliced, state)
-        targets = [step.target for step in steps] if path else original.initial()[0]
-        path.append(
-            next(to for to in targets if to is not None and project(original, to) == wanted)
-        )
-    fair = [action for action in original.system.actions if action.fairness is not Fairness.NONE]
-    has_delay = find_delay(original.system) is not None
-    leaps = Leaps(original.system, PythonMachine) if has_delay else original.leaps
-    selected, most = set(path), 1 if has_delay else TICKS_IN_REACH
-    while True:
-        if leaps and (ticks := leaps.measure(path[-1])) > most:
-            state, has_leaps = leaps.take(path[-1], ticks), True
+            path += leap.states
+            has_leaps = True
         else:
-            targets = [step.target for step in original.steps_from(path[-1], fair)]
-            state = next((to for to in targets if to is not None and to not in selected), None)
+            targets = [step.target for step in original.steps_from(path[-1])]
+            path.append(find_above(state, targets))
+    return path, has_leaps
+
+
+def _continue_fairly(machine: PythonMachine, path: Sequence[State]) -> tuple[list[State], bool]:
+    """Take fair steps after a path while they lead to new states. Return those, and whether time leaps."""
+    system = machine.system
+    fair_actions = [action for action in system.actions if action.fairness is not Fairness.NONE]
+    has_delay = find_delay(system) is not None
+    leaps = Leaps(system, PythonMachine) if has_delay else machine.leaps
+    most_single_ticks = 1 if has_delay else TICKS_IN_REACH
+
+    state = path[-1]
+    visited = set(path)
+    ending: list[State] = []
+    has_leaps = False
+    while True:
+        if leaps and (ticks := leaps.measure(state)) > most_single_ticks:
+            state = leaps.take(state, ticks)
+            has_leaps = True
+        else:
+            targets = [step.target for step in machine.steps_from(state, fair_actions)]
+            unvisited = (
+                target for target in targets if target is not None and target not in visited
+            )
+            state = next(unvisited, None)
         if state is None:
-            return path, has_leaps
-        path.append(state)
-        selected.add(state)
+            return ending, has_leaps
+        ending.append(state)
+        visited.add(state)
 
 
 def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> Run:
-    """Return a run through the orbits of some states."""
+    """Return a run whose states are symmetric to the given ones, which need not form a run themselves."""
     form = forms(machine, part.hints.symmetric) or (lambda state: state)
     run = [states[0]]
     for wanted in map(form, states[1:]):
@@ -105,7 +135,8 @@ def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> 
 
 def _make_projection(part: Reduced) -> Callable[[Any], object]:
     """Return a function that is equal for a reduced state and the original states above it."""
-    hidden = {*list_forgotten(part.applied), *(one.variable for one in part.system.observers)}
+    hidden = set(list_forgotten(part.applied))
+    hidden.update(observer.variable for observer in part.system.observers)
     if any(isinstance(record.lift, Expand) for record in part.applied):
         hidden.update(part.system.channels)
     hidden.update(Purpose.OPTIONAL.select(part.system.variables))

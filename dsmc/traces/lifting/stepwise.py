@@ -1,13 +1,14 @@
 """Lifts a run whose steps correspond one to one to those of the full system.
 
-A reduced system does step by step what the system does: the actions that it has kept have the same
-choices in the same order. So the run is followed by the places of its steps among all steps. It
-begins in the first initial state from which that can be done.
+The actions that a reduced system has kept offer the same choices in the same order. So if its run takes the
+third step from a state, the full system takes the third too. A state of the full system lies *above* the
+reduced state that stands for it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from itertools import pairwise
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import replace
@@ -27,68 +28,71 @@ class Lift:
     """Takes the runs of a reduced system, in which some variables are `forgotten`, in the full one."""
 
     def __init__(
-        self, full: PythonMachine, less: PythonMachine, forgotten: tuple[str, ...]
+        self, full: PythonMachine, reduced: PythonMachine, forgotten: tuple[str, ...]
     ) -> None:
-        self._full, self._less = full, less
+        self._full = full
+        self._reduced = reduced
         self._forgotten = forgotten
-        kept = {action.name for action in less.system.actions}
+        kept = {action.name for action in reduced.system.actions}
         self._actions = [action for action in full.system.actions if action.name in kept]
-        self._same = (
-            full.system.actions is less.system.actions
-            and full.system.variables is less.system.variables
+        self._is_unchanged = (
+            full.system.actions is reduced.system.actions
+            and full.system.variables is reduced.system.variables
         )
 
     def run(self, run: Run, accepts: Callable[[Run], bool] = lambda _: True) -> Run:
-        """The run in the full system. Raises `ReplayError` if there is none that it `accepts`.
+        """Return the run in the full system. Raises `ReplayError` if there is none that it `accepts`.
 
         A live variable that has its default value looks reset, so several initial states may fit.
         """
-        if self._same or not run.states:
+        if self._is_unchanged or not run.states:
             return run
-        found = next(filter(accepts, self._runs(run)), None)
-        if found is None:
-            raise ReplayError(
-                "the counterexample of the reduced system cannot be replayed on the original system"
-            )
-        return found
 
-    def _runs(self, run: Run) -> Iterator[Run]:
-        for first in self._full.initial()[0]:
-            if states := self._followed(first, run.states[0], run.path[1:]):
-                yield run.with_path(states)
+        initial_states, _ = self._full.initial()
+        for first in initial_states:
+            states = self._follow(first, run.path)
+            if states and accepts(lifted := run.with_path(states)):
+                return lifted
+        raise ReplayError(
+            "the counterexample of the reduced system cannot be replayed on the original system"
+        )
 
-    def _followed(
-        self, full: State, less: State, ways: Sequence[State]
-    ) -> tuple[State, ...] | None:
-        """The states that lie above those of a run; None if one does not."""
-        if not self._alike(full, less):
+    def _follow(self, first: State, path: Sequence[State]) -> list[State] | None:
+        """Return the states above a reduced path, from a `first` one. Return None if a step has no match."""
+        if not self._is_above(first, path[0]):
             return None
-        states, full_ticks, less_ticks = [full], Ticks(self._full), Ticks(self._less)
-        for target in ways:
-            tick = less_ticks.find(less, target) if target != less else None
-            above = tick and full_ticks.take(states[-1], tick.key)  # far cheaper than `_step`
+
+        full_ticks = Ticks(self._full)
+        reduced_ticks = Ticks(self._reduced)
+        states = [first]
+        for source, target in pairwise(path):
+            # Try a tick first, which is far cheaper than listing all steps.
+            tick = reduced_ticks.find(source, target) if target != source else None
+            above = full_ticks.take(states[-1], tick.key) if tick else None
             if above is None:
-                above = self._step(states[-1], less, target)
+                above = self._step(states[-1], source, target)
             if above is None:
                 return None
             states.append(above)
-            less = target
-        return tuple(states)
+        return states
 
-    def _step(self, full: State, less: State, target: State) -> State | None:
-        """Where the step leads in the full system that is one to the target in the reduced."""
+    def _step(self, full: State, reduced: State, target: State) -> State | None:
+        """Return the target of the step from `full` that matches the one from `reduced` to `target`."""
         if self._full.is_sampled:
-            return self._step_by_key(full, less, target)
-        taken, possible = self._less.steps_from(less), self._full.steps_from(full, self._actions)
-        if [step.key for step in taken] != [step.key for step in possible]:
-            return None
-        place = next(i for i, step in enumerate(taken) if step.target == target)
-        above = possible[place].target
-        return above if above is not None and self._alike(above, target) else None
+            # Two systems sample different values of a wide choice, so their steps differ in position.
+            return self._step_by_key(full, reduced, target)
 
-    def _step_by_key(self, full: State, less: State, target: State) -> State | None:
-        """Two systems sample different values of a wide choice, so their steps differ in position."""
-        taken = self._less.list_steps_between(less, target)[0]
+        reduced_steps = self._reduced.steps_from(reduced)
+        full_steps = self._full.steps_from(full, self._actions)
+        if [step.key for step in reduced_steps] != [step.key for step in full_steps]:
+            return None
+        place = [step.target for step in reduced_steps].index(target)
+        above = full_steps[place].target
+        return above if above is not None and self._is_above(above, target) else None
+
+    def _step_by_key(self, full: State, reduced: State, target: State) -> State | None:
+        """Like `_step`, but match the steps by their actions and arguments."""
+        taken = self._reduced.list_steps_between(reduced, target)[0]
         offer_arguments(self._full, taken)
         return self._select_target(self._full.follow_key(full, taken.key), taken)
 
@@ -97,55 +101,61 @@ class Lift:
 
         Slicing and reordering can change the events, so equal ones are only preferred.
         """
-        targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
-        above = (to for to in targets if to is not None and self._alike(to, taken.target))
-        return next(above, None)
+        for step in sorted(steps, key=lambda step: step.events != taken.events):
+            if step.target is not None and self._is_above(step.target, taken.target):
+                return step.target
+        return None
 
-    def _alike(self, full: State, less: State) -> bool:
-        """Are the states the same, in the variables that both have, but for what was forgotten?"""
-        values, types = self._full.decode(full), self._less.system.variables
-        rest = self._less.decode(less)
-        return all(
-            values[v.name] == rest[v.name]
-            or (v.name in self._forgotten and is_reset(v.type, values[v.name], rest[v.name]))
-            for v in types
-            if v.name in values
-        )
+    def _is_above(self, full: State, reduced: State) -> bool:
+        """Do two states agree in the variables that both have, except where a forgotten one was reset?"""
+        full_values = self._full.decode(full)
+        reduced_values = self._reduced.decode(reduced)
+        for variable in self._reduced.system.variables:
+            name = variable.name
+            if name not in full_values or full_values[name] == reduced_values[name]:
+                continue
+            if name not in self._forgotten:
+                return False
+            if not is_reset(variable.type, full_values[name], reduced_values[name]):
+                return False
+        return True
 
 
 class EventLift(Lift):
     """For a reduced system with additional choices. Matches steps by action, effect and events."""
 
-    def _step(self, full: State, less: State, target: State) -> State | None:
-        taken = self._less.list_steps_between(less, target)[0]
-        steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
+    def _step(self, full: State, reduced: State, target: State) -> State | None:
+        taken = self._reduced.list_steps_between(reduced, target)[0]
+        name = taken.action.name
+        steps = (step for step in self._full.steps_from(full) if step.action.name == name)
         return self._select_target(steps, taken)
 
 
 class NormalisedLift(Lift):
     """For a reduced system whose steps end with some `code`. Matches steps by action and normal form."""
 
-    def __init__(self, full: PythonMachine, less: PythonMachine, code: Block) -> None:
-        super().__init__(full, less, ())
+    def __init__(self, full: PythonMachine, reduced: PythonMachine, code: Block) -> None:
+        super().__init__(full, reduced, ())
         origin = y.Origin(y.Kind.ACTION, "normalise")
         action = y.Action(origin.text, (), (), TRUE, code, y.Fairness.NONE, origin)
         self._normaliser = PythonMachine(replace(full.system, actions=(action,)))
 
-    def _step(self, full: State, less: State, target: State) -> State | None:
-        taken = self._less.list_steps_between(less, target)[0]
+    def _step(self, full: State, reduced: State, target: State) -> State | None:
+        taken = self._reduced.list_steps_between(reduced, target)[0]
         offer_arguments(self._full, taken)
         actions = [action for action in self._actions if action.name == taken.action.name]
         return self._select_target(self._full.steps_from(full, actions), taken)
 
-    def _alike(self, full: State, less: State) -> bool:
+    def _is_above(self, full: State, reduced: State) -> bool:
         (step,) = self._normaliser.steps_from(self._normaliser.encode(self._full.decode(full)))
-        return self._normaliser.decode(step.target) == self._less.decode(less)
+        return self._normaliser.decode(step.target) == self._reduced.decode(reduced)
 
 
-def is_reset(of: Type, full: Value, less: Value) -> bool:
-    """Was the value set to its default, or that of some nodes?"""
-    if less == t.default(of):
+def is_reset(of: Type, full: Value, reduced: Value) -> bool:
+    """Could `reduced` be the `full` value after a reset to the default, of all of it or of some entries?"""
+    if reduced == t.default(of):
         return True
-    return isinstance(of, t.Map) and all(
-        a == b or b == t.default(of.value) for a, b in zip(full, less, strict=True)
-    )
+    if not isinstance(of, t.Map):
+        return False
+    default = t.default(of.value)
+    return all(after in (before, default) for before, after in zip(full, reduced, strict=True))

@@ -20,7 +20,7 @@ States = Sequence[dict[str, Value]]
 
 
 def is_broken(system: System, formula: Formula, states: States, start: int) -> bool:
-    """Is the formula false of that run?"""
+    """Return whether a formula is false of the lasso whose cycle begins after `start` steps."""
     return not Lasso(system, states, start).holds(formula)
 
 
@@ -34,67 +34,82 @@ def group_alike(
 
 
 class Lasso:
-    """A run whose last state is the one after `start` steps again."""
+    """An infinite run, given by states of which the last equals the one after `start` steps."""
 
     def __init__(self, system: System, states: States, start: int) -> None:
         self._functions = system.functions_by_name
         self._start = start
         self._stutters = start == len(states) - 1
         self._states = states if self._stutters else states[:-1]
-        self._after = [*range(1, len(self._states)), start]
+        #: For each position, the one that follows it.
+        self._successors = [*range(1, len(self._states)), start]
         self._known: dict[tuple[Formula, bool], list[bool]] = {}
 
     def holds(self, formula: Formula, place: int = 0, *, undefined: bool = False) -> bool:
-        """Is the formula true after so many steps?"""
-        return self._places(formula, undefined)[self._index(place)]
+        """Return whether a formula is true after `place` steps.
+
+        `undefined` is the truth value of a condition that has a range error. A negation flips it.
+        """
+        return self._list_truths(formula, undefined)[self._index(place)]
 
     def _index(self, time: int) -> int:
-        """The position in the lasso after any number of steps."""
+        """Return the position in the lasso after any number of steps."""
         period = len(self._states) - self._start
         return time if time < self._start else self._start + (time - self._start) % period
 
-    def _places(self, formula: Formula, undefined: bool) -> list[bool]:
-        """Where it is true; a condition without a value is taken to be `undefined`."""
+    def _list_truths(self, formula: Formula, undefined: bool) -> list[bool]:
+        """Return the truth of a formula at each position."""
         key = (formula, undefined)
         if key not in self._known:
-            self._known[key] = self._evaluated(formula, undefined)
+            self._known[key] = self._compute_truths(formula, undefined)
         return self._known[key]
 
-    def _evaluated(self, formula: Formula, undefined: bool) -> list[bool]:
+    def _compute_truths(self, formula: Formula, undefined: bool) -> list[bool]:
+        """Derive the truth of a formula at each position from that of its operands."""
         match formula:
-            case f.Now(e):
-                values: list[bool] = []
-                for states in group_alike(e, self._functions, self._states):
-                    values += [self._true(e, states[0], undefined)] * len(states)
-                return values
-            case f.Not(of):
-                return [not value for value in self._places(of, not undefined)]
+            case f.Now(condition):
+                truths: list[bool] = []
+                for states in group_alike(condition, self._functions, self._states):
+                    truths += [self._is_true(condition, states[0], undefined)] * len(states)
+                return truths
+            case f.Not(operand):
+                return _negate(self._list_truths(operand, not undefined))
             case f.Both(left, right) | f.Either(left, right):
-                joined = all if isinstance(formula, f.Both) else any
-                parts = (self._places(part, undefined) for part in (left, right))
-                return [joined(pair) for pair in zip(*parts, strict=True)]
-            case f.Next(of):
-                inner = self._places(of, undefined)
-                return [inner[after] for after in self._after]
+                combine = all if isinstance(formula, f.Both) else any
+                lefts = self._list_truths(left, undefined)
+                rights = self._list_truths(right, undefined)
+                return [combine(pair) for pair in zip(lefts, rights, strict=True)]
+            case f.Next(operand):
+                truths = self._list_truths(operand, undefined)
+                return [truths[successor] for successor in self._successors]
             case f.Until(left, right):
-                return self._until(*(self._places(part, undefined) for part in (left, right)))
-            case f.Eventually(of):
-                return self._until([True] * len(self._states), self._places(of, undefined))
-            case f.Always(of):
-                ends = [not value for value in self._places(of, undefined)]
-                return [not value for value in self._until([True] * len(ends), ends)]
+                lefts = self._list_truths(left, undefined)
+                rights = self._list_truths(right, undefined)
+                return self._apply_until(lefts, rights)
+            case f.Eventually(operand):
+                return self._apply_eventually(self._list_truths(operand, undefined))
+            case f.Always(operand):
+                failures = _negate(self._list_truths(operand, undefined))
+                return _negate(self._apply_eventually(failures))
             case _:
                 assert_never(formula)
 
-    def _until(self, left: list[bool], right: list[bool]) -> list[bool]:
-        found = list(right)
-        for _ in range(2):  # the second pass carries what is true at the cycle's start to its end
-            for place in reversed(range(len(found))):
-                found[place] = right[place] or (left[place] and found[self._after[place]])
-        return found
+    def _apply_eventually(self, truths: list[bool]) -> list[bool]:
+        return self._apply_until([True] * len(truths), truths)
 
-    def _true(self, e: Expr, state: dict[str, Value], undefined: bool) -> bool:
+    def _apply_until(self, left: list[bool], right: list[bool]) -> list[bool]:
+        truths = list(right)
+        for _ in range(2):  # the second pass carries what is true at the cycle's start to its end
+            for place in reversed(range(len(truths))):
+                truths[place] = right[place] or (left[place] and truths[self._successors[place]])
+        return truths
+
+    def _is_true(self, condition: Expr, state: dict[str, Value], undefined: bool) -> bool:
         try:
-            return bool(evaluate(e, World(self._functions, state)))
+            return bool(evaluate(condition, World(self._functions, state)))
         except RangeError:
             return undefined
+
+
+def _negate(truths: list[bool]) -> list[bool]:
+    return [not truth for truth in truths]

@@ -18,18 +18,22 @@ _preferred: WeakKeyDictionary[PythonMachine, dict[State, TracedStep]] = WeakKeyD
 
 
 class ReplayError(Exception):
-    """The reference does not take the steps of a run: a bug of ours, never shown as a trace."""
+    """The reference engine cannot reproduce a run, so it must not be shown as a trace."""
 
 
 def steps_of(machine: PythonMachine, prop: Property, run: Run) -> list[TracedStep]:
-    """The steps of a run, the one that decided the property last."""
+    """Return the steps of a run. If a step decides the property, it is the last."""
     known = _runs.setdefault(machine, {})
-    if (found := known.get(run)) is None:
-        found = known[run] = _list_steps(machine, run)
+    steps = known.get(run)
+    if steps is None:
+        steps = _list_steps(machine, run)
+        known[run] = steps
     if run.start is not None and run.states[-1] != run.states[run.start]:
         raise ReplayError("the lasso does not return to the start of its cycle")
-    last = _last_step(machine, prop, run)
-    return [*found, last] if last is not None else list(found)
+
+    if _is_decided_by_step(prop, run):
+        return [*steps, find_deciding_step(machine, prop, run)]
+    return list(steps)
 
 
 def prefer_steps(machine: PythonMachine, steps: dict[State, TracedStep]) -> None:
@@ -41,6 +45,7 @@ def prefer_steps(machine: PythonMachine, steps: dict[State, TracedStep]) -> None
 
 
 def _sort_steps(machine: PythonMachine, state: State, steps: list[TracedStep]) -> list[TracedStep]:
+    """Sort the steps from a state, so that those most like the preferred one come first."""
     wanted = _preferred.get(machine, {}).get(state)
     if wanted is None:
         return steps
@@ -48,15 +53,20 @@ def _sort_steps(machine: PythonMachine, state: State, steps: list[TracedStep]) -
 
 
 def _list_steps(machine: PythonMachine, run: Run) -> list[TracedStep]:
-    """After a tick, the next step is most likely one too, which spares trying every action."""
+    """Return a step or a leap between each two consecutive states. Raises `ReplayError`."""
     steps: list[TracedStep] = []
     ticks = Ticks(machine)
-    owed = run.owed or (None,) * len(run.states)
-    for here, there, whose in zip(run.states, run.states[1:], owed, strict=False):
-        tick = ticks.find(here, there) if steps and is_plain_tick(steps[-1]) else None
-        is_found = tick is not None and (whose is None or whose == tick.owed)
+    constraints = run.owed or (None,) * len(run.states)
+    for here, there, constraint in zip(run.states, run.states[1:], constraints, strict=False):
+        # After a tick, the next step is most likely one too, which spares trying every action.
+        if steps and is_plain_tick(steps[-1]):
+            tick = ticks.find(here, there)
+            if tick is not None and (constraint is None or constraint == tick.owed):
+                steps.append(tick)
+                continue
+
         try:
-            steps.append(tick if tick and is_found else _step_to(machine, here, there, whose))
+            steps.append(_find_step(machine, here, there, constraint))
         except ReplayError:
             if (leap := ticks.find_leap(here, there)) is None:
                 raise
@@ -64,27 +74,28 @@ def _list_steps(machine: PythonMachine, run: Run) -> list[TracedStep]:
     return steps
 
 
-def _step_to(
-    machine: PythonMachine, here: State, there: State, owed: Owed | None = None
+def _find_step(
+    machine: PythonMachine, here: State, there: State, constraint: Owed | None
 ) -> TracedStep:
-    """The step between two states; if it is owed to somebody, the one that is."""
-    known, key = _replayed.setdefault(machine, {}), (here, there, owed)
+    """Return a step between two states that satisfies the fairness `constraint`, if one is given."""
+    known = _replayed.setdefault(machine, {})
+    key = (here, there, constraint)
     if key in known:
         return known[key]
     for step in _sort_steps(machine, here, machine.list_steps_between(here, there)):
-        if owed in (None, step.owed):
+        if constraint is None or constraint == step.owed:
             known[key] = step
             return step
     raise ReplayError("no step leads from one state of the run to the next")
 
 
-def _last_step(machine: PythonMachine, prop: Property, run: Run) -> TracedStep | None:
-    """The step from the last state that decided the property, if a step did."""
-    # A transition property without a target is violated by an initial state.
-    has_target = isinstance(prop, Transition) and run.target is not None
-    if run.states and (has_target or isinstance(prop, Fires | Assertion | NoError)):
-        return find_deciding_step(machine, prop, run)
-    return None
+def _is_decided_by_step(prop: Property, run: Run) -> bool:
+    """Return whether a step from the last state of a run decides the property, and not a state."""
+    if not run.states:
+        return False
+    if isinstance(prop, Transition):
+        return run.target is not None  # otherwise an initial state violates it
+    return isinstance(prop, Fires | Assertion | NoError)
 
 
 def find_deciding_step(machine: PythonMachine, prop: Property, run: Run) -> TracedStep:

@@ -1,4 +1,8 @@
-"""Takes ticks at a fraction of the cost of other steps, and many of them as one step."""
+"""Takes ticks at a fraction of the cost of other steps, and many of them as one step.
+
+A *tick* advances time by one unit. A *wait* is a series of ticks with no other step between them. A *leap*
+is a wait whose result is computed at once, without the states in between (see `backends.python.leaps`).
+"""
 
 from __future__ import annotations
 
@@ -11,6 +15,7 @@ from dsmc.backends.python.machine import PythonMachine, RawStep, StepKey, Traced
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll, polled
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.ir.build import quantify
 from dsmc.ir.expr import Quantifier, substitute
@@ -64,11 +69,11 @@ def find_watching_leaps(machine: PythonMachine) -> Leaps | None:
     if machine not in _watching:
         system = machine.system
         watched = [prop.expr for prop in system.properties if isinstance(prop, Invariant)]
-        watched += (
-            quantify(Quantifier.EXISTS, one.params, substitute(one.guard, dict(one.names)))
-            for one in (system.actions if machine.leaps else ())
-            if one.origin.kind is Kind.TIMEOUT
-        )
+        if machine.leaps:
+            for action in system.actions:
+                if action.origin.kind is Kind.TIMEOUT:
+                    guard = substitute(action.guard, dict(action.names))
+                    watched.append(quantify(Quantifier.EXISTS, action.params, guard))
         _watching[machine] = build_leaps(system, PythonMachine, watched)
     return _watching[machine]
 
@@ -86,7 +91,11 @@ def group_ticks(steps: Sequence[TracedStep]) -> list[TracedStep]:
     grouped: list[TracedStep] = []
     for are_ticks, group in groupby(steps, is_plain_tick):
         *ticks, last = group
-        grouped += [_join(ticks), last] if are_ticks and len(ticks) >= SHORTEST else [*ticks, last]
+        if are_ticks and len(ticks) >= SHORTEST:
+            grouped.append(_join(ticks))
+        else:
+            grouped += ticks
+        grouped.append(last)
     return grouped
 
 
@@ -96,9 +105,10 @@ def list_targets(step: TracedStep) -> Sequence[State]:
 
 
 def _join(ticks: Sequence[TracedStep]) -> Wait:
-    clocks: dict[tuple[str, object], int] = {}
-    order = [clocks.setdefault((one.action.name, one.labels), len(clocks)) for one in ticks]
-    schedule = Schedule(tuple(map(StepKey._make, clocks)), tuple(order))
+    """Return the wait that consists of some consecutive ticks."""
+    clock_numbers: dict[StepKey, int] = {}
+    order = [clock_numbers.setdefault(tick.key, len(clock_numbers)) for tick in ticks]
+    schedule = Schedule(clocks=tuple(clock_numbers), order=tuple(order))
     states = tuple(tick.target for tick in ticks)
     return Wait(ticks[0].action, (), (), states[-1], schedule=schedule, states=states)
 
@@ -110,21 +120,23 @@ class Ticks:
         self._machine = machine
         self._actions = {action.name: action for action in machine.system.actions}
         actions = zip(machine.system.actions, machine.raw_actions, strict=True)
-        self._takers = [take for one, take in actions if one.origin.construct is Construct.TICK]
+        self._tick_functions = [
+            function for action, function in actions if action.origin.construct is Construct.TICK
+        ]
         #: A decoded step for the number of each action and its encoded labels.
         self._examples: dict[object, TracedStep] = {}
 
     def find(self, here: State, there: State) -> TracedStep | None:
         """Return the tick that leads from one state to another, if there is one."""
-        for like, target in self._list(here):
+        for example, target in self._list_enabled(here):
             if target == there:
-                return TracedStep(like.action, like.labels, (), there, "")
+                return TracedStep(example.action, example.labels, (), there, "")
         return None
 
     def take(self, state: State, key: StepKey) -> State | None:
         """Return the state after a tick, if that is enabled."""
-        for like, target in self._list(state):
-            if like.action.name == key.action and like.labels == key.labels:
+        for example, target in self._list_enabled(state):
+            if example.action.name == key.action and example.labels == key.labels:
                 return target
         return None
 
@@ -132,10 +144,12 @@ class Ticks:
         """Take those ticks of a schedule that are enabled in their turn. Return None if none is."""
         if schedule.leap:
             return self.leap(state, schedule.leap)
-        order, states = [], []
-        is_within, blocked = self._machine.is_within, set[int]()
+
+        order = []
+        states = []
+        blocked: set[int] = set()  # the clocks that cannot tick in the current state
         for clock in polled(schedule.order):
-            if len(blocked) == len(schedule.clocks) or (is_within and not is_within(state)):
+            if len(blocked) == len(schedule.clocks) or not is_within(self._machine, state):
                 break
             if (target := self.take(state, schedule.clocks[clock])) is None:
                 blocked.add(clock)
@@ -157,40 +171,53 @@ class Ticks:
         leaps = self._machine.leaps
         if leaps is None or (ticks := leaps.count(here, there)) < 2:
             return None
-        for count in {(ticks - 1) * n // _CONFIRMED for n in range(_CONFIRMED + 1)}:
+
+        sample = {(ticks - 1) * n // _CONFIRMED for n in range(_CONFIRMED + 1)}
+        for count in sample:
             before = leaps.take(here, count) if count else here
             if before is None or self.take(before, self.key) != leaps.take(here, count + 1):
                 return None
-        return self._build_wait(Schedule((self.key,), (0,), ticks), [there])
+        return self._build_wait(Schedule((self.key,), order=(0,), leap=ticks), [there])
 
     def leap(self, state: State, most: int, *, once: bool = False) -> Wait | None:
-        """Take up to `most` ticks in as few leaps as possible, or only `once`. Return None if time waits."""
-        machine, states, left = self._machine, list[State](), most
-        if (leaps := find_watching_leaps(machine) or machine.leaps) is None:
+        """Take up to `most` ticks in as few leaps as possible, or in one. Return None if none is enabled."""
+        machine = self._machine
+        leaps = find_watching_leaps(machine) or machine.leaps
+        if leaps is None:
             return None
-        is_within = machine.is_within
-        while left and not (once and states) and (not is_within or is_within(state)):
+
+        states = []
+        left = most
+        while left and is_within(machine, state):
             poll()
-            # An instrumented machine may have changed the guard of its own tick.
-            if self.take(state, self.key) is None or not (ticks := leaps.measure(state, left)):
+            if self.take(state, self.key) is None:
+                break  # an instrumented machine may have changed the guard of its own tick
+            ticks = leaps.measure(state, left)
+            if not ticks:
                 break
-            state, left = leaps.take(state, ticks), left - ticks
+            state = leaps.take(state, ticks)
             states.append(state)
-        return self._build_wait(Schedule((self.key,), (0,), most - left), states)
+            left -= ticks
+            if once:
+                break
+        return self._build_wait(Schedule((self.key,), order=(0,), leap=most - left), states)
 
     def idle(self, state: State, key: StepKey, most: int) -> Wait | None:
         """Repeat a tick up to `most` times, until it enables or disables another step."""
-        first, states = self._count_moves(state), list[State]()
-        is_within = self._machine.is_within
-        while len(states) < most and (not is_within or is_within(state)):
+        moves_at_start = self._count_moves(state)
+        states: list[State] = []
+        while len(states) < most and is_within(self._machine, state):
             poll()
-            if self._count_moves(state) != first or (target := self.take(state, key)) is None:
+            if self._count_moves(state) != moves_at_start:
                 break
-            state = target
+            state = self.take(state, key)
+            if state is None:
+                break
             states.append(state)
-        return self._build_wait(Schedule((key,), (0,) * len(states)), states)
+        return self._build_wait(Schedule((key,), order=(0,) * len(states)), states)
 
     def _count_moves(self, state: State) -> tuple[tuple[int, int], int]:
+        """Return the numbers of a state's steps, by kind and in total."""
         successors: list[State] = []
         return self._machine.expand(state, successors, []), len(successors)
 
@@ -200,16 +227,21 @@ class Ticks:
         action = self._actions[taken.clocks[taken.order[0]].action]
         return Wait(action, (), (), states[-1], schedule=taken, states=tuple(states))
 
-    def _list(self, state: State) -> Iterator[tuple[TracedStep, State]]:
+    def _list_enabled(self, state: State) -> Iterator[tuple[TracedStep, State]]:
         """Yield an example of each enabled tick, and where it leads from this state."""
-        found: list[RawStep] = []
-        for take in self._takers:
+        steps: list[RawStep] = []
+        for append_steps in self._tick_functions:
             try:  # noqa: SIM105 - `suppress` would double the cost of a tick
-                take(state, found, [(), (), ""])
+                append_steps(state, steps, [(), (), ""])
             except RangeError:
                 pass
-        for raw in found:
-            if not raw[2]:
-                if (like := self._examples.get(raw[:2])) is None:
-                    like = self._examples[raw[:2]] = self._machine.decode_step(raw)
-                yield like, raw[3]
+
+        for step in steps:
+            action, labels, events, target = step
+            if events:
+                continue  # it is not a plain tick
+            example = self._examples.get((action, labels))
+            if example is None:
+                example = self._machine.decode_step(step)
+                self._examples[action, labels] = example
+            yield example, target

@@ -62,12 +62,11 @@ def validate(
         raise ReplayError("the run continues beyond the `explore while` constraint")
     if not decides(machine, number, run):
         raise ReplayError(f"the run does not decide {prop.name}")
-    cycles = _fair_cycles.setdefault(machine, set())
-    if fair and run.start is not None and (cycle := run.states[run.start :]) not in cycles:
-        if unmet := _find_unmet_fairness(machine, run):
-            raise ReplayError(f"the lasso violates the fairness constraint of {unmet[0]}")
-        cycles.add(cycle)
-    if not (machine.system.enough and run.states):
+    if fair and run.start is not None:
+        _require_fairness(machine, run)
+
+    merges_messages = machine.system.enough > 0
+    if not merges_messages or not run.states:
         return frozenset()
     return frozenset(_find_artefacts(machine, prop, run, steps))
 
@@ -77,6 +76,7 @@ def decides(machine: PythonMachine, number: int, run: Run) -> bool:
     prop = machine.system.properties[number]
     if not run.states:
         return number in machine.initial()[1]
+
     last = run.states[-1]
     if number in machine.state_deciders:
         return bool(machine.state_deciders[number]([last]) >= 0)
@@ -87,11 +87,19 @@ def decides(machine: PythonMachine, number: int, run: Run) -> bool:
     if isinstance(prop, y.Temporal):
         states = [machine.decode(state) for state in run.states]
         return run.start is not None and is_broken(machine.system, prop.formula, states, run.start)
+    return _is_decided_by_steps(machine, number, run)
+
+
+def _is_decided_by_steps(machine: PythonMachine, number: int, run: Run) -> bool:
+    """Do the steps from the last state of a run, or the lack of any, decide a property?"""
+    last = run.states[-1]
     successors: list[Any] = []
     violated: list[int] = []
     work, own = machine.expand(last, successors, violated)
     if number in machine.step_deciders:
         return run.target in successors and machine.step_deciders[number](last, [run.target]) >= 0
+
+    # The first `work` successors rule out quiescence, and the first `own` ones a deadlock.
     for count, deciders in ((work, machine.rest_deciders), (own, machine.stuck_deciders)):
         if number in deciders:
             cannot_move = machine.error not in violated and set(successors[:count]) <= {last}
@@ -118,8 +126,23 @@ def _list_cycle(run: Run) -> list[tuple[State, State]]:
     return list(zip(states, states[1:] or states, strict=False))
 
 
+def _require_fairness(machine: PythonMachine, run: Run) -> None:
+    """Raise `ReplayError` unless the cycle of a lasso is fair."""
+    known_fair = _fair_cycles.setdefault(machine, set())
+    cycle = run.states[run.start :]
+    if cycle in known_fair:
+        return
+    if unmet := _find_unmet_fairness(machine, run):
+        name, *_ = unmet
+        raise ReplayError(f"the lasso violates the fairness constraint of {name}")
+    known_fair.add(cycle)
+
+
 def _find_unmet_fairness(machine: PythonMachine, run: Run) -> Owed | None:
-    """A sample of the steps may lack an unmet constraint, so then all values must be tried."""
+    """Return a fairness constraint that a lasso violates, if there is one.
+
+    A machine that only samples the values of wide choices may miss it, so then all values are tried.
+    """
     if all(machine.has_all_fair_steps(here) for here, _ in _list_cycle(run)):
         return _find_unmet_constraint(machine, run)
     if may_enumerate(machine.system):
@@ -129,6 +152,7 @@ def _find_unmet_fairness(machine: PythonMachine, run: Run) -> Owed | None:
 
 
 def _find_unmet_constraint(machine: PythonMachine, run: Run) -> Owed | None:
+    """Return a fairness constraint that is due in a lasso's cycle, but that none of its steps satisfies."""
     enabled: list[set[Owed]] = []
     strong: set[Owed] = set()
     taken: set[Owed] = set()
@@ -143,13 +167,18 @@ def _find_unmet_constraint(machine: PythonMachine, run: Run) -> Owed | None:
                     strong.add(constraint)
                 if step.target == there:
                     taken.add(constraint)
-    return min((set.intersection(*enabled) | strong) - taken, key=repr, default=None)
+
+    # A weak constraint is due if it is always enabled, and a strong one if it ever is.
+    due = set.intersection(*enabled) | strong
+    return min(due - taken, key=repr, default=None)
 
 
 def _find_artefacts(
     machine: PythonMachine, prop: y.Property, run: Run, steps: Sequence[TracedStep]
 ) -> Iterator[Artefact]:
-    """A message that has not arrived yet may just be late, so it matters only to properties about how a
+    """Yield the ways in which a run depends on the merging of identical messages.
+
+    A message that has not arrived yet may just be late, so it matters only to properties about how a
     run ends, or if it would block a queue.
     """
     is_about_end = isinstance(prop, (*y.AT_REST, y.Temporal))
@@ -161,14 +190,19 @@ def _find_artefacts(
         is_skipped = is_about_end and arrive_as_one(story, mark)
         if is_skipped or overtakes_merged(machine.system, story, mark):
             yield artefact
-    if is_about_end and any(
-        step.target == state
-        and _must_run(prop, step.action)
-        and any(event.kind in _MARKS for event in step.events)
-        for state in run.states[-1 if run.start is None else run.start :]
-        for step in machine.steps_from(state)
-    ):
+    if is_about_end and _ignores_merged_send(machine, prop, run):
         yield Artefact.MISSING_STEP
+
+
+def _ignores_merged_send(machine: PythonMachine, prop: y.Property, run: Run) -> bool:
+    """Does a run end although a step is due, which changes nothing only because its message is merged?"""
+    final_states = run.states[-1:] if run.start is None else run.states[run.start :]
+    for state in final_states:
+        for step in machine.steps_from(state):
+            is_ignored = step.target == state and _must_run(prop, step.action)
+            if is_ignored and any(event.kind in _MARKS for event in step.events):
+                return True
+    return False
 
 
 def _must_run(prop: y.Property, action: y.Action) -> bool:

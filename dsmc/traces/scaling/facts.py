@@ -22,7 +22,8 @@ _MISSING = 4
 #: often mean other numbers for calls and ballots.
 _SHAPE = 3
 #: The work to look up the comparison of a variable, and to compare a fact.
-_VARIABLE_WORK, _FACT_WORK = 2e-6, 1e-5
+_VARIABLE_WORK = 2e-6
+_FACT_WORK = 1e-5
 
 
 class Distance(NamedTuple):
@@ -33,41 +34,53 @@ class Distance(NamedTuple):
     missing: int
 
 
+class _Facts(NamedTuple):
+    """The facts of a value with its integers, and without them."""
+
+    exact: list[Hashable]
+    shape: list[Hashable]
+
+
 class Projection:
     """Describes the states of a large system in terms of the nodes of a small one."""
 
     def __init__(self, small: System, large: System, grouping: Grouping) -> None:
         self._grouping = grouping
         self._split_target = functools.cache(functools.partial(_split, range(len(grouping))))
-        types = {variable.name: variable.type for variable in small.variables}
+        small_types = {variable.name: variable.type for variable in small.variables}
         # An observer's state is an arbitrary number.
         observed = {observer.variable for observer in large.observers}
-        self._types = {
-            v.name: (types[v.name], v.type)
-            for v in large.variables
-            if v.name in types and v.name not in observed and not _is_count(types[v.name], v.type)
-        }
+        #: The types of each compared variable, in the small and in the large system.
+        self._types: dict[str, tuple[Type, Type]] = {}
+        for variable in large.variables:
+            name = variable.name
+            if name not in small_types or name in observed:
+                continue
+            if not _is_count(small_types[name], variable.type):
+                self._types[name] = (small_types[name], variable.type)
         self._compare = functools.cache(self._compare_variable)
 
     def measure(self, state: Mapping[str, Value], target: Mapping[str, Value]) -> Distance:
         """Compare a state of the large system with one of the small."""
         add_work(_VARIABLE_WORK * len(target))
         parts = [self._compare(name, state[name], target[name]) for name in self._types]
-        return Distance(sum(one.score for one in parts), sum(one.missing for one in parts))
+        return Distance(sum(part.score for part in parts), sum(part.missing for part in parts))
 
     def _compare_variable(self, name: str, value: Value, target: Value) -> Distance:
         small, large = self._types[name]
-        pairs = zip(
-            _split(self._grouping, large, value), self._split_target(small, target), strict=True
-        )
-        exact, shape = (_compare_facts(facts, set(wanted)) for facts, wanted in pairs)
+        facts = _split(self._grouping, large, value)
+        wanted = self._split_target(small, target)
+        exact = _compare_facts(facts.exact, set(wanted.exact))
+        shape = _compare_facts(facts.shape, set(wanted.shape))
         return Distance(exact.score + _SHAPE * shape.score, shape.missing)
 
 
 def _compare_facts(facts: list[Hashable], wanted: set[Hashable]) -> Distance:
     add_work(_FACT_WORK * len(facts))
     missing = len(wanted.difference(facts))
-    return Distance(_MISSING * missing + sum(-1 if f in wanted else 1 for f in facts), missing)
+    matching = sum(fact in wanted for fact in facts)
+    unwanted = len(facts) - matching
+    return Distance(score=_MISSING * missing + unwanted - matching, missing=missing)
 
 
 def _is_count(small: Type, large: Type) -> bool:
@@ -77,9 +90,11 @@ def _is_count(small: Type, large: Type) -> bool:
     return isinstance(small, t.Int) and small != large
 
 
-def _split(nodes: Sequence[int], of: Type, value: Value) -> list[list[Hashable]]:
-    """Return the facts of a value with its integers, and without them."""
-    return [list(_View(nodes, shows).list_facts(of, value)) for shows in (True, False)]
+def _split(nodes: Sequence[int], of: Type, value: Value) -> _Facts:
+    """Return the facts of a value, with each node replaced by its entry in `nodes`."""
+    exact = _View(nodes, shows_integers=True).list_facts(of, value)
+    shape = _View(nodes, shows_integers=False).list_facts(of, value)
+    return _Facts(list(exact), list(shape))
 
 
 class _View(NamedTuple):
@@ -89,6 +104,7 @@ class _View(NamedTuple):
     shows_integers: bool
 
     def list_facts(self, of: Type, value: Value) -> Iterator[Hashable]:
+        """Yield a fact for each entry, element or field of a value, with the path that leads to it."""
         match of:
             case t.Map(key, element):
                 for index, entry in zip(t.values(key), value, strict=True):
@@ -97,8 +113,8 @@ class _View(NamedTuple):
             case t.Set(element) | t.Bag(element) | t.Seq(element, None):
                 # Elements that look the same are one fact, unless they concern different members.
                 plain = self._replace(nodes=range(len(self.nodes)))
-                distinct = {plain.project(element, one): one for one in value}
-                yield from (self.project(element, one) for one in distinct.values())
+                distinct = {plain.project(element, item): item for item in value}
+                yield from (self.project(element, item) for item in distinct.values())
             case t.Record() | t.Tuple():
                 for n, field in enumerate(t.field_types(of, 0), 1):
                     yield from ((n, fact) for fact in self.list_facts(field, value[n]))
@@ -107,6 +123,7 @@ class _View(NamedTuple):
 
     @functools.lru_cache(1 << 14)  # noqa: B019 - a view is a small value
     def project(self, of: Type, value: Value) -> Hashable:
+        """Return a whole value as one fact, with its nodes replaced and perhaps without its integers."""
         match of:
             case t.Role():
                 return self.nodes[of.first + int(value)]
@@ -117,7 +134,7 @@ class _View(NamedTuple):
             case t.Option() | t.Tuple() | t.Record() | t.Message():
                 return value[0], *map(self.project, t.field_types(of, value[0]), value[1:])
             case t.Seq(element):
-                return tuple(self.project(element, one) for one in value)
+                return tuple(self.project(element, item) for item in value)
             case t.Map() | t.Set() | t.Bag():
                 return frozenset(self.list_facts(of, value))
         return int(value)

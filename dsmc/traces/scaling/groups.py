@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import combinations, cycle, islice, product
+from itertools import chain, combinations, cycle, islice, product
 from typing import TypeAlias
 
 from dsmc.ir.types import Role
@@ -32,7 +32,12 @@ def _divide(role: Role, size: int) -> list[Grouping]:
     """
     nodes = range(role.first, role.first + role.size)
     added = size - role.size
+    # These are the nodes that get copies. The largest subsets give the most even groups.
     counts = range(min(added, role.size), 0, -1)
-    subsets = islice((one for count in counts for one in combinations(nodes, count)), _MOST)
-    divisions = [(*nodes, *islice(cycle(subset), added)) for subset in subsets] or [tuple(nodes)]
-    return list(dict.fromkeys([*(tuple(sorted(one)) for one in divisions), *divisions]))
+    subsets = chain.from_iterable(combinations(nodes, count) for count in counts)
+    at_end = [(*nodes, *islice(cycle(subset), added)) for subset in islice(subsets, _MOST)]
+    if not at_end:
+        return [tuple(nodes)]
+
+    adjacent = [tuple(sorted(division)) for division in at_end]
+    return list(dict.fromkeys([*adjacent, *at_end]))

@@ -54,13 +54,15 @@ class Guide:
 
     def __init__(self, run: Execution, loop: int | None) -> None:
         layout = Layout(run.system)
-        self.system, self.loop, self.start = run.system, loop, layout.decode(run.first)
+        self.system = run.system
+        self.loop = loop
+        self.start = layout.decode(run.first)
         self.waypoints = [
             Waypoint(
-                find_move(step),
-                layout.decode(step.target),
-                count_leaped(step),
-                any(event.kind == "send" for event in step.events),
+                move=find_move(step),
+                state=layout.decode(step.target),
+                leap=count_leaped(step),
+                sends=any(event.kind == "send" for event in step.events),
             )
             for step in run.steps
             if step.target is not None
@@ -73,12 +75,16 @@ def _find_initiatives(run: Execution) -> frozenset[str]:
 
     The copy of a candidate should usually vote for it, and not stand against it.
     """
-    owners: dict[str, Hashable] = {}
-    first: dict[Hashable, str] = {}
+    owners: dict[str, Hashable] = {}  # of each action: its process, or else the action itself
+    first_events: dict[Hashable, str] = {}
     for step in run.steps:
-        action, thread = step.action, find_thread(run.system, step)
-        owners[action.name] = (action.origin.role, thread.process) if thread else action.name
-        for event in step.events if action.origin.kind not in (Kind.FAULT, Kind.RECOVERY) else ():
+        action = step.action
+        thread = find_thread(run.system, step)
+        owner = (action.origin.role, thread.process) if thread else action.name
+        owners[action.name] = owner
+        if action.origin.kind in (Kind.FAULT, Kind.RECOVERY):
+            continue
+        for event in step.events:
             if event.kind in ("send", "receive"):
-                first.setdefault(owners[action.name], event.kind)
-    return frozenset(name for name, owner in owners.items() if first.get(owner) == "send")
+                first_events.setdefault(owner, event.kind)
+    return frozenset(name for name, owner in owners.items() if first_events.get(owner) == "send")

@@ -28,7 +28,9 @@ from dsmc.traces.scaling.groups import Grouping
 from dsmc.traces.scaling.guide import Guide, Move, Waypoint, find_move
 
 #: The work to try a choice, to take a step, and to decode a step.
-_CHOICE_WORK, _STEP_WORK, _DECODING_WORK = 5e-7, 1e-5, 1e-4
+_CHOICE_WORK = 5e-7
+_STEP_WORK = 1e-5
+_DECODING_WORK = 1e-4
 #: What the move of a waypoint takes off a score. Its effect may be invisible, as on a history.
 _MOVE_BONUS = 16
 #: How often the cycle of a lasso is followed. The added nodes may need a lap to join it.
@@ -41,8 +43,11 @@ class StateGraph:
     def __init__(self, machine: PythonMachine, number: int, run: Execution) -> None:
         for step in run.steps:
             offer_arguments(machine, step)
-        self.machine, self._number, self.ticks = machine, number, Ticks(machine)
-        self.initial = machine.initial()[0]
+        self.machine = machine
+        self._number = number
+        self.ticks = Ticks(machine)
+        self.initial, _ = machine.initial()
+
         narrow = (action for action in machine.system.actions if not chooses_widely(action))
         tried = sum(choices(staged(action, machine.system).action) for action in narrow)
         self._expansion_work = _CHOICE_WORK * tried
@@ -53,7 +58,10 @@ class StateGraph:
         poll()
         steps = self.machine.list_raw_steps(state) if is_within(self.machine, state) else []
         add_work(self._expansion_work + _STEP_WORK * len(steps))
-        return [(self._find_move(*step[:-1]), step[-1]) for step in steps]
+        return [
+            (self._find_move(action, labels, events), target)
+            for action, labels, events, target in steps
+        ]
 
     def complete(self, path: tuple[State, ...]) -> Run | None:
         """Return a run that decides the property at the end of a path, or one step later."""
@@ -73,6 +81,7 @@ class _Candidate(NamedTuple):
     score: int
     order: int
     path: tuple[State, ...]
+    #: Whether it has imitated the move of the waypoint.
     has_moved: bool
 
 
@@ -82,9 +91,12 @@ class Imitation:
     def __init__(
         self, graph: StateGraph, guide: Guide, grouping: Grouping, reserved: frozenset[str]
     ) -> None:
-        self._graph, self._guide, self._reserved = graph, guide, reserved
+        self._graph = graph
+        self._guide = guide
+        self._reserved = reserved
         self._projection = Projection(guide.system, graph.machine.system, grouping)
         self._project = functools.cache(functools.partial(Move.project, grouping=grouping))
+        #: The nodes that are not the first of their group.
         self._copies = {n for n, original in enumerate(grouping) if original in grouping[:n]}
         #: The moves of the guide up to the current waypoint.
         self._passed: set[Move] = set()
@@ -93,27 +105,41 @@ class Imitation:
 
     def list_runs(self, patience: int) -> Iterator[Run]:
         """Follow the guide, and yield the runs that may decide the property."""
-        guide, self._passed, self.missed = self._guide, set(), 0
+        guide = self._guide
+        self._passed = set()
+        self.missed = 0
+
         starts = itertools.takewhile(lambda _: not is_out_of_work(), self._graph.initial)
-        path = tuple(heapq.nsmallest(1, starts, lambda state: self._measure(state, guide.start)))
-        if not (path and guide.waypoints):
+        start = min(starts, key=lambda state: self._measure(state, guide.start), default=None)
+        if start is None or not guide.waypoints:
             return
+        path: tuple[State, ...] = (start,)
         for waypoint in guide.waypoints[: guide.loop]:
             path = self._advance(path, waypoint, patience)
             if is_out_of_work():
                 self.missed = math.inf
                 return
+
         if guide.loop is not None and (cycle := guide.waypoints[guide.loop :]):
             for waypoint in cycle * _LAPS:
                 path = self._advance(path, waypoint, patience)
                 if path[-1] in path[:-1]:
                     yield Run(path, start=path.index(path[-1]))
-            return
-        if guide.loop is None:
-            yield from filter(None, (self._graph.complete(path[:n]) for n in range(1, len(path))))
+        else:
+            yield from self._list_endings(path, patience)
+
+    def _list_endings(self, path: tuple[State, ...], patience: int) -> Iterator[Run]:
+        """Yield the runs that end on a path or soon after it, for a guide that ends or stutters."""
+        stutters = self._guide.loop is not None
+        if not stutters:
+            for length in range(1, len(path)):
+                if run := self._graph.complete(path[:length]):
+                    yield run
+
         # The added nodes may have to finish other work before the system is at rest.
-        for end in self._search(path, guide.waypoints[-1], patience, lambda _: True):
-            if guide.loop is not None:
+        last_waypoint = self._guide.waypoints[-1]
+        for end in self._search(path, last_waypoint, patience, is_allowed=lambda _: True):
+            if stutters:
                 yield Run(end.path, start=len(end.path) - 1)
             elif run := self._graph.complete(end.path):
                 yield run
@@ -137,7 +163,8 @@ class Imitation:
         """Allow what the guide has done so far, receipts within a group or on the waypoint's links, and
         the local steps that a thread needs to handle those or to go round a longer loop.
         """
-        is_copy, imitated = move.node in self._copies, self._project(move)
+        is_copy = move.node in self._copies
+        imitated = self._project(move)
         if is_copy and move.action in self._reserved:
             return False
         if imitated in self._passed:
@@ -155,18 +182,29 @@ class Imitation:
         is_allowed: Callable[[Move], bool],
     ) -> Iterator[_Candidate]:
         """Yield a path and its extensions, best first, until `patience` of them bring no progress."""
-        best = _Candidate(self._measure(path[-1], waypoint.state).score, 0, path, False)
-        queue, seen, failures = [best], {path[-1]}, 0
+        score = self._measure(path[-1], waypoint.state).score
+        best = _Candidate(score, order=0, path=path, has_moved=False)
+        queue = [best]
+        seen = {path[-1]}
+        failures = 0
         while queue:
-            yield (here := heapq.heappop(queue))
-            best, failures = (here, 0) if here <= best else (best, failures + 1)
+            here = heapq.heappop(queue)
+            yield here
+            if here <= best:
+                best = here
+                failures = 0
+            else:
+                failures += 1
             if failures >= patience or is_out_of_work():
                 return
+
             for move, state in self._graph.list_moves(here.path[-1]):
                 if is_allowed(move) and state not in seen:
                     seen.add(state)
                     has_moved = here.has_moved or self._project(move) == waypoint.move
-                    score = self._measure(state, waypoint.state).score - _MOVE_BONUS * has_moved
+                    score = self._measure(state, waypoint.state).score
+                    if has_moved:
+                        score -= _MOVE_BONUS
                     longer = _Candidate(score, len(seen), (*here.path, state), has_moved)
                     heapq.heappush(queue, longer)
 

@@ -16,7 +16,7 @@ class Emitter(Expressions):
     """The complete writer of expressions."""
 
     def value(self, e: x.Expr) -> str:
-        """The register of an expression."""
+        """Return a C expression for a value, after writing any statements that it needs."""
         match e:
             case x.Lit(value, type):
                 return self.literal(type, value)
@@ -29,8 +29,10 @@ class Emitter(Expressions):
             case x.Apply(Op.AND | Op.OR | Op.IMPLIES | Op.NOT):
                 return f"(u64){self.test(e)}"
             case x.Apply(op, args):
-                row = C[op]
-                return row.format(*map(self.value, args)) if isinstance(row, str) else row(self, e)
+                translation = C[op]  # a template, or a function that writes the code
+                if isinstance(translation, str):
+                    return translation.format(*map(self.value, args))
+                return translation(self, e)
             case x.Make():
                 return making.make(self, e)
             case x.Field():
@@ -54,7 +56,7 @@ class Emitter(Expressions):
                 assert_never(e)
 
     def test(self, e: x.Expr) -> str:
-        """A C condition that is true where the expression is."""
+        """Return a C condition that is true exactly if a Boolean expression is."""
         match e:
             case x.Lit(value):
                 return "1" if value else "0"

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from itertools import accumulate, chain, permutations, product
+from itertools import chain, permutations, product
 from math import factorial, prod
+from typing import NamedTuple
 
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.renaming import Renaming
@@ -16,19 +17,27 @@ from dsmc.ir.types import Type
 from dsmc.reduce.symmetry.permute import Named
 
 #: A set of renamings and the number of a part share 32 bits.
-_MOST_RENAMINGS, _MOST_PARTS = 24, 256
+_MOST_RENAMINGS = 24
+_MOST_PARTS = 256
 #: Columns share a part up to this many bits, the other half of a question in the cache.
 _PART_BITS = 32
+
+
+class _Piece(NamedTuple):
+    """Adjacent bits of a state."""
+
+    offset: int
+    width: int
 
 
 class _Column(Frozen):
     """Bits of a state that every renaming maps to themselves: a variable, or one field of all its entries.
 
-    `pieces` are their positions and widths. Joined, with the lowest first, they are a value of the `type`.
+    Joined, with the lowest first, its `pieces` are a value of the `type`.
     """
 
     type: Type
-    pieces: tuple[tuple[int, int], ...]
+    pieces: tuple[_Piece, ...]
 
 
 def generate_ranking(
@@ -40,17 +49,13 @@ def generate_ranking(
     parts = _list_parts(layout, renaming)
     if not parts:
         return []
-    of_types = (
-        [(*range(n), *moved) for moved in permutations(range(n, of.size))]
-        for of, n in pinned.items()
-    )
-    rows = (f"{{{', '.join(map(str, chain(*row)))}}}" for row in product(*of_types))
+
     defined = len(renaming.lines)
     renamers = [line for n, part in enumerate(parts) for line in _write_renamer(n, part, renaming)]
     return [
         *renaming.lines[defined:],
         *renamers,
-        f"static const u16 renamings[][NAMES] = {{{', '.join(rows)}}};",
+        f"static const u16 renamings[][NAMES] = {{{', '.join(_write_renamings(pinned))}}};",
         "#define EACH_PART(DO) \\",
         *(f"\tDO({n}, {_gather_bits(part)}) \\" for n, part in enumerate(parts)),
         "",
@@ -58,49 +63,71 @@ def generate_ranking(
     ]
 
 
+def _write_renamings(pinned: Mapping[Named, int]) -> Iterator[str]:
+    """Yield each renaming as a C array of new ordinals. The first `pinned` names of a type never move."""
+    orders_by_type = []
+    for of, fixed in pinned.items():
+        orders = [(*range(fixed), *moved) for moved in permutations(range(fixed, of.size))]
+        orders_by_type.append(orders)
+    for chosen in product(*orders_by_type):
+        yield "{" + ", ".join(map(str, chain(*chosen))) + "}"
+
+
 def _list_parts(layout: Layout, renaming: Renaming) -> list[list[_Column]]:
-    """Group the columns that contain names."""
+    """Group the columns that contain names into parts of at most `_PART_BITS`."""
     parts: list[list[_Column]] = []
-    variables = layout.packed.values()
-    for column in (c for v in variables for c in _split_columns(v.type, v.offset, _PART_BITS)):
-        if not (renaming.touches(column.type) and width(column.type)):
-            continue
-        if not parts or sum(width(c.type) for c in (*parts[-1], column)) > _PART_BITS:
-            parts.append([])
-        parts[-1].append(column)
+    free_bits = 0
+    for variable in layout.packed.values():
+        for column in _split_columns(variable.type, variable.offset, _PART_BITS):
+            bits = width(column.type)
+            if not bits or not renaming.touches(column.type):
+                continue
+            if bits > free_bits:
+                parts.append([])
+                free_bits = _PART_BITS
+            parts[-1].append(column)
+            free_bits -= bits
     return parts[:_MOST_PARTS]
 
 
 def _split_columns(type: Type, offset: int, most: int) -> Iterator[_Column]:
-    """Yield the columns of at most `most` bits in a value."""
+    """Yield the columns of at most `most` bits in the value at an offset."""
     if width(type) <= most:
-        yield _Column(type, ((offset, width(type)),))
+        yield _Column(type, (_Piece(offset, width(type)),))
     elif isinstance(type, t.Record | t.Tuple) and len(t.cases(type)) == 1:
         for of, slot in zip(t.field_types(type, 0), slots(type, 0), strict=True):
             yield from _split_columns(of, offset + slot.shift, most)
     elif isinstance(type, t.Map) and (keys := t.size(type.key) or 0) <= most:
+        # A column of a map consists of the same column of each entry.
         shifts = sorted(entry_shift(type, rank) for rank in range(keys))
         for inner in _split_columns(type.value, offset, most // keys):
-            pieces = tuple((at + shift, size) for shift in shifts for at, size in inner.pieces)
+            placed = product(shifts, inner.pieces)
+            pieces = tuple(_Piece(piece.offset + shift, piece.width) for shift, piece in placed)
             yield _Column(t.Map(type.key, inner.type), pieces)
 
 
 def _gather_bits(part: list[_Column]) -> str:
     """Return the expression for a part of the state `s`, with the first column lowest."""
-    runs: list[tuple[int, int]] = []
-    for at, size in (piece for column in part for piece in column.pieces):
-        if runs and sum(runs[-1]) == at:
-            runs[-1] = (runs[-1][0], runs[-1][1] + size)
+    merged: list[_Piece] = []
+    for piece in chain.from_iterable(column.pieces for column in part):
+        last = merged[-1] if merged else None
+        if last and last.offset + last.width == piece.offset:
+            merged[-1] = _Piece(last.offset, last.width + piece.width)
         else:
-            runs.append((at, size))
-    shifts = accumulate((size for _, size in runs), initial=0)
-    return " | ".join(
-        f"bits(s, {at}, {n}) << {to}" for (at, n), to in zip(runs, shifts, strict=False)
-    )
+            merged.append(piece)
+
+    terms = []
+    shift = 0
+    for piece in merged:
+        terms.append(f"bits(s, {piece.offset}, {piece.width}) << {shift}")
+        shift += piece.width
+    return " | ".join(terms)
 
 
 def _write_renamer(number: int, part: list[_Column], renaming: Renaming) -> list[str]:
-    w, at = Writer(), 0
+    """Return the C function that applies a renaming to the value of a part, column by column."""
+    w = Writer()
+    at = 0
     w.line("u64 out = 0;")
     for column in part:
         code = renaming.renamed(w, column.type, f"(value >> {at} & {mask(column.type):#x}ull)")

@@ -28,24 +28,32 @@ def generate_selection(sets: StubbornSets, deciders: Deciders, header: str) -> l
 
 
 def _generate_tables(sets: StubbornSets) -> list[str]:
-    words, lists = len(sets.guards) // 64 + 1, list[str]()
+    """Return the C types and constant arrays that describe the transitions and their relations."""
+    words = len(sets.guards) // 64 + 1
+    lists: list[str] = []
 
     def write_set(bits: int) -> str:
-        parts = (f"{bits >> 64 * w & (1 << 64) - 1:#x}ull" for w in range(words))
-        return f"{{{{{', '.join(parts)}}}}}"
+        """Return the initialiser of a `steps`, which is a bit set of transitions."""
+        values = ((bits >> 64 * word) % 2**64 for word in range(words))
+        return "{{" + ", ".join(f"{value:#x}ull" for value in values) + "}}"
 
     def add_list(conditions: tuple[int, ...]) -> str:
+        """Append some numbers of conditions and an end mark to `lists`. Return where they begin."""
+        start = len(lists)
         lists.extend((*map(str, conditions), "~0u"))
-        return str(len(lists) - len(conditions) - 1)
+        return str(start)
 
     def write_array(of: str, name: str, items: Iterable[str], empty: str = "0") -> str:
         return f"static const {of} {name}[] = {{{', '.join(items) or empty}}};"
 
-    guards, alternatives, targets = list(map(add_list, sets.guards)), list[str](), []
-    for one in sets.targets:
-        place = f"{len(alternatives)}, {len(one.alternatives)}"
-        targets.append(f"{{{write_set(one.keys)}, {write_set(one.otherwise)}, {place}}}")
-        alternatives += map(add_list, one.alternatives)
+    guards = [add_list(guard) for guard in sets.guards]
+    alternatives: list[str] = []
+    targets = []
+    for target in sets.targets:
+        place = f"{len(alternatives)}, {len(target.alternatives)}"
+        targets.append(f"{{{write_set(target.keys)}, {write_set(target.otherwise)}, {place}}}")
+        alternatives += map(add_list, target.alternatives)
+
     nothing = write_set(0)
     return [
         f"enum {{ SET_WORDS = {words}, TRANSITIONS = {len(guards)}, TARGETS = {len(targets)} }};",

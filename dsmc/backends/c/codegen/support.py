@@ -32,14 +32,16 @@ def find_large_integer(system: System) -> int | None:
     types = [*_list_event_types(system), *(variable.type for variable in system.variables)]
     types += (of for function in system.functions for _, of in function.parameters)
     types += (e.type for e in list_expressions(system))
-    for part in (part for of in dict.fromkeys(types) for part in t.inside(of)):
-        if isinstance(part, t.Int) and not is_within_limit(part):
-            return max(part.low, part.high, key=abs)
+    for of in dict.fromkeys(types):
+        for part in t.inside(of):
+            if isinstance(part, t.Int) and not is_within_limit(part):
+                return max(part.low, part.high, key=abs)
     return None
 
 
 def _list_event_types(system: System) -> list[t.Type]:
-    return [of for one in system.observers for event in one.occasions for of in event.types]
+    events = [event for observer in system.observers for event in observer.occasions]
+    return [of for event in events for of in event.types]
 
 
 def list_expressions(system: System) -> Iterator[x.Expr]:
@@ -51,13 +53,16 @@ def list_expressions(system: System) -> Iterator[x.Expr]:
     waiting += (function.body for function in system.functions)
     for action in system.actions:
         waiting += (*head_of(action), *s.all_exprs(action.body))
-    seen: dict[int, x.Expr] = {}
+
+    seen: dict[int, x.Expr] = {}  # it keeps the expressions alive, so that no id is reused
     while waiting:
-        if id(e := waiting.pop()) not in seen:
-            seen[id(e)] = e
-            yield e
-            match e:
-                case x.Convert(x.Fold(x.Quantifier.SUM) as total):
-                    waiting += x.children(total)
-                case _:
-                    waiting += x.children(e)
+        expr = waiting.pop()
+        if id(expr) in seen:
+            continue
+        seen[id(expr)] = expr
+        yield expr
+        match expr:
+            case x.Convert(x.Fold(x.Quantifier.SUM) as total):
+                waiting += x.children(total)
+            case _:
+                waiting += x.children(expr)

@@ -63,7 +63,8 @@ def remember(key: str, outcome: Outcome) -> None:
     with suppress(OSError):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_file(folder / f"{key}.json", json.dumps(record))
-        for path in sorted(_list_files(), key=lambda path: path.stat().st_mtime)[:-_MOST_FILES]:
+        oldest_first = sorted(_list_files(), key=lambda path: path.stat().st_mtime)
+        for path in oldest_first[:-_MOST_FILES]:
             path.unlink()
 
 
@@ -108,6 +109,7 @@ def _list_files() -> list[Path]:
 
 
 def _read(path: Path) -> _Record | None:
+    """Return the record in a file, or None if the file is missing or damaged."""
     try:
         (status, detail, is_native), when = json.loads(path.read_bytes())
         record = _Record(Outcome(Status(status), str(detail), bool(is_native)), float(when))

@@ -24,7 +24,9 @@ MARK = "dsmc self-test: "
 #: Some compilers reject this flag, and are used without it.
 NATIVE = "-march=native"
 #: The events of `runtime/search.h`.
-_PAUSED, _DECIDED, _NO_MEMORY = 1, 2, 4
+_PAUSED = 1
+_DECIDED = 2
+_NO_MEMORY = 4
 #: Looks up the address of a symbol in compiled code.
 _Code = Callable[[str], int]
 
@@ -135,21 +137,26 @@ def _begin_running(request: Request) -> None:
 
 def _test_tinycc(request: Request) -> Outcome:
     _begin_running(request)
-    probe, runtime = InMemory(request.probe), InMemory(request.runtime)
+    probe = InMemory(request.probe)
+    runtime = InMemory(request.runtime)
     _run_searches(probe.address, runtime.address)
     return Outcome(Status.PASSED)
 
 
 def _test_system_compiler(request: Request) -> Outcome:
-    source, library = Path(request.source), Path(request.library)
-    probe_source, probe_library = source.with_stem("probe"), library.with_stem("probe")
+    """Build the probe and the requested library, and search the probe."""
+    source = Path(request.source)
+    library = Path(request.library)
+    probe_source = source.with_stem("probe")
+    probe_library = library.with_stem("probe")
     probe_source.write_text(request.probe, encoding="utf-8")
 
     def run(source: Path, library: Path, is_native: bool, seconds: float | None) -> None:
         command = build_command(request.command, request.flags, source, library, is_native)
         _run_compiler(command, seconds)
 
-    for is_native in (True, True, False):  # a transient failure must not cost the flag for good
+    # Try `NATIVE` twice, because a transient failure must not cost the flag for good.
+    for is_native in (True, True, False):
         try:
             run(probe_source, probe_library, is_native, request.seconds)
             break
@@ -163,7 +170,7 @@ def _test_system_compiler(request: Request) -> Outcome:
 
 
 def _run_compiler(command: list[str], seconds: float | None) -> None:
-    """Raises `CompileError` with the compiler's output if it fails."""
+    """Run the compiler. Raises `CompileError` with its output if it fails."""
     import signal
     import subprocess
 
@@ -243,7 +250,9 @@ def _search_with_runtime(runtime: _Code, model: int) -> Counts:
     read_decisions = CFUNCTYPE(None, c_void_p, c_void_p, c_void_p)(runtime("dsmc_decided"))
 
     def search(is_cancelled: bool) -> Counts:
-        threads, both_properties, most_states = 2, (c_uint64 * 1)(0b11), 2 * EXPECTED.states
+        threads = 2
+        both_properties = (c_uint64 * 1)(0b11)
+        most_states = 2 * EXPECTED.states
         handle = open_search(model, threads, both_properties, most_states, False)
         if not handle:
             raise MemoryError
@@ -253,11 +262,14 @@ def _search_with_runtime(runtime: _Code, model: int) -> Counts:
             event = advance(handle, 1.0)
         if event == _NO_MEMORY:
             raise MemoryError
-        numbers, levels, kinds = (c_uint64 * 32)(), (c_uint32 * 2)(), (c_uint32 * 2)()
+
+        numbers = (c_uint64 * 32)()
+        levels = (c_uint32 * 2)()
+        kinds = (c_uint32 * 2)()
         read_statistics(handle, numbers)
         read_decisions(handle, levels, kinds)
         close(handle)
-        return Counts(numbers[0], numbers[1], levels[0])
+        return Counts(states=numbers[0], transitions=numbers[1], violation_level=levels[0])
 
     if states := search(is_cancelled=True).states:
         raise _Failure(Status.MISCOUNTED, f"a cancelled search stored {states} states")

@@ -30,7 +30,8 @@ _RETRY = "`dsmc cache --prepare` tests it again"
 _CHILD = f"import sys; sys.path[:] = sys.argv[1:]; import {probe.__name__} as p; p.main()"
 #: Signals that come from the user or the system, and say nothing about the compiler.
 _OUTSIDE_SIGNALS = ("SIGHUP", "SIGINT", "SIGKILL", "SIGQUIT", "SIGTERM", "SIGXCPU")
-_MESSAGE_LINES, _MESSAGE_LENGTH = 3, 400
+_MESSAGE_LINES = 3
+_MESSAGE_LENGTH = 400
 
 
 class SelfTestError(CompileError):
@@ -48,7 +49,8 @@ class Candidate:
     """A compiler on this machine. `identity` must change whenever the compiler does."""
 
     def __init__(self, name: str, identity: str, runtime: str, remedy: str) -> None:
-        self._name, self._remedy = name, remedy
+        self._name = name
+        self._remedy = remedy
         # On macOS, the executable's signature decides whether generated code may run.
         host = (sys.executable or "", sys.version, _describe_system())
         drivers = [identify_file(Path(module.__file__ or "")) for module in (probe, tinycc)]
