@@ -54,6 +54,12 @@ RELATIONS = (
     ((t.Map(A, t.Map(A, t.Seq(t.Option(A), None))),), (A,)),
     ((t.Map(FOUR, FOUR),), (FOUR,)),
 )
+#: 48 renamings. After the first variable comes nothing, a rest that may be blank, or one that never is.
+RANKED = (
+    ((t.Map(FOUR, t.Set(A)),), (A, FOUR)),
+    ((t.Set(FOUR), t.Map(A, WIDE), t.Bag(FOUR)), (A, FOUR)),
+    ((t.Set(A), t.Map(t.Int(0, 8), FOUR)), (A, FOUR)),
+)
 
 #: The reference takes long to bring more states than these into their canonical form.
 MOST = 400
@@ -89,7 +95,7 @@ def test_two_phase(name: str, states: int, all_states: int) -> None:
     assert (found.states, found.unreduced, found.complete) == (states, all_states, True)
 
 
-@pytest.mark.parametrize(("kinds", "types"), STATES + LARGE + RELATIONS)
+@pytest.mark.parametrize(("kinds", "types"), STATES + LARGE + RELATIONS + RANKED)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
     kinds: tuple[t.Type, ...], types: tuple[Named, ...], data: st.DataObject

@@ -56,7 +56,10 @@ class Canonical:
     def rank(self, header: str) -> list[str]:
         """Return the lines that redefine it with `ranking.h`, if that applies. They follow all others."""
         defined = len(self._pool.lines)
-        lines = generate_ranking(self._layout, self._renaming, self._pinned, header)
+        observed = bool(find_permuted(self._system, self._types))
+        lines = generate_ranking(
+            self._layout, self._renaming, self._pinned, header, renames_observers=observed
+        )
         return [*self._pool.lines[defined:], *lines]
 
     # ------------------------------------------------------------ numbers

@@ -7,8 +7,8 @@ from itertools import chain, permutations, product
 from math import factorial, prod
 from typing import NamedTuple
 
-from dsmc.backends.c.codegen.layout import Layout
-from dsmc.backends.c.codegen.renaming import Renaming
+from dsmc.backends.c.codegen.layout import WORD, Layout
+from dsmc.backends.c.codegen.renaming import Renaming, keeps_zero
 from dsmc.backends.c.codegen.writer import Writer
 from dsmc.backends.codec import entry_shift, mask, slots, width
 from dsmc.base.frozen import Frozen
@@ -16,11 +16,14 @@ from dsmc.ir import types as t
 from dsmc.ir.types import Type
 from dsmc.reduce.symmetry.permute import Named
 
-#: A set of renamings and the number of a part share 32 bits.
-_MOST_RENAMINGS = 24
+#: A set of renamings is one word.
+_MOST_RENAMINGS = WORD
+#: This limits the size of the code. Further columns belong to the rest of the state.
 _MOST_PARTS = 256
 #: Columns share a part up to this many bits, the other half of a question in the cache.
 _PART_BITS = 32
+#: A miss in the cache tries every renaming. So with more than these, parts are half as wide, and seldom miss.
+_FEW_RENAMINGS = 24
 
 
 class _Piece(NamedTuple):
@@ -41,21 +44,32 @@ class _Column(Frozen):
 
 
 def generate_ranking(
-    layout: Layout, renaming: Renaming, pinned: Mapping[Named, int], header: str
+    layout: Layout,
+    renaming: Renaming,
+    pinned: Mapping[Named, int],
+    header: str,
+    *,
+    renames_observers: bool,
 ) -> list[str]:
     """Return the code that redefines `canonical`, or nothing if the group is large or there are no parts."""
-    if prod(factorial(of.size - n) for of, n in pinned.items()) > _MOST_RENAMINGS:
+    renamings = prod(factorial(of.size - fixed) for of, fixed in pinned.items())
+    if renamings > _MOST_RENAMINGS:
         return []
-    parts = _list_parts(layout, renaming)
+    part_bits = _PART_BITS if renamings <= _FEW_RENAMINGS else _PART_BITS // 2
+    parts = _list_parts(layout, renaming, part_bits)
     if not parts:
         return []
 
+    is_blank = "0" if renames_observers else _write_blank_test(layout, renaming, parts)
+    copies = (f"out[{word}] = s[{word}]" for word in range(layout.words))
     defined = len(renaming.lines)
     renamers = [line for n, part in enumerate(parts) for line in _write_renamer(n, part, renaming)]
     return [
         *renaming.lines[defined:],
         *renamers,
         f"static const u16 renamings[][NAMES] = {{{', '.join(_write_renamings(pinned))}}};",
+        f"#define IS_REST_BLANK(s) ({is_blank})",
+        f"#define COPY_STATE(out, s) ({', '.join(copies)})",
         "#define EACH_PART(DO) \\",
         *(f"\tDO({n}, {_gather_bits(part)}) \\" for n, part in enumerate(parts)),
         "",
@@ -73,18 +87,18 @@ def _write_renamings(pinned: Mapping[Named, int]) -> Iterator[str]:
         yield "{" + ", ".join(map(str, chain(*chosen))) + "}"
 
 
-def _list_parts(layout: Layout, renaming: Renaming) -> list[list[_Column]]:
-    """Group the columns that contain names into parts of at most `_PART_BITS`."""
+def _list_parts(layout: Layout, renaming: Renaming, part_bits: int) -> list[list[_Column]]:
+    """Group the columns that contain names into parts of at most `part_bits`."""
     parts: list[list[_Column]] = []
     free_bits = 0
     for variable in layout.packed.values():
-        for column in _split_columns(variable.type, variable.offset, _PART_BITS):
+        for column in _split_columns(variable.type, variable.offset, part_bits):
             bits = width(column.type)
             if not bits or not renaming.touches(column.type):
                 continue
             if bits > free_bits:
                 parts.append([])
-                free_bits = _PART_BITS
+                free_bits = part_bits
             parts[-1].append(column)
             free_bits -= bits
     return parts[:_MOST_PARTS]
@@ -106,6 +120,36 @@ def _split_columns(type: Type, offset: int, most: int) -> Iterator[_Column]:
             yield _Column(t.Map(type.key, inner.type), pieces)
 
 
+def _write_blank_test(layout: Layout, renaming: Renaming, parts: list[list[_Column]]) -> str:
+    """Return a condition on the state `s` under which no renaming changes anything outside the parts."""
+    tests = []
+    for name, of in layout.boxed.items():
+        if not renaming.touches(of):
+            continue
+        if not isinstance(of, t.Seq | t.Bag):
+            return "0"
+        tests.append(f"!BOX(s[{layout.box_at[name]}])->count")
+
+    ranked_bits = 0
+    for column in chain.from_iterable(parts):
+        for piece in column.pieces:
+            ranked_bits |= (2**piece.width - 1) << piece.offset
+
+    other_bits = 0
+    for variable in layout.packed.values():
+        unranked = (mask(variable.type) << variable.offset) & ~ranked_bits
+        if not unranked or not renaming.touches(variable.type):
+            continue
+        if not keeps_zero(variable.type):
+            return "0"
+        other_bits |= unranked
+
+    for word in range(layout.packed_words):
+        if selected := (other_bits >> word * WORD) % 2**WORD:
+            tests.append(f"!(s[{word}] & {selected:#x}ull)")
+    return " && ".join(tests) or "1"
+
+
 def _gather_bits(part: list[_Column]) -> str:
     """Return the expression for a part of the state `s`, with the first column lowest."""
     merged: list[_Piece] = []
@@ -119,9 +163,17 @@ def _gather_bits(part: list[_Column]) -> str:
     terms = []
     shift = 0
     for piece in merged:
-        terms.append(f"bits(s, {piece.offset}, {piece.width}) << {shift}")
+        terms.append(f"{_read_piece(piece)} << {shift}")
         shift += piece.width
     return " | ".join(terms)
+
+
+def _read_piece(piece: _Piece) -> str:
+    """Return the expression for some bits of the state `s`. Within one word, it needs no call."""
+    word, shift = divmod(piece.offset, WORD)
+    if shift + piece.width > WORD:
+        return f"bits(s, {piece.offset}, {piece.width})"
+    return f"(s[{word}] >> {shift} & {2**piece.width - 1:#x}ull)"
 
 
 def _write_renamer(number: int, part: list[_Column], renaming: Renaming) -> list[str]:

@@ -74,6 +74,8 @@ class Renaming:
             Form.WIDE: "void NAME(u64 *out, const u64 *v, const u16 *to)",
             Form.BOX: "const box *NAME(ctx *c, const box *v, const u16 *to)",
         }
+        if isinstance(type, t.Map) and t.fixed(type) and keeps_zero(type):
+            _skip_zero(w, type)
         result = self._body(w, type)
         w.line("return;" if form(type) is Form.WIDE else f"return {result};")
         return self._define("renamed", type, heads[form(type)], w)
@@ -238,15 +240,29 @@ class Renaming:
         return before + start, found
 
 
+def _skip_zero(w: Writer, type: t.Map) -> None:
+    """Write an early return for a map whose entries are all 0, as those of idle threads are."""
+    w.line("/*begin shortcut*/")
+    if form(type) is Form.WORD:
+        w.line("if (!v) return 0;")
+    else:
+        any_bit = " | ".join(f"v[{word}]" for word in range(words(type)))
+        w.line(f"if (!({any_bit})) {{ clear(out, {words(type)}); return; }}")
+    w.line("/*end shortcut*/")
+
+
 def is_zero_invariant(type: Type) -> bool:
     """Whether the type is one word, and no renaming changes the value whose code is 0."""
-    if form(type) is not Form.WORD:
-        return False
+    return form(type) is Form.WORD and keeps_zero(type)
+
+
+def keeps_zero(type: Type) -> bool:
+    """Return whether no renaming changes the value whose code is 0, for a type of fixed width."""
     match type:
         case t.Map(_, of):
-            return is_zero_invariant(of)
+            return keeps_zero(of)
         case t.Option() | t.Tuple() | t.Record() | t.Message():
-            return not t.cases(type) or all(map(is_zero_invariant, t.field_types(type, 0)))
+            return not t.cases(type) or all(map(keeps_zero, t.field_types(type, 0)))
         case _:
             return not isinstance(type, t.Role | t.Symbols | t.NodeId)
 

@@ -45,7 +45,7 @@ struct shape {
 
 /* A cached answer of `ranking.h`. */
 typedef struct ranking {
-	u64 question, least;
+	u64 question, candidates, least;
 } ranking;
 enum { RANKING_BITS = 13 };
 

@@ -62,6 +62,12 @@ UNUSED static inline u64 mask_of(u32 width)
 UNUSED static INLINED u64 bits(const u64 *from, u64 pos, u32 width)
 {
 	u32 off = pos & 63;
+	/*begin shortcut*/
+#ifdef __TINYC__ /* its arithmetic and calls cost more than a branch */
+	if (width && off + width <= 64)
+		return from[pos >> 6] >> off & ~0ull >> (64 - width);
+#endif
+	/*end shortcut*/
 	u64 last = from[(pos + width - !!width) >> 6];
 	return (from[pos >> 6] >> off | last << 1 << (63 - off)) & mask_of(width);
 }
@@ -69,6 +75,15 @@ UNUSED static INLINED u64 bits(const u64 *from, u64 pos, u32 width)
 UNUSED static INLINED void set_bits(u64 *to, u64 pos, u32 width, u64 v)
 {
 	u32 off = pos & 63;
+	/*begin shortcut*/
+#ifdef __TINYC__
+	if (width && off + width <= 64) {
+		to += pos >> 6;
+		*to = (*to & ~(~0ull >> (64 - width) << off)) | v << off;
+		return;
+	}
+#endif
+	/*end shortcut*/
 	u64 m = mask_of(width);
 	u64 *first = to + (pos >> 6), *last = to + ((pos + width - !!width) >> 6);
 	*first = (*first & ~(m << off)) | v << off;
