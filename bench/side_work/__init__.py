@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import multiprocessing
 import os
 import resource
@@ -70,6 +71,7 @@ _PAXOS = Case(
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
 _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
+_FIRST_RUNS = {"dsmc.search.native.space._MANY_STATES": math.inf}
 MECHANISMS = (
     Mechanism(
         "lookahead",
@@ -179,6 +181,20 @@ MECHANISMS = (
         },
         _SETTLEMENT,
         states=10_000,
+    ),
+    Mechanism(
+        "witnesses without a second search",
+        _FIRST_RUNS,
+        Case("uploads, unreduced", _BENCH / "side_work/uploads.dsm", body="expect all hold"),
+        states=5_000_000,
+        reductions=NO_REDUCTIONS,
+    ),
+    Mechanism(
+        "looking for growth without a second search",
+        _FIRST_RUNS,
+        Case("barrier, unreduced", _BENCH / "side_work/barrier.dsm", body="expect all hold"),
+        states=5_000_000,
+        reductions=NO_REDUCTIONS,
     ),
     Mechanism(
         "liveness shortcuts",

@@ -29,7 +29,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, nullcontext
+from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from functools import cache
 from pathlib import Path
 
@@ -42,6 +42,7 @@ from dsmc.base.resources import cores, has_spare_memory, most_bytes
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Pump, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import Pumps
+from dsmc.ir.system import Fires, Reachable
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.native import binding
@@ -58,7 +59,7 @@ from dsmc.search.native.compiled import STATE_COST, CompiledSpace
 from dsmc.search.native.lookahead import Lookahead
 from dsmc.search.native.spill import SpillFile
 from dsmc.search.result import Store
-from dsmc.search.space import Control, Counts, Event
+from dsmc.search.space import Control, Counts, Event, LostTraceError
 
 #: The seconds of a time slice.
 _SLICE = 0.1
@@ -68,6 +69,8 @@ _FIRST_SLICE = 0.02
 _YOUNG = 0.2
 #: The share of the remaining time for finding the Python engine's trace, before any shortest one will do.
 _FIRST_RUN_SHARE = 0.5
+#: Fewer states are cheap to expand again, so all runs through them are those of the Python engine.
+_MANY_STATES = 50_000
 
 #: The loop's event for each one of C that leaves states to expand.
 _UNFINISHED_EVENTS = {
@@ -319,14 +322,32 @@ class NativeSpace(CompiledSpace):
         seconds_left = self._deadline - time.perf_counter()
         return seconds_left * _FIRST_RUN_SHARE
 
+    def _may_take_nearest(self, level: int) -> bool:
+        """Return whether a path to a level is worth finding by nearest predecessors, and repeatable."""
+        if self.is_depth_first:
+            return False  # it has no levels
+        if self.machine.system.observers:
+            return False  # the bits of an observer's state depend on the order of the threads
+        # How far the search has gone beyond that level may depend on the threads too.
+        return self.search.count_stored_before(level) >= _MANY_STATES
+
     def _find_path(self, prop: int, decision: binding.Decision) -> list[State]:
-        """Return the stored states that lead to a hit."""
+        """Return the stored states that lead to a hit. For a witness, any shortest path will do."""
+        is_witness = isinstance(self.machine.system.properties[prop], Reachable | Fires)
+        if is_witness and self._may_take_nearest(decision.level):
+            # Under symmetry a range error can hide that path, although another one exists.
+            with suppress(LostTraceError):
+                keys = self.search.find_trace(prop, decision, self._trace_seconds, nearest=True)
+                return [self.search.decode(key) for key in keys]
+
         keys = self.search.find_trace(prop, decision, self._trace_seconds)
         return [self.search.decode(key) for key in keys]
 
     def _find_paths(self, level: int, keys: Sequence[int]) -> Iterator[list[State]]:
         """Yield the paths to some states of a level, all found in one pass over the levels."""
-        paths = self.search.find_paths(level, keys, self._trace_seconds)
+        # Once growth is known, the path is for the report, and should be the same as Python's.
+        nearest = not self._pumps.since and self._may_take_nearest(level)
+        paths = self.search.find_paths(level, keys, self._trace_seconds, nearest=nearest)
         decode = cache(self.search.decode)  # the paths often share their first states
         for path in paths:
             yield [decode(key) for key in path]

@@ -20,7 +20,8 @@ void dsmc_decided(const search *s, u32 *level, u32 *kind);
 void dsmc_load_limit(search *s, u64 limit, u64 grows);
 int dsmc_state(search *s, u64 key, u64 *words);
 u32 dsmc_box(search *s, u32 reference, u32 *found);
-int dsmc_trace(search *s, u32 property, u32 kind, u64 key, u32 levels, u64 *path);
+int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds,
+               u32 takes_nearest);
 void dsmc_mark(const search *s, extent *m);
 int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **nodes);
 int dsmc_first_dive(search *s);
@@ -107,7 +108,8 @@ static void tell_way(search *s, u32 property, u32 kind, u32 levels)
 	u64 *path = must(malloc((levels + 1) * sizeof(u64)));
 	if (s->way && s->way[property].count)
 		dsmc_way(s, property, path);
-	else if (levels && !dsmc_trace(s, property, kind, 0, levels, path))
+	else if (levels && !(dsmc_trace(s, property, kind, 0, levels, path, 1e9, 1)
+	                     && dsmc_trace(s, property, kind, 0, levels, path, 1e9, 0)))
 		exit(4);
 	for (u32 i = 0; i < levels; i++)
 		tell_state(s, path[i]);

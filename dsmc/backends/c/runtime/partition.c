@@ -399,7 +399,8 @@ int dsmc_part_restore(search *s, const u64 *states, u64 words, const u64 *pairs,
 
 /* ---- counterexamples. Levels count from 0, and results are those of `dsmc_trace`. */
 
-int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds);
+int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds,
+               u32 takes_nearest);
 
 /* Find a state of a level that decides a property: a trace of one state, if the levels began there. */
 int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handle)
@@ -407,7 +408,7 @@ int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handl
 	list levels = s->level_at;
 	s->level_at.at += level;
 	s->level_at.count -= level;
-	int found = dsmc_trace(s, property, kind, 0, 1, handle, 0);
+	int found = dsmc_trace(s, property, kind, 0, 1, handle, 0, 0);
 	s->level_at = levels;
 	return found;
 }

@@ -10,6 +10,10 @@
  * Marking expands every state again, so one pass serves several targets: a mark is the set of those
  * that the state leads to. When time runs short, a level ends once each target has a marked state: the
  * run is still a shortest one, but may not be the first.
+ *
+ * If any shortest run will do, a level marks only the *nearest* predecessor for each target: the one that
+ * differs in the fewest bits from the state marked after it. A step changes few bits, so most states are
+ * ruled out without being expanded. Fingerprints break ties, so the order of a level does not matter.
  */
 #include "search.h"
 #include "values.h"
@@ -31,7 +35,14 @@ typedef struct goal {
 	u32 kind, property, count;
 	u64 targets, keys[TARGETS];
 	double hurry_at; /* the time from which one state per level and target is enough */
+	int takes_nearest;
+	u64 *later_bits; /* if so: for each target, the packed words of the state that was marked last */
 } goal;
+
+/* A state that leads to a target, or none if the distance is ~0. */
+typedef struct predecessor {
+	u64 distance, fingerprint, handle;
+} predecessor;
 
 /* The slot of a key, or the free one where it belongs. */
 static u64 *find_mark(const marks *m, u64 key)
@@ -127,6 +138,12 @@ static u64 targets_after(worker *w, u64 handle, const marks *later)
 	return targets;
 }
 
+/* The targets that a state leads to. The last level has no `later` marks. */
+static u64 targets_of(worker *w, u64 handle, const goal *g, const marks *later)
+{
+	return later ? targets_after(w, handle, later) : targets_at(w, handle, g);
+}
+
 /* Mark the state that is unfolded. */
 static int add_mark(worker *w, marks *m, u64 handle, u64 targets)
 {
@@ -139,13 +156,65 @@ static int add_mark(worker *w, marks *m, u64 handle, u64 targets)
 	return list_add(&m->all, mark_of(w, handle)) && list_add(&m->all, targets);
 }
 
+/* In how many packed bits the unfolded state differs from the one that was marked last for a target. */
+static u64 measure_distance(const worker *w, const goal *g, u32 target)
+{
+	u64 words = w->s->m->packed, distance = 0;
+	for (u64 i = 0; i < words; i++)
+		distance += (u64)ones(w->state[i] ^ g->later_bits[target * words + i]);
+	return distance;
+}
+
+/* Put a state in place of each of the `nearest` that is farther, if it leads to that one's target too.
+ * Returns those targets. */
+static u64 replace_farther(worker *w, u64 handle, const goal *g, const marks *later, predecessor *nearest)
+{
+	u64 hash = 0, targets = 0;
+	reset_room(w);
+	unfold(w, handle);
+	for (u32 i = 0; i < g->count; i++) {
+		u64 distance = measure_distance(w, g, i);
+		if (distance > nearest[i].distance)
+			continue;
+		if (!hash)
+			hash = fingerprint(w->s->m, w->state);
+		if (distance < nearest[i].distance || hash < nearest[i].fingerprint)
+			targets |= 1ull << i;
+	}
+	if (!targets)
+		return 0;
+
+	targets &= targets_of(w, handle, g, later);
+	for (u32 i = 0; i < g->count; i++)
+		if (targets >> i & 1)
+			nearest[i] = (predecessor){measure_distance(w, g, i), hash, handle};
+	return targets;
+}
+
+/* Mark the nearest predecessor of each target, once a level has been read. False: no memory. */
+static int mark_nearest(worker *w, const goal *g, const predecessor *nearest, marks *found)
+{
+	u32 words = w->s->m->packed;
+	for (u32 i = 0; i < g->count; i++) {
+		u64 targets = 0;
+		for (u32 other = 0; other < g->count; other++)
+			targets |= (u64)(nearest[other].handle == nearest[i].handle) << other;
+		reset_room(w);
+		unfold(w, nearest[i].handle);
+		copy(g->later_bits + i * words, w->state, words);
+		if (!add_mark(w, found, nearest[i].handle, targets))
+			return 0;
+	}
+	return 1;
+}
+
 /* The n-th of `size` offsets, alternating around `centre` and wrapping at the ends. */
 static u64 offset_around(u64 centre, u64 n, u64 size)
 {
 	return (n & 1 ? centre + size - (n + 1) / 2 : centre + n / 2) % size;
 }
 
-/* The states of a level that are goals, or have a marked successor. In a hurry, start at that
+/* The states of a level that are goals, or have a marked successor. If one is enough, start at that
  * successor's relative position: a level is stored roughly in the order of its parents. Fingerprint
  * records vary in length, so they can only be read in order. */
 static int mark(worker *w, u32 level, const goal *g, const marks *later, marks *found)
@@ -154,22 +223,29 @@ static int mark(worker *w, u32 level, const goal *g, const marks *later, marks *
 	u64 begin = s->level_at.at[level];
 	u64 end = level + 1 < s->level_at.count ? s->level_at.at[level + 1] : s->states.count;
 	int hurried = seconds_now() >= g->hurry_at;
-	int outwards = hurried && later && !s->hashed;
+	int outwards = (hurried || g->takes_nearest) && later && !s->hashed;
 	u64 centre = outwards ? (u64)(long long)(later->position * (long long)(end - begin)) : 0;
+	u64 reached = 0;
+	predecessor nearest[TARGETS];
+	memset(nearest, 0xff, sizeof nearest);
+
 	for (u64 i = begin, n = 0; i < end; i = next_at(s, i), n++) {
 		u64 at = outwards ? begin + offset_around(centre, n, end - begin) : i;
 		u64 key = state_at(s, at);
 		if (n % 1024 == 1023)
 			hurried = seconds_now() >= g->hurry_at;
-		if (hurried && found->targets == g->targets)
+		if (hurried && reached == g->targets)
 			break;
-		u64 targets = later ? targets_after(w, key, later) : targets_at(w, key, g);
-		if (targets && !found->targets)
+		u64 targets = g->takes_nearest ? replace_farther(w, key, g, later, nearest) : targets_of(w, key, g, later);
+		if (!targets)
+			continue;
+		if (!reached || g->takes_nearest)
 			found->position = (double)(long long)(at - begin) / (long long)(end - begin);
-		if (targets && !add_mark(w, found, key, targets))
+		reached |= targets;
+		if (!g->takes_nearest && !add_mark(w, found, key, targets))
 			return 0;
 	}
-	return 1;
+	return g->takes_nearest && reached == g->targets ? mark_nearest(w, g, nearest, found) : 1;
 }
 
 /* The first successor that leads to a target; false if there is none. */
@@ -225,11 +301,13 @@ OWN_FRAME static int find_way_or_not(worker *w, goal *g, marks *at, u32 levels, 
 
 /* The handles of the states of the run that decided a property. For the kind KEY, those of the runs to the
  * first `count` states in `path`, level by level. After `seconds`, any shortest run will do. */
-int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds)
+int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds,
+               u32 takes_nearest)
 {
 	worker *w = &s->workers[0];
 	count = kind == KEY ? count : 1;
-	goal g = {kind, property, count, (1ull << count) - 1, {0}, seconds_now() + seconds};
+	goal g = {kind, property, count, (1ull << count) - 1, {0}, seconds_now() + seconds, takes_nearest != 0, NULL};
+	g.later_bits = allocate_zeroed(count * s->m->packed + 1, sizeof(u64));
 	u64 *wanted = allocate_zeroed(s->m->properties / 64 + 1, sizeof(u64));
 	marks *at = allocate_zeroed(levels, sizeof(marks));
 	int good = NO_SPACE;
@@ -238,7 +316,7 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 	s->no_memory = 0; /* for the search there was too little */
 	w->c.wanted = wanted;
 	w->c.is_tracing = 1;
-	if (wanted && at)
+	if (wanted && at && g.later_bits)
 		good = find_way_or_not(w, &g, at, levels, path);
 	if (s->no_memory)
 		good = NO_SPACE;
@@ -251,6 +329,7 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 	reset_room(w);
 	w->c.count = w->c.is_tracing = 0;
 	w->c.wanted = s->wanted;
+	deallocate(g.later_bits);
 	deallocate(wanted);
 	deallocate(at);
 	return good;
@@ -291,6 +370,12 @@ void dsmc_load_limit(search *s, u64 limit, u64 grows)
 {
 	s->load_limit = limit;
 	s->grows = grows;
+}
+
+/* Where a level begins among the stored states. The first level is 0. */
+u64 dsmc_level_start(const search *s, u32 level)
+{
+	return level < s->level_at.count ? s->level_at.at[level] : s->states.count;
 }
 
 /* The handle of a state by its number; only where a handle is one word. */

@@ -406,10 +406,13 @@ class Search(Resource):
 
     # ------------------------------------------------------------ traces and states
 
-    def find_trace(self, prop: int, decision: Decision, seconds: float) -> list[int]:
+    def find_trace(
+        self, prop: int, decision: Decision, seconds: float, *, nearest: bool = False
+    ) -> list[int]:
         """Return the keys of the trace that decided a property. Raises `LostTraceError`.
 
         Among the shortest traces, C prefers the one that Python would choose, for at most `seconds`.
+        That expands every state again. Going back through the `nearest` predecessors expands only a few.
         """
         # C fills in one state for each level up to that of the hit.
         keys = (U64 * decision.level)()
@@ -420,25 +423,45 @@ class Search(Resource):
 
         path_count = 1
         status = self._run(
-            self._c.dsmc_trace, prop, decision.kind, path_count, decision.level, keys, seconds
+            self._c.dsmc_trace,
+            prop,
+            decision.kind,
+            path_count,
+            decision.level,
+            keys,
+            seconds,
+            nearest,
         )
         _require_trace(status)
         return list(keys)
 
-    def find_paths(self, level: int, keys: Sequence[int], seconds: float) -> list[list[int]]:
+    def find_paths(
+        self, level: int, keys: Sequence[int], seconds: float, *, nearest: bool = False
+    ) -> list[list[int]]:
         """Return the keys of shortest paths to some states of a level. Raises `LostTraceError`.
 
-        C tracks at most 16 targets at once. `seconds` is as in `find_trace`.
+        C tracks at most 16 targets at once. The other arguments are as in `find_trace`.
         """
         path_count = len(keys)
         unused_property = 0
         # C reads the targets from this buffer, and writes step i of path j at i * path_count + j.
         buffer = (U64 * (level * path_count))(*keys)
         status = self._run(
-            self._c.dsmc_trace, unused_property, HitKind.KEY, path_count, level, buffer, seconds
+            self._c.dsmc_trace,
+            unused_property,
+            HitKind.KEY,
+            path_count,
+            level,
+            buffer,
+            seconds,
+            nearest,
         )
         _require_trace(status)
         return [buffer[path::path_count] for path in range(path_count)]
+
+    def count_stored_before(self, level: int) -> int:
+        """Return the number of states before a level, or with fingerprints their words. The first is 1."""
+        return int(self._c.dsmc_level_start(self._handle, level - 1))
 
     def get_key(self, index: int) -> int:
         """Return the key of a state by its position in discovery order. Needs an exact store."""
