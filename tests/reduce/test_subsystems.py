@@ -5,7 +5,7 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.reduce.declined import collect_declined
-from dsmc.reduce.plan import NO_REDUCTIONS, at_once, only
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, only
 from dsmc.reduce.subsystems.focus import focus_on_one
 from tests.support.common import system_of, words
 
@@ -103,3 +103,17 @@ def test_losses_of_one_subsystem_are_postponed(spec, losses, word):
     applied = (set(a.statistics.applied) for a in report.attempts if a.statistics)
     assert {"subsystems", "unobserved_faults"} in applied
     assert words(report)["p"] == word
+
+
+@pytest.mark.slow
+def test_the_other_subsystems_come_to_rest_without_a_second_search(spec):
+    text = """spec s
+role C[3] { var n: 0..3; var done: bool; process { n := 1; n := 2; n := 3; done := n == 2 } }
+quiescent p { forall c in C: c.done }
+"""
+    options = replace(OPTIONS, reductions=at_once(Reductions()))
+    report = check(load(spec(text))[0], options)
+    assert words(report)["p"] == "violated"
+    first_search = next(attempt for attempt in report.attempts if attempt.statistics)
+    assert "subsystems" in first_search.statistics.applied
+    assert "p" in first_search.decided

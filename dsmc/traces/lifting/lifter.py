@@ -16,7 +16,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import System
+from dsmc.ir.system import AT_REST, System
 from dsmc.reduce.interface import (
     Applied,
     ByEvents,
@@ -32,6 +32,7 @@ from dsmc.reduce.interface import (
 from dsmc.reduce.symmetry.permute import Permutation, list_permutations, permuted_state
 from dsmc.traces.lifting.duplicates import consume_messages
 from dsmc.traces.lifting.expand import Expansion
+from dsmc.traces.lifting.resting import continue_to_rest
 from dsmc.traces.lifting.stepwise import EventLift, Lift, NormalisedLift
 from dsmc.traces.record.choices import share_choices
 from dsmc.traces.runs.steps import ReplayError
@@ -84,13 +85,35 @@ class Lifter:
             try:
                 lifted = _undo(stage, full, less, run, "" if is_path else name)
             except ReplayError as error:
-                renamed = None if is_path else self._undo_renamed(place, run, name)
-                if renamed is None:
+                repaired = None if is_path else self._repair(place, run, name)
+                if repaired is None:
                     is_real = is_path or _is_valid(less, name, run)
                     return _explain(stage, name, str(error), is_real=is_real)
-                lifted = renamed
+                lifted = repaired
             run = lifted
         return run
+
+    def _repair(self, place: int, run: Run, name: str) -> Run | None:
+        """Lift a variation of a run through a stage at which the run itself has failed."""
+        return self._undo_renamed(place, run, name) or self._undo_continued(place, run, name)
+
+    def _undo_continued(self, place: int, run: Run, name: str) -> Run | None:
+        """Let the other subsystems come to rest after a run, unless it has to be a shortest one."""
+        stage = self._stages[place]
+        if "subsystems" not in list_switches(stage) or name in self._part.shortest:
+            return None
+        full, less = self._machines[place : place + 2]
+        number = _get_number(full, name)
+        prop = full.system.properties[number]
+        if not isinstance(prop, AT_REST):
+            return None
+
+        try:
+            continued = continue_to_rest(full, prop, _undo(stage, full, less, run, name=""))
+            validate(full, number, continued)
+        except ReplayError:
+            return None
+        return continued
 
     def _undo_renamed(self, place: int, run: Run, name: str) -> Run | None:
         """A run that ignores the order of names may respect it once they are permuted."""
