@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.engine.outcome import Run, Statistics, Verdict
@@ -215,6 +216,8 @@ class LogEntry(Frozen):
         s = self.statistics
         if s is None:
             return self.prepared
+        if s.complete and s.inconclusive_lookups and not s.stopped:
+            return f"complete; its audit left {many(s.inconclusive_lookups, 'lookup')} inconclusive"
         ended = self.prepared or "all decided"
         return f"stopped: {s.stopped}" if s.stopped else "complete" if s.complete else ended
 

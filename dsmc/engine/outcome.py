@@ -267,6 +267,8 @@ class Statistics(Frozen):
     queries: int = 0
     #: The branches that were excluded without Z3. None for a search in C, whose zones keep no count.
     pruned_by_intervals: int | None = None
+    #: The states that the audit of a symbolic search did not look up, because its budget had ended.
+    inconclusive_lookups: int = 0
 
     @property
     def cause(self) -> Cause | None:

@@ -7,6 +7,7 @@ import pytest
 
 from bench.planted.edits import Skip
 from bench.planted.planting import plant
+from dsmc import Options, check, load
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.wide import build_machine
@@ -221,7 +222,24 @@ def test_the_lookups_of_the_audit_follow_the_work_of_the_search(searched, lookup
         add_work(0.1)
         budget.count_comparison(variables=2_000)
         done += 1
-    assert done == lookups
+    assert (done, budget.inconclusive) == (lookups, 100 - lookups)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("head_start", [0, 10], ids=["c", "python"])
+def test_the_log_reports_inconclusive_lookups(spec, monkeypatch, head_start):
+    monkeypatch.setattr("dsmc.search.handles.turns.HEAD_START", head_start)
+    monkeypatch.setattr("dsmc.search.symbolic.audit._VARIABLE_WORK", 1)
+    (job,) = load(
+        spec(
+            "spec s\ntype Amount = 0..100000\nvar n: 0..1\nvar x: Amount\n"
+            + PUT
+            + "invariant counted { n >= 0 }"
+        )
+    )
+    attempt = check(job, Options(engine="symbolic")).attempts[0]
+    assert attempt.outcome.startswith("complete; its audit left ")
+    assert attempt.outcome.endswith(" lookups inconclusive")
 
 
 def test_the_audit_finds_a_lost_hit():

@@ -38,7 +38,7 @@ class Lookup:
 
     def contains_all(self, states: Sequence[dict[str, Value]]) -> bool:
         """Return whether each concrete state within the budget, or a symmetric one, lies in a stored one."""
-        lookups = zip(states, self._stored.find_same_shape(states), strict=True)
+        lookups = list(zip(states, self._stored.find_same_shape(states), strict=True))
         for state, keys in self._budget.ration(lookups):
             if self._is_among(state, keys):
                 continue

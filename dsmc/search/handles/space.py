@@ -64,6 +64,7 @@ _QUESTION_WORK = 4e-5  # question to Python, apart from the solver's work
 _COMPARISON_WORK = 3e-8  # comparison of two regions in C
 _UNION_WORK = 5e-7  # attempt to unite two regions
 _PAUSE_WORK = 2e-4
+_FOLLOWING_WORK = 3e-3  # state of a trace, which Python decodes and expands
 
 #: Unbounded growth is first looked for above this many messages. Each look follows a run in Python.
 _FIRST_LOAD = 6
@@ -136,6 +137,7 @@ class HandleSpace(StateSpace):
 
         self._compilation_work = _CHARACTER_WORK * len(source)
         self._pauses = 0
+        self._inconclusive_lookups = 0
         self._seconds_in_c = 0.0
         #: How much of its work has been added to the work meter.
         self._metered_work = 0.0
@@ -223,6 +225,7 @@ class HandleSpace(StateSpace):
         lookup = Lookup(self._stored, guide.machine, guide.states.shapes, guide.hidden, budget)
         if failure := audit_by_runs(guide.machine.system, claims, more_steps, lookup.contains_all):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
+        self._inconclusive_lookups = budget.inconclusive
         return Event.EXHAUSTED
 
     # ------------------------------------------------------------ runs
@@ -230,6 +233,15 @@ class HandleSpace(StateSpace):
     def decode(self, key: int) -> SymbolicState:
         """Return a stored state with terms in place of its handles."""
         return self._stored.decode(key)
+
+    def _decode_trace(self, keys: list[int]) -> list[SymbolicState]:
+        """Return the states of a trace, and charge the work of following it."""
+        add_work(_FOLLOWING_WORK * len(keys))
+        return [self.decode(key) for key in keys]
+
+    def _charge_tracing(self) -> None:
+        """Charge the work of finding a trace, for which C expands all levels again."""
+        add_work(_TRANSITION_WORK * self.counts().transitions)
 
     def list_hits(self) -> list[int]:
         """Return the properties that have been hit."""
@@ -244,6 +256,7 @@ class HandleSpace(StateSpace):
             if prop in self._traces or prop in self._goal.untraced:
                 continue
             if decision.level:
+                self._charge_tracing()
                 self._traces[prop] = self.search.find_trace(prop, decision, math.inf)
             else:
                 self._traces[prop] = []  # the initialisation has decided it
@@ -254,7 +267,7 @@ class HandleSpace(StateSpace):
             raise LostTraceError
         if prop not in self._runs:
             self._trace_hits()  # a limit may have ended the search before it did so
-            trace = [self.decode(key) for key in self._traces[prop]]
+            trace = self._decode_trace(self._traces[prop])
             self._runs[prop] = self.guide.find_hit(trace, prop)
         return self._runs[prop]
 
@@ -291,8 +304,9 @@ class HandleSpace(StateSpace):
     def _find_pump_on_run(self, last_key: int, seconds: float) -> Pump | None:
         """Look for an ever-growing channel on a run to a state of the newest level."""
         counts = self.counts()
+        self._charge_tracing()
         (keys,) = self.search.find_paths(counts.levels, [last_key], seconds)
-        states = self.guide.find_path([self.decode(key) for key in keys]).states
+        states = self.guide.find_path(self._decode_trace(keys)).states
         return self._pumps.among([states[-1]], lambda _: [states], counts.levels, counts.states)
 
     def get_growth(self) -> Pump | None:
@@ -339,6 +353,7 @@ class HandleSpace(StateSpace):
             engine=Engine("symbolic", compiled.compiler, compiled.threads),
             pruned=explorer.pruned[Pruner.Z3],
             queries=explorer.solver.queries,
+            inconclusive_lookups=self._inconclusive_lookups,
         )
 
 

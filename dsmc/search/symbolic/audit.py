@@ -7,12 +7,13 @@ The runs choose boundary and random values. The audit passes if:
 2. none of them decides a *claim*: a property that the search is about to prove (`audit_by_runs`).
 
 A failure shows a bug in dsmc. The runs are seeded, and passing proves nothing. Comparing a state with the
-regions may need the solver, so only as many states are looked up as a `LookupBudget` allows.
+regions may need the solver, so only as many states are looked up as a `LookupBudget` allows. The other
+lookups are *inconclusive*, and the log of attempts gives their number.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from itertools import islice
 from random import Random
@@ -21,7 +22,7 @@ from typing import TypeVar
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.paths import Condition, UnsupportedError, list_terms
 from dsmc.backends.symbolic.sampled import SampledMachine
-from dsmc.base.work import measure_work
+from dsmc.base.work import add_work, measure_work
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
 from dsmc.ir.system import System
@@ -45,6 +46,8 @@ _LOOKUP_SHARE = 0.15
 _LEAST_WORK = 0.3
 #: The work of loading and comparing one variable of a stored state, apart from the solver.
 _VARIABLE_WORK = 5e-5
+#: The work of one step of a run, which evaluates the claims on all successors.
+_STEP_WORK = 1e-3
 
 
 class LookupBudget:
@@ -52,22 +55,23 @@ class LookupBudget:
 
     def __init__(self, searched: float) -> None:
         self._limit = max(_LEAST_WORK, _LOOKUP_SHARE * searched)
-        self._variables = 0
+        #: The number of lookups that were left out.
+        self.inconclusive = 0
 
     def count_comparison(self, variables: int) -> None:
         """Charge for comparing this many variables of a concrete state with those of a stored one."""
-        self._variables += variables
+        add_work(_VARIABLE_WORK * variables)
 
-    def ration(self, lookups: Iterable[T]) -> Iterator[T]:
+    def ration(self, lookups: Sequence[T]) -> Iterator[T]:
         """Yield lookups until the budget is spent.
 
         None is cut short, because that of a lost state is the longest: it tries every region.
         """
         began = measure_work()
-        for lookup in lookups:
+        for done, lookup in enumerate(lookups, start=1):
             yield lookup
-            solving = measure_work() - began
-            if solving + _VARIABLE_WORK * self._variables > self._limit:
+            if measure_work() - began > self._limit:
+                self.inconclusive = len(lookups) - done
                 return
 
 
@@ -135,6 +139,7 @@ class _RandomRuns:
 
     def _expand(self, state: State) -> list[State]:
         """Evaluate the claims on all steps from a state, and return the states that a run can go on to."""
+        add_work(_STEP_WORK)
         steps = expand(self.machine, state)
         # Assertions and range errors, then quiescence and deadlock, then the properties of transitions.
         self.decided += steps.violated

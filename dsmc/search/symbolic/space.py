@@ -150,6 +150,7 @@ class SymbolicSpace(StateSpace):
 
         #: The solver's work up to the last pause, and the reading of the work meter after that pause.
         self._solver_work = 0.0
+        self._inconclusive_lookups = 0
         self._meter_reading = measure_work()
         self._effort_at_begin = Effort(0)
 
@@ -250,6 +251,7 @@ class SymbolicSpace(StateSpace):
         budget = LookupBudget(searched=effort.solving + SYMBOLIC_TRANSITION * effort.transitions)
         if failure := audit_search(self.machine, self.states, self.hidden, claims, budget):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
+        self._inconclusive_lookups = budget.inconclusive
         return Event.EXHAUSTED
 
     # ------------------------------------------------------------ steps
@@ -587,4 +589,5 @@ class SymbolicSpace(StateSpace):
             pruned=pruned[Pruner.Z3],
             pruned_by_intervals=pruned[Pruner.INTERVALS],
             queries=explorer.solver.queries,
+            inconclusive_lookups=self._inconclusive_lookups,
         )
