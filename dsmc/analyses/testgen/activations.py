@@ -1,4 +1,7 @@
-"""Splits a run by the executions of routines, so that each is one call of the code, at its end.
+"""Finds the executions of routines in a run, so that each becomes one call of the code under test.
+
+A routine, such as a handler that reads a database, takes several steps in the spec but is one method in
+the code. An *activation* collects the events of these steps, and the code is called when it ends.
 
 If operations are compared, the code can also stop in one that waits. The events up to the beginning of
 that operation are then a call of their own, and all later ones are left for the next call.
@@ -12,7 +15,7 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.analyses.testgen.ports import Phase, Port
 from dsmc.analyses.testgen.probes import BEGIN, BRANCH, Probe, Routine
-from dsmc.analyses.testgen.steps import EITHER, list_acting, locate
+from dsmc.analyses.testgen.steps import EITHER, list_step_nodes, locate
 from dsmc.backends.python.events import CHOICE, Event, Received
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import cache_on_node
@@ -25,10 +28,21 @@ from dsmc.ir.access import head_of, summarise
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.faults import STOPPING
 
-#: The program counters that a step changes: their variables and places.
-_Thread: TypeAlias = frozenset[tuple[str, tuple[int, ...]]]
 #: The name of the choice to repeat an attempt of a remote call.
 _RETRY = "retry"
+#: Stands for the role of a variable that is declared outside roles.
+_NO_ROLE = ""
+
+
+class _ProgramCounter(NamedTuple):
+    """The counter of one thread: a variable, and the indices into it, starting with the node's."""
+
+    variable: str
+    indices: tuple[int, ...]
+
+
+#: A thread is identified by the program counters that its steps move.
+_Thread: TypeAlias = frozenset[_ProgramCounter]
 
 
 class Driven(NamedTuple):
@@ -59,8 +73,9 @@ class Activation:
     end: Event | None = None
     #: For each wait that has timed out, such as an attempt of a remote call, the number of events before it.
     timeouts: list[int] = field(default_factory=list)
-    #: How many of its events lead to the latest operation that waits, and how many the code has performed.
+    #: The number of its events up to the beginning of the latest operation that waits.
     paused: int = 0
+    #: The number of its events that the code has performed.
     performed: int = 0
     #: Whether it has used a variable of the code since that operation began.
     is_busy: bool = False
@@ -72,6 +87,13 @@ class Activation:
     def is_ahead(self) -> bool:
         """Has the spec reached an operation that waits, and the code not yet?"""
         return self.paused > self.performed
+
+    def count_timeouts(self, stop: int) -> int:
+        """Count the timeouts that the code has yet to see before the event `stop`, or all if it has ended."""
+        unseen = [position for position in self.timeouts if position >= self.performed]
+        if self.end is not None:
+            return len(unseen)
+        return sum(position < stop for position in unseen)
 
     def shares_data(self, other: Activation) -> bool:
         """Could the order of two activations matter, although they are at different nodes?"""
@@ -98,16 +120,15 @@ class Tracker:
     """Follows the activations of the `driven` routines along one run."""
 
     def __init__(self, machine: PythonMachine, probes: Mapping[str, Probe], driven: Driven) -> None:
-        self._machine, self._probes, self._driven = machine, probes, driven
+        self._machine = machine
+        self._probes = probes
+        self._driven = driven
         self._counters = y.Purpose.COUNTER.select(machine.system.variables)
         self.running: list[Activation] = []
-        #: The variables that code may have or observe, with the name of their role.
-        self._variables = {
-            one.name: one.owner.name if one.owner else ""
-            for one in machine.system.variables
-            if one.purpose in (y.Purpose.DECLARED, y.Purpose.DETECTOR)
-            and one.storage not in (y.Storage.LOCAL, y.Storage.GHOST)
-            and not (one.is_hidden or one.is_in_component)
+        self._role_by_variable = {
+            variable.name: variable.owner.name if variable.owner else _NO_ROLE
+            for variable in machine.system.variables
+            if _is_visible_to_code(variable)
         }
 
     @property
@@ -118,61 +139,83 @@ class Tracker:
     @property
     def busy(self) -> list[Activation]:
         """The activations in whose middle the code of their node cannot do anything else, or crash."""
-        return [one for one in self.running if one.is_busy or not self._driven.can_wait]
+        if not self._driven.can_wait:
+            return list(self.running)
+        return [activation for activation in self.running if activation.is_busy]
 
     def find_running(self, before: State, step: TracedStep) -> Activation | None:
         """Return the `busy` activation that a step continues, if any."""
-        thread = self._find_thread(before, step) if self.running else frozenset()
-        return next((one for one in self.busy if one.thread & thread), None)
+        if not self.running:
+            return None
+        return _find_moved(self.busy, self._list_moved_counters(before, step))
 
     def split(self, before: State, step: TracedStep) -> list[Part]:
-        """Return the parts of a step: first its own code, then the synchronous receipts in order."""
+        """Advance the activations by a step.
+
+        Return the parts of the step: first its own code, then the synchronous receipts in order.
+        """
         assert step.target is not None
         own_events, *receipts = _split_by_handler(step.events)
-        moved = self._find_thread(before, step) if self._driven.routines else frozenset()
-        acting = list_acting(self._machine.system, step.action, [one[1] for one in step.labels])
-        crashed = [one for one in self.running if one.node in acting and is_crash(step.action)]
-        self.running = [one for one in self.running if one not in crashed]
-        moving = (one for one in self.running if one.thread & moved)
-        own = next((one for one in moving if one.node in acting or not acting), None)
-        if own and step.action.origin.written_kind is y.Kind.TIMEOUT:
-            own.timeouts.append(len(own.events))
-        parts = [self._follow(step.action, own_events, own, moved)._replace(crashed=crashed)]
-        senders = [own, *(one for one in self.running if one.node in acting)]
+        moved = self._list_moved_counters(before, step) if self._driven.routines else frozenset()
+        acting = list_step_nodes(self._machine.system, step)
+
+        crashed = self._list_running_at(acting) if is_crash(step.action) else []
+        for activation in crashed:
+            self.running.remove(activation)
+
+        candidates = self._list_running_at(acting) if acting else self.running
+        continued = _find_moved(candidates, moved)
+        if continued and step.action.origin.written_kind is y.Kind.TIMEOUT:
+            continued.timeouts.append(len(continued.events))
+        own_part = self._assign_events(step.action, own_events, continued, moved)
+
+        parts = [own_part._replace(crashed=crashed)]
+        senders = [continued, *self._list_running_at(acting)]
         for events in receipts:
-            receiver = Received.among(events)[0].receiver
-            waiting = [one for one in self.running if one.node == receiver]
-            woken = (one for one in waiting if one.thread & moved and one not in senders)
-            current = next(woken, None)
-            interrupted = next((one for one in waiting if one is not current), None)
-            part = self._follow(step.action, events, current, moved)
-            parts.append(part._replace(interrupted=interrupted))
+            parts.append(self._follow_receipt(step.action, events, moved, senders))
         return parts
 
-    def _follow(
+    def _list_running_at(self, nodes: Collection[int]) -> list[Activation]:
+        return [activation for activation in self.running if activation.node in nodes]
+
+    def _follow_receipt(
+        self,
+        action: y.Action,
+        events: Sequence[Event],
+        moved: _Thread,
+        senders: Sequence[Activation | None],
+    ) -> Part:
+        """Return the part for a synchronous message, which may wake or interrupt an activation."""
+        receiver = Received.among(events)[0].receiver
+        at_receiver = self._list_running_at([receiver])
+        waiting = [activation for activation in at_receiver if activation not in senders]
+        woken = _find_moved(waiting, moved)
+        interrupted = next((other for other in at_receiver if other is not woken), None)
+        part = self._assign_events(action, events, woken, moved)
+        return part._replace(interrupted=interrupted)
+
+    def _assign_events(
         self, action: y.Action, events: Sequence[Event], current: Activation | None, moved: _Thread
     ) -> Part:
-        """Give the events of one part to the activation that it continues, and to those that it begins."""
-        part = Part([], [], current is not None)
+        """Give the events of a part to the `current` activation, or to those that begin in the part."""
+        part = Part(events=[], ended=[], is_continued=current is not None)
         if current:
             self._note_variables(current, action)
-        for original in events:
-            probe, event = self._probes.get(original.text), original
-            if probe and probe.kind == BRANCH:
+
+        for event in events:
+            probe = self._probes.get(event.text)
+            if probe and probe.kind == BRANCH:  # the code sees a branch as a choice
                 event = Event(CHOICE, (probe.branch,), (x.number(probe.branch).type,), EITHER)
             begun = probe.routine if probe and probe.kind == BEGIN else None
+
             if current is None and begun and begun in self._driven.routines:
-                node = locate(event)
-                thread = frozenset(one for one in moved if self._locate_counter(*one) == node)
-                current = Activation(begun, node, event, thread)
+                current = self._begin_activation(begun, event, moved)
                 if begun.is_handler:
-                    receipt = max(n for n, one in enumerate(part.events) if one.kind == "receive")
-                    current.events.append(part.events.pop(receipt))
-                self.running.append(current)
+                    current.events.append(_pop_last_receipt(part.events))
                 self._note_variables(current, action)
             elif current is None:
                 part.events.append(event)
-            elif probe and probe.routine == current.routine:
+            elif probe and probe.routine == current.routine:  # it returns or throws
                 current.end = event
                 self.running.remove(current)
                 part.ended.append(current)
@@ -183,39 +226,58 @@ class Tracker:
                     self._note_operation(current, probe.port, action)
         return part._replace(unfinished=current)
 
+    def _begin_activation(self, routine: Routine, event: Event, moved: _Thread) -> Activation:
+        node = locate(event)
+        thread = frozenset(counter for counter in moved if self._find_node(counter) == node)
+        activation = Activation(routine, node, event, thread)
+        self.running.append(activation)
+        return activation
+
     def _note_variables(self, activation: Activation, action: y.Action) -> None:
-        """Record the variables that an action may use in a part of an activation."""
-        used = {self._variables.get(name) for name in _list_variables(action)}
-        activation.uses_globals |= "" in used
-        activation.is_busy |= not used.isdisjoint(("", activation.routine.role))
+        """Record whether an action of an activation may use global variables, or those of its role."""
+        roles = {self._role_by_variable.get(name) for name in _list_variables(action)}
+        if _NO_ROLE in roles:
+            activation.uses_globals = True
+        if _NO_ROLE in roles or activation.routine.role in roles:
+            activation.is_busy = True
 
     def _note_operation(self, activation: Activation, port: Port, action: y.Action) -> None:
-        activation.uses_database |= bool(port.table)
+        """Record that an operation of an activation, such as `db.read`, begins, repeats or ends."""
+        if port.table:
+            activation.uses_database = True
         is_played = (activation.routine.role, port.group) in self._driven.played
         if port.waits and is_played and self._driven.can_wait:
-            activation.paused, activation.is_busy = len(activation.events), False
-        elif (
-            port.phase is Phase.REPEATS and not is_played
-        ):  # the code's own component decides to resend
+            # The code can stop here, and let its node do something else.
+            activation.paused = len(activation.events)
+            activation.is_busy = False
+        elif port.phase is Phase.REPEATS and not is_played:
+            # The code has its own version of the component, which must decide to resend.
             activation.events.append(Event(CHOICE, (True,), (t.BOOL,), _RETRY))
         elif port.phase is not Phase.BEGINS:  # the step may go on after the operation
             self._note_variables(activation, action)
 
-    def _find_thread(self, before: State, step: TracedStep) -> _Thread:
-        """A step that returns to the point where it began, such as a retry, counts as a move too."""
-        old, new = map(self._machine.decode, (before, step.target))
-        moved = {(name, at) for name in self._counters for at in _compare(old[name], new[name])}
+    def _list_moved_counters(self, before: State, step: TracedStep) -> _Thread:
+        """Return the program counters of the threads that advance in a step."""
+        old = self._machine.decode(before)
+        new = self._machine.decode(step.target)
+        moved = {
+            _ProgramCounter(name, indices)
+            for name in self._counters
+            for indices in _list_differences(old[name], new[name])
+        }
+
+        # A step that returns to the point where it began, such as a retry, counts as a move too.
         if counter := _find_own_counters(self._machine.system).get(step.action.name):
             labels = {name: value for name, value, _ in step.labels}
-            keys = (one.key for one in counter.path if isinstance(one, s.Key))
-            at = tuple(t.rank_values(key.type)[evaluate(key, names=labels)] for key in keys)
-            moved.add((counter.base.name, at))
+            keys = [part.key for part in counter.path if isinstance(part, s.Key)]
+            indices = tuple(t.rank_values(key.type)[evaluate(key, names=labels)] for key in keys)
+            moved.add(_ProgramCounter(counter.base.name, indices))
         return frozenset(moved)
 
-    def _locate_counter(self, name: str, place: tuple[int, ...]) -> int:
-        role = self._counters[name].owner
+    def _find_node(self, counter: _ProgramCounter) -> int:
+        role = self._counters[counter.variable].owner
         assert role is not None
-        return role.first + place[0]
+        return role.first + counter.indices[0]
 
 
 def is_crash(action: y.Action) -> bool:
@@ -223,17 +285,38 @@ def is_crash(action: y.Action) -> bool:
     return action.origin.fault in STOPPING and not action.origin.is_forgery
 
 
+def _is_visible_to_code(variable: y.Variable) -> bool:
+    """Can the code under test have or observe a variable?"""
+    if variable.is_hidden or variable.is_in_component:
+        return False
+    if variable.storage in (y.Storage.LOCAL, y.Storage.GHOST):
+        return False
+    return variable.purpose in (y.Purpose.DECLARED, y.Purpose.DETECTOR)
+
+
+def _find_moved(activations: Sequence[Activation], moved: _Thread) -> Activation | None:
+    """Return the first activation whose thread has one of the `moved` program counters."""
+    return next((activation for activation in activations if activation.thread & moved), None)
+
+
+def _pop_last_receipt(events: list[Event]) -> Event:
+    position = max(n for n, event in enumerate(events) if event.kind == "receive")
+    return events.pop(position)
+
+
 @cache_on_node
 def _find_own_counters(system: y.System) -> dict[str, s.Place]:
     """For each step of a thread, the program counter that its guard tests and its body sets."""
-    found, counters = {}, y.Purpose.COUNTER.select(system.variables)
+    counters = y.Purpose.COUNTER.select(system.variables)
+    counter_by_action = {}
     for action in system.actions:
         tested = {part for e in head_of(action) for part in x.walk(e)}
-        places = (one.place for one in s.walk(action.body) if isinstance(one, s.Assign))
-        for place in places:
-            if place.base.name in counters and place.value in tested:
-                found[action.name] = place
-    return found
+        for statement in s.walk(action.body):
+            if isinstance(statement, s.Assign):
+                place = statement.place
+                if place.base.name in counters and place.value in tested:
+                    counter_by_action[action.name] = place
+    return counter_by_action
 
 
 @cache_on_node
@@ -248,8 +331,10 @@ def _split_by_handler(events: Sequence[Event]) -> list[list[Event]]:
     stack = [parts[0]]
     for event in events:
         if event.kind == s.HANDLES:
-            parts.append([stack[-1].pop()])
-            stack.append(parts[-1])
+            receipt = stack[-1].pop()  # it directly precedes the handler's events
+            handler_events = [receipt]
+            parts.append(handler_events)
+            stack.append(handler_events)
         elif event.kind == s.HANDLED:
             stack.pop()
         else:
@@ -257,10 +342,11 @@ def _split_by_handler(events: Sequence[Event]) -> list[list[Event]]:
     return parts
 
 
-def _compare(old: t.Value, new: t.Value) -> Iterator[tuple[int, ...]]:
-    """Yield the places at which two nested maps differ."""
+def _list_differences(old: t.Value, new: t.Value) -> Iterator[tuple[int, ...]]:
+    """Yield the indices of each entry in which two nested maps differ."""
     if isinstance(old, tuple):
-        for n, pair in enumerate(zip(old, new, strict=True)):
-            yield from ((n, *rest) for rest in _compare(*pair))
+        for index, (old_entry, new_entry) in enumerate(zip(old, new, strict=True)):
+            for inner in _list_differences(old_entry, new_entry):
+                yield (index, *inner)
     elif old != new:
         yield ()

@@ -15,7 +15,8 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 
 #: What code can ask to have compared, besides its messages, events, variables and results.
-OPERATIONS, GUARDS = "operations", "guards"
+OPERATIONS = "operations"
+GUARDS = "guards"
 
 __getattr__ = forward(
     __name__,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -72,7 +72,23 @@ class _Lead(NamedTuple):
 
     @property
     def size(self) -> int:
+        """The number of unknowns in the target, up to `_MANY_UNKNOWNS`."""
         return min(len(self.target.form), _MANY_UNKNOWNS)
+
+
+class _Opportunity(NamedTuple):
+    """A goal that a run comes across, how the run could meet it, and whether it already does."""
+
+    goal: _Goal
+    lead: _Lead
+    is_met: bool
+
+
+class _Step(NamedTuple):
+    """The comparisons of a step. The initialisation and actions that are only tried have no `path`."""
+
+    traced: TracedComparisons
+    path: int | None = None
 
 
 class BoundaryPlanner:
@@ -82,10 +98,13 @@ class BoundaryPlanner:
         self._solver = LinearSolver()
         self._tracer = ConcolicTracer(machine, self._solver)
         actions = machine.system.actions
-        self._untaken = {one.name: one for one in actions if not one.origin.fault}
+        self._untaken = {action.name: action for action in actions if not action.origin.fault}
+        #: For each goal, how many runs have met it, and how many were planned for it.
         self._hits: Counter[Hashable] = Counter()
         self._plans: Counter[_Goal] = Counter()
+        #: For each goal and size, how many leads had no solution.
         self._failures: Counter[tuple[_Goal, int]] = Counter()
+        #: For each goal, the leads to try. The last is tried first.
         self._leads: dict[_Goal, list[_Lead]] = {}
         self._unsolved: set[tuple[Constraint, ...]] = set()
         #: The constants with which runs have compared a difference or a sum of unknowns, in order.
@@ -105,49 +124,37 @@ class BoundaryPlanner:
         Return those that it has met, each with the number of steps that lead there. Plans start from a run
         that `has_failures` only as a last resort.
         """
+        run = list(self._trace(first, steps, paths, known))
+        self._record_distances(run)
+
         met: dict[Hashable, int] = {}
-        leads: dict[tuple[_Goal, int], _Lead] = {}
-        origins: list[int | None] = []  # for each unknown, the path of the step that chose it
-        traced = list(self._trace(first, steps, paths, known))
-        for number, ((comparisons, after), path) in enumerate(traced):
-            if after:
-                origins += [path] * (len(after.values) - len(origins))
-            for comparison in comparisons:
-                form, offset = comparison.difference
-                if len(form) > 1 and offset and comparison.outcome:
-                    self.distances[abs(offset)] = None
-                origin = origins[min(unpack_form(form))] if after and form else None
-                place, end = (
-                    _Goal(comparison.site, 0, _is_combined(comparison), path, origin),
-                    after,
-                )
-                if after and form and comparison.outcome is None:
-                    quotient, later = max(unpack_form(form)), (one for one, _ in traced[number:])
-                    tests, end = _find_tests(quotient, later) or (place.tests, after)
-                    place = place._replace(tests=tests)
-                for goal, lead, is_met in _list_goals(comparison, end, place):
-                    if is_met:
-                        anywhere = _Goal(goal.site, goal.side, goal.is_combined)
-                        met[goal] = met[anywhere] = len(lead.prefix.cues) - 1
-                    else:
-                        leads.setdefault((goal, lead.size), lead)
-        for (goal, _), lead in leads.items():
-            if self._is_open(goal) and self._failures[goal, lead.size] < _MOST_FAILURES:
-                others = self._leads.get(goal, [])[-_MOST_FAILURES:]
-                self._leads[goal] = [lead, *others] if has_failures else [*others, lead]
+        first_leads: dict[tuple[_Goal, int], _Lead] = {}
+        for goal, lead, is_met in _list_opportunities(run):
+            if is_met:
+                length = len(lead.prefix.cues) - 1  # the first cue is the initialisation
+                on_any_path = _Goal(goal.site, goal.side, goal.is_combined)
+                met[goal] = length
+                met[on_any_path] = length
+            else:
+                first_leads.setdefault((goal, lead.size), lead)
+
+        for (goal, _), lead in first_leads.items():
+            self._add_lead(goal, lead, is_last_resort=has_failures)
         self._hits.update(met.keys())
         return met
 
     def plan_run(self) -> list[Cue]:
         """Return the cues for the start and the first steps of a run, or none if no goal is in reach."""
-        for goal in sorted(self._leads, key=lambda one: self._hits[one] + self._plans[one]):
+        rarest_first = sorted(self._leads, key=lambda goal: self._hits[goal] + self._plans[goal])
+        for goal in rarest_first:
             while self._leads[goal] and self._is_open(goal):
                 lead = self._leads[goal].pop()
-                if (query := _build_query(lead)) in self._unsolved:
+                query = _build_query(lead)
+                if query in self._unsolved:
                     continue  # runs that are derived from each other often have the same lead
                 if values := self._solve(lead, query):
                     self._plans[goal] += 1
-                    return [_fill(cue, values) for cue in lead.prefix.cues]
+                    return [_fill_unknowns(cue, values) for cue in lead.prefix.cues]
                 self._failures[goal, lead.size] += 1
                 self._unsolved.add(query)
             del self._leads[goal]
@@ -156,41 +163,73 @@ class BoundaryPlanner:
     def _is_open(self, goal: _Goal) -> bool:
         return self._hits[goal] < _HITS and self._plans[goal] < _MOST_PLANS
 
+    def _add_lead(self, goal: _Goal, lead: _Lead, *, is_last_resort: bool) -> None:
+        if self._is_open(goal) and self._failures[goal, lead.size] < _MOST_FAILURES:
+            others = self._leads.get(goal, [])[-_MOST_FAILURES:]
+            self._leads[goal] = [lead, *others] if is_last_resort else [*others, lead]
+
+    def _record_distances(self, run: Sequence[_Step]) -> None:
+        """Note constants such as the 30 in `now - granted > 30`."""
+        for step in run:
+            for comparison in step.traced.comparisons:
+                difference = comparison.difference
+                if len(difference.form) > 1 and difference.offset and not comparison.is_division:
+                    self.distances[abs(difference.offset)] = None
+
     def _trace(
         self, first: State, steps: Sequence[TracedStep], paths: Sequence[int], known: int
-    ) -> Iterator[tuple[TracedComparisons, int | None]]:
-        """An action that no run has taken may need other values for its guard, so it is tried too."""
+    ) -> Iterator[_Step]:
+        """Yield the steps of a run with their comparisons. The first `known` steps get none.
+
+        An action that no run has taken may need other values for its guard, so it is tried in between.
+        """
         for step in steps:
             self._untaken.pop(step.action.name, None)
-        yield self._tracer.start(first), None
-        for step, path in zip(steps[:known], paths, strict=False):
-            yield self._tracer.take(step)._replace(comparisons=()), path
-        for step, path in zip(steps[known:], paths[known:], strict=True):
-            yield self._tracer.attempt(self._untaken.values()), None
-            yield self._tracer.take(step), path
-        yield self._tracer.attempt(self._untaken.values()), None
+        untaken = self._untaken.values()
+
+        yield _Step(self._tracer.start(first))
+        for number, (step, path) in enumerate(zip(steps, paths, strict=True)):
+            if number < known:
+                yield _Step(self._tracer.take(step)._replace(comparisons=()), path)
+            else:
+                yield _Step(self._tracer.attempt(untaken))
+                yield _Step(self._tracer.take(step), path)
+        yield _Step(self._tracer.attempt(untaken))
 
     def _solve(self, lead: _Lead, facts: Sequence[Constraint]) -> list[int] | None:
         """Return a value for each unknown that meets the target, and changes few choices if possible."""
-        (_, condition, old), target = lead
+        old_values = lead.prefix.values
+        origins = lead.prefix.condition.origins
         unknowns = sorted({unknown for fact in facts for unknown in unpack_form(fact.form)})
-        choices = [one for one in unknowns if isinstance(condition.origins[one], Choice)]
-        compared = [one for one in choices if one in unpack_form(target.form)] or choices
+        names = [name_unknown(unknown) for unknown in unknowns]
+        choices = [unknown for unknown in unknowns if isinstance(origins[unknown], Choice)]
+        in_target = unpack_form(lead.target.form)
+        compared = [choice for choice in choices if choice in in_target] or choices
+
         with suppress(OpenQueryError), self._solver.hurry(_PRODUCT_WORK):
             if not self._solver.is_satisfiable(facts):
                 return None
+            # Let the latest compared choice change, then all compared ones, then all choices.
             for free in (compared[-1:], compared, choices):
-                kept = [Constraint(((u, 1),), EQUAL, old[u]) for u in choices if u not in free]
-                asked = list(map(name_unknown, unknowns))
-                if found := self._solver.minimise([*facts, *kept], asked, count=0):
-                    new = dict(zip(unknowns, found, strict=True))
-                    return [new.get(unknown, value) for unknown, value in enumerate(old)]
+                fixed = [
+                    _fix(choice, old_values[choice]) for choice in choices if choice not in free
+                ]
+                if solution := self._solver.minimise([*facts, *fixed], names, count=0):
+                    solved = dict(zip(unknowns, solution, strict=True))
+                    return [solved.get(unknown, old) for unknown, old in enumerate(old_values)]
         return None
 
 
+def _fix(unknown: int, value: int) -> Constraint:
+    """Return the equation `unknown == value`."""
+    return Constraint(((unknown, 1),), EQUAL, value)
+
+
 def _is_combined(comparison: Comparison) -> bool:
-    origins, unknowns = comparison.before.condition.origins, unpack_form(comparison.difference.form)
-    return sum(isinstance(origins[one], Choice) for one in unknowns) > 1
+    """Do the operands depend on several choices?"""
+    origins = comparison.before.condition.origins
+    unknowns = unpack_form(comparison.difference.form)
+    return sum(isinstance(origins[unknown], Choice) for unknown in unknowns) > 1
 
 
 def _build_query(lead: _Lead) -> tuple[Constraint, ...]:
@@ -199,45 +238,78 @@ def _build_query(lead: _Lead) -> tuple[Constraint, ...]:
     return (*dict.fromkeys(connected), lead.target)
 
 
+def _list_opportunities(run: Sequence[_Step]) -> Iterator[_Opportunity]:
+    """Yield the goals of all comparisons in a run."""
+    origins: list[int | None] = []  # for each unknown, the path of the step that chose it
+    for number, step in enumerate(run):
+        after = step.traced.after
+        if after:
+            new_unknowns = len(after.values) - len(origins)
+            origins += [step.path] * new_unknowns
+
+        for comparison in step.traced.comparisons:
+            if not comparison.difference.form:
+                continue  # no choice can change it
+            unknowns = unpack_form(comparison.difference.form)
+            goal = _Goal(
+                comparison.site,
+                side=0,
+                is_combined=_is_combined(comparison),
+                path=step.path,
+                origin=origins[min(unknowns)] if after else None,
+            )
+            end = after
+            if after and comparison.is_division:
+                quotient = max(unknowns)  # it is the newest unknown
+                if next_tests := _find_tests(quotient, run[number:]):
+                    tests, end = next_tests
+                    goal = goal._replace(tests=tests)
+            yield from _list_sides(comparison, end, goal)
+
+
 def _find_tests(
-    unknown: int, steps: Iterable[TracedComparisons]
+    unknown: int, steps: Sequence[_Step]
 ) -> tuple[frozenset[tuple[Site, bool]], Prefix] | None:
     """Find the first step that compares an unknown. Return its outcomes, and the run up to its end."""
-    for comparisons, after in steps:
+    for step in steps:
         tests = frozenset(
-            (one.site, one.is_true)
-            for one in comparisons
-            if one.outcome and unknown in unpack_form(one.difference.form)
+            (comparison.site, comparison.is_true)
+            for comparison in step.traced.comparisons
+            if not comparison.is_division and unknown in unpack_form(comparison.difference.form)
         )
-        if after and tests:
-            return tests, after
+        if step.traced.after and tests:
+            return tests, step.traced.after
     return None
 
 
-def _list_goals(
-    comparison: Comparison, after: Prefix | None, place: _Goal
-) -> Iterator[tuple[_Goal, _Lead, bool]]:
-    """Yield the goals of a comparison, how the run might meet each, and whether it does already.
+def _list_sides(
+    comparison: Comparison, after: Prefix | None, goal: _Goal
+) -> Iterator[_Opportunity]:
+    """Yield the versions of a comparison's goal at its boundary, just below it and just above it.
 
-    A target that gives the comparison the same outcome is sought with the rest of the step unchanged.
+    `after` is the run up to the end of the comparison's step, if that step is taken.
     """
-    site, difference, outcome, before, _ = comparison
-    if not difference.form:
-        return
-    for side, target in _list_targets(difference):
-        if outcome is None and side:
+    for side, target in _list_targets(comparison.difference):
+        if comparison.is_division and side != 0:
             continue
-        if after and (outcome is None or _is_implied(outcome, target)):
+        if after and (comparison.outcome is None or _is_implied(comparison.outcome, target)):
+            # The comparison keeps its outcome, so the rest of the step can stay as it is.
             is_met = target.is_true_of(after.values)
-            yield place._replace(side=side), _Lead(after, target), is_met
+            yield _Opportunity(goal._replace(side=side), _Lead(after, target), is_met)
         else:
-            yield _Goal(site, side, place.is_combined), _Lead(before, target), False
+            on_any_path = _Goal(comparison.site, side, goal.is_combined)
+            yield _Opportunity(on_any_path, _Lead(comparison.before, target), is_met=False)
 
 
 def _list_targets(difference: Linear) -> Iterator[tuple[int, Constraint]]:
-    """Yield the equations that put a difference at zero, and at its nearest value on each side."""
+    """Yield the equations that put a difference at zero, and at its nearest value on each side.
+
+    For example, `10 * a + 3` is never zero, and its nearest values are -7 (side -1) and 3 (side 1).
+    """
     stride = math.gcd(*(weight for _, weight in difference.form))
-    below, above = -(-difference.offset % stride or stride), difference.offset % stride or stride
+    remainder = difference.offset % stride
+    below = remainder - stride
+    above = remainder or stride
     for side, value in ((0, 0), (-1, below), (1, above)):
         target = constrain(difference.plus(Linear((), -value)), EQUAL)
         if isinstance(target, Constraint):
@@ -249,9 +321,12 @@ def _is_implied(outcome: Constraint, target: Constraint) -> bool:
     return constrain(Linear((), target.bound - outcome.bound), outcome.relation) is True
 
 
-def _fill(cue: Cue, values: Sequence[int]) -> Cue:
+def _fill_unknowns(cue: Cue, values: Sequence[int]) -> Cue:
+    """Return the cue with each unknown replaced by its value."""
+
     def fill(decision: Decision) -> Decision:
         return decision._replace(value=make_concrete(decision.type, decision.value, values))
 
-    arguments, choices = list(map(fill, cue.arguments)), list(map(fill, cue.choices))
+    arguments = [fill(argument) for argument in cue.arguments]
+    choices = [fill(choice) for choice in cue.choices]
     return cue._replace(arguments=arguments, choices=choices)

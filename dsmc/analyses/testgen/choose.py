@@ -49,14 +49,15 @@ if TYPE_CHECKING:
 
 #: Once every point is covered, the search ends after this many runs in a row without a new goal.
 _PATIENCE = 50
-#: One of so many runs is random even if a run to a boundary could be planned, since plans start from those.
+#: One run in this many is random even if a run to a boundary could be planned, since plans start from those.
 _RANDOM_INTERVAL = 3
 #: The share of random runs without a parent is that of the uncovered points, within these limits. Until
 #: some request has been valid, the values of a parent only hinder.
-_FRESH_SHARES = (0.1, 0.75)
-#: So many runs without failures may have a parent with some, whose requests no other run may have.
+_LEAST_FRESH_SHARE = 0.1
+_MOST_FRESH_SHARE = 0.75
+#: This share of the runs without failures may have a parent with some, whose requests may be unique.
 _UNCLEAN_SHARE = 0.25
-#: One of so many runs takes wide values of any size. The others advance them gradually.
+#: One run in this many takes wide values of any size. The others advance them gradually.
 _FREE_INTERVAL = 3
 
 
@@ -114,9 +115,14 @@ class Walker:
         *,
         finishes_work: bool = False,
     ) -> None:
-        self._plan, self.bounds, self.tried = plan, Bounds(plan), 0
+        self._plan = plan
+        self.bounds = Bounds(plan)
+        #: The number of finished runs, which is also the number of the current one.
+        self.tried = 0
+
         marks = marked(replace(program, alike=MOST_ALIKE, watches_deadlines=False))
         system = mark_choices(compile_program(marks.program, properties))
+        #: The machine that samples values, if the spec has too many to list them.
         self._sampled: AdvancingMachine | None = None
         if is_too_wide(system):
             from dsmc.backends.symbolic import randomised
@@ -124,6 +130,7 @@ class Walker:
             self._sampled = randomised.AdvancingMachine(system, plan.seed)
         self.machine = self._sampled or PythonMachine(system)
         self.cued = CuedMachine(system, self.machine)
+
         self._pacer = Pacer(system, SHORT_RUN if finishes_work else plan.depth)
         self._boundaries: BoundaryPlanner | None = None
         if list_wide_choices(system):
@@ -136,8 +143,10 @@ class Walker:
         self._selector = Selector(plan, self._coverage)
         self._strikes = StrikePlanner(self._stepper)
         self._length = Length(plan.depth, finishes_work=finishes_work)
+
         #: All runs, and those in which no component fails and no call times out.
-        self._corpus, self._clean_corpus = Corpus(), Corpus()
+        self._corpus = Corpus()
+        self._clean_corpus = Corpus()
         #: The numbers of the runs that were cut off while the spec had work left.
         self.cut_off: set[int] = set()
         #: Whether the plan's runs were used up while they still covered something new.
@@ -154,176 +163,247 @@ class Walker:
         min_runs: int = 0,
     ) -> Iterator[tuple[PassingRun, bool]]:
         """Yield each run, and whether it covers something new. No `busy` routine is interrupted."""
-        coverage, initial, idle = self._coverage, self._stepper.list_starts(), 0
-        while self.tried < min_runs or (
-            self.tried < self._plan.runs and (coverage.uncovered or idle < _PATIENCE)
-        ):
+        probes = probes or {}
+        initial = self._stepper.list_starts()
+        fruitless_runs = 0  # since the last one that covered something new
+        while self.tried < min_runs or self._is_worth_continuing(fruitless_runs):
             if self._sampled:
                 self._sampled.begin_run(self.tried)
                 initial = self._stepper.list_starts()
             if not initial or self.bounds.met():
                 return
-            random, known = SplitMix(self._plan.seed, self.tried), coverage.count_goals()
-            tracker = Tracker(self.machine, probes or {}, driven)
-            coverage.begin_run(probes or {})
-            self._selector.begin_run(self.tried, random, has_waiting_code=tracker.can_wait)
-            start = self._plan_run() or self._derive_run(random) or _Start(random.choice(initial))
-            if start.cues or start.prefix:
-                # The later requests of a planned run should be valid too.
-                start = start._replace(parent=start.parent or self._select_parent(random))
-            self._set_pace(random, is_planned=bool(start.cues or start.parent))
-            taken = list(self._walk(start, tracker))
-            run = PassingRun(start.first, [one.step for one in taken])
-            is_new = self._record(start, taken) or coverage.count_goals() > known
-            if is_new and self._sampled:
-                self._sampled.keep_start(run.first)
-            self.tried, idle = self.tried + 1, 0 if is_new else idle + (not start.cues)
-            yield run, is_new
-        self.needs_more_runs = idle < _PATIENCE
+
+            earlier_goals = self._coverage.count_goals()
+            self._coverage.begin_run(probes)
+            tracker = Tracker(self.machine, probes, driven)
+            start = self._begin_run(initial, has_waiting_code=tracker.can_wait)
+            steps = list(self._walk(start, tracker))
+
+            has_new_feature = self._record(start, steps)
+            is_new = has_new_feature or self._coverage.count_goals() > earlier_goals
+            if is_new:
+                fruitless_runs = 0
+                if self._sampled:
+                    self._sampled.keep_start(start.first)
+            elif not start.cues:
+                fruitless_runs += 1
+            self.tried += 1
+            yield PassingRun(start.first, [taken.step for taken in steps]), is_new
+        self.needs_more_runs = fruitless_runs < _PATIENCE
 
     def omit_steps(self, run: PassingRun, omitted: range, tracker: Tracker) -> PassingRun:
         """Return a run without some steps, and without the later ones that are then not allowed."""
-        state, steps = run.first, list[TracedStep]()
-        for number, old in enumerate(run.steps):
-            step = old if number < omitted.start else None
-            if number >= omitted.stop and (
-                found := self._stepper.follow(state, make_cue(old), tracker)
-            ):
-                step = self.machine.decode_step(found.step)
-            if step:
-                tracker.split(state, step)
-                steps.append(step)
-                state = step.target
+        state = run.first
+        steps = []
+        for number, step in enumerate(run.steps):
+            if number in omitted:
+                continue
+            if number >= omitted.stop:  # the step now starts from another state
+                repeated = self._stepper.follow(state, make_cue(step), tracker)
+                if repeated is None:
+                    continue
+                step = self.machine.decode_step(repeated.step)
+            tracker.split(state, step)
+            steps.append(step)
+            state = step.target
         return PassingRun(run.first, steps)
 
-    def _record(self, start: _Start, taken: Sequence[TakenStep]) -> bool:
-        """Learn from a finished run. Return whether it has a new feature."""
+    def _is_worth_continuing(self, fruitless_runs: int) -> bool:
+        if self.tried >= self._plan.runs:
+            return False
+        return bool(self._coverage.uncovered) or fruitless_runs < _PATIENCE
+
+    def _record(self, start: _Start, steps: Sequence[TakenStep]) -> bool:
+        """Learn from a finished run. Return whether it has a feature that the corpus lacked."""
         self._length.end_run()
-        self._strikes.record(start.first, taken)
-        met, has_failures = {}, not all(one.candidate.is_clean for one in taken)
+        self._strikes.record(start.first, steps)
+        has_failures = not all(taken.candidate.is_clean for taken in steps)
+
+        met_boundaries = {}
         if self._boundaries:
-            steps, paths = [one.step for one in taken], [one.candidate.path for one in taken]
-            known = start.count_repeated(taken)
-            met = self._boundaries.record(
-                start.first, steps, paths, known, has_failures=has_failures
+            met_boundaries = self._boundaries.record(
+                start.first,
+                steps=[taken.step for taken in steps],
+                paths=[taken.candidate.path for taken in steps],
+                known=start.count_repeated(steps),
+                has_failures=has_failures,
             )
+
+        # A run that writes many rows is a good parent. One whose clock has stalled is none.
         weight = 0 if self._pacer.has_stalled else 1 + self._coverage.row_writes
         if not has_failures:
-            self._clean_corpus.add(start.first, taken, met, weight)
-        return self._corpus.add(start.first, taken, met, weight)
+            self._clean_corpus.add(start.first, steps, met_boundaries, weight)
+        return self._corpus.add(start.first, steps, met_boundaries, weight)
+
+    # ------------------------------------------------------------ the beginning of a run
+
+    def _begin_run(self, initial: list[State], *, has_waiting_code: bool) -> _Start:
+        """Decide the faults, the beginning and the pace of the next run."""
+        random = SplitMix(self._plan.seed, self.tried)
+        self._selector.begin_run(self.tried, random, has_waiting_code=has_waiting_code)
+        start = self._plan_run() or self._derive_run(random) or _Start(random.choice(initial))
+        if start.parent is None and (start.cues or start.prefix):
+            # The later requests of a planned run should be valid too.
+            start = start._replace(parent=self._select_parent(random))
+        self._set_pace(random, is_planned=bool(start.cues or start.parent))
+        return start
 
     def _plan_run(self) -> _Start | None:
         """Return the beginning of a run to an operation that is to fail, or to a boundary, if one is due."""
-        if self._selector.aims_faults and (way := self._strikes.plan_run()):
-            return _Start(way.first, prefix=way.steps) if self._admit_start(way.first) else None
-        if not (self._boundaries and self.tried % _RANDOM_INTERVAL):
+        if self._selector.aims_faults and (approach := self._strikes.plan_run()):
+            if not self._admit_start(approach.first):
+                return None
+            return _Start(approach.first, prefix=approach.steps)
+
+        if self._boundaries is None or self.tried % _RANDOM_INTERVAL == 0:
             return None
         cues = self._boundaries.plan_run()
-        if not cues or (first := self.cued.follow_start(cues[0])) is None:
+        if not cues:
             return None
-        return _Start(first, cues[1:]) if self._admit_start(first) else None
+        start_cue, *step_cues = cues
+        first = self.cued.follow_start(start_cue)
+        if first is None or not self._admit_start(first):
+            return None
+        return _Start(first, step_cues)
 
     def _derive_run(self, random: SplitMix) -> _Start | None:
         """Return the beginning of an earlier run, unless this one is to start from scratch."""
         parent = self._select_parent(random)
         if parent is None or not self._admit_start(parent.first):
             return None
-        may_fail = self._selector.has_random_failures
-        prefix = takewhile(lambda one: may_fail or one.candidate.is_clean, parent.prefix)
-        return _Start(parent.first, (), parent, list(prefix))
+        prefix = parent.prefix
+        if not self._selector.has_random_failures:
+            prefix = list(takewhile(lambda taken: taken.candidate.is_clean, prefix))
+        return _Start(parent.first, parent=parent, prefix=prefix)
 
     def _select_parent(self, random: SplitMix) -> Parent | None:
-        generator, (least, most) = Random(random.number()), _FRESH_SHARES  # noqa: S311
-        uncovered = len(self._coverage.uncovered) / max(len(self.points), 1)
-        is_fresh = generator.random() < min(max(uncovered, least), most)
-        is_any = self._selector.has_random_failures or generator.random() < _UNCLEAN_SHARE
-        corpus = self._corpus if is_any else self._clean_corpus
-        return None if is_fresh else corpus.select_parent(generator)
+        """Draw an earlier run to imitate. The less is covered, the more often there is none."""
+        generator = Random(random.number())  # noqa: S311
+        uncovered_share = len(self._coverage.uncovered) / max(len(self.points), 1)
+        fresh_share = min(max(uncovered_share, _LEAST_FRESH_SHARE), _MOST_FRESH_SHARE)
+        if generator.random() < fresh_share:
+            return None
+        if self._selector.has_random_failures or generator.random() < _UNCLEAN_SHARE:
+            return self._corpus.select_parent(generator)
+        return self._clean_corpus.select_parent(generator)
 
     def _admit_start(self, first: State) -> bool:
+        """Add a state to the sampled initial states, and return whether a run may begin in it."""
         self.machine.admit([first])
         return first in self.machine.starts and self._stepper.may_start(first)
 
     def _set_pace(self, random: SplitMix, *, is_planned: bool) -> None:
-        """Most runs are gradual, with a stride near a distance that the spec compares, such as a timeout."""
+        """Decide how fast wide values, such as a clock, may grow in the next run.
+
+        Most runs are gradual, with a stride near a distance that the spec compares, such as a timeout.
+        """
         if not self._boundaries:
             return
-        is_gradual, stride = random.below(_FREE_INTERVAL) > 0, None
-        if is_gradual and self._boundaries.distances:
-            distance = random.choice(list(self._boundaries.distances))
-            stride = random.choice((2 * distance, distance, (distance + 1) // 2))
-        limit = (stride or math.inf) if is_gradual else None
-        self._pacer.begin_run(limit, drops_stuck=is_planned or not is_gradual)
+        stride = None
+        is_gradual = random.below(_FREE_INTERVAL) > 0
+        if is_gradual:
+            if self._boundaries.distances:
+                distance = random.choice(list(self._boundaries.distances))
+                stride = random.choice((2 * distance, distance, (distance + 1) // 2))
+            self._pacer.begin_run(stride or math.inf, drops_stuck=is_planned)
+        else:
+            self._pacer.begin_run(stride=None, drops_stuck=True)
         if self._sampled:
             self._sampled.stride = stride
 
+    # ------------------------------------------------------------ the steps of a run
+
     def _walk(self, start: _Start, tracker: Tracker) -> Iterator[TakenStep]:
-        """Yield the steps of one run. It is random after the given steps that it can follow."""
-        state, values = start.first, self.machine.decode(start.first)
-        turns: Counter[Hashable] = Counter()  # by decision and actor
-        is_given, faults = True, 0
+        """Yield the steps of one run: those that `start` gives while they fit, and then random ones."""
+        state = start.first
+        values = self.machine.decode(state)
+        turns: Counter[Hashable] = Counter()  # how often each actor has made each decision
+        follows_start = True
+        component_faults = 0
         for number in count():
             poll()
             if self._length.is_reached or self.bounds.met():
                 if self._stepper.has_work(state):
                     self.cut_off.add(self.tried)
                 return
-            given = self._find_given(start, number, state, tracker) if is_given else None
-            if (taken := self._select(state, number, given, tracker, faults)) is None:
+
+            given = self._find_given(start, number, state, tracker) if follows_start else None
+            taken = self._select(state, number, given, tracker, component_faults)
+            if taken is None:
                 return
-            is_given = taken is given
-            source = taken.decision, taken.actor
-            if start.parent and not is_given:
-                taken = self._inherit(start.parent, state, taken, turns[source], tracker)
-            turns[source] += 1
-            faults += taken.is_component_fault
+            follows_start = taken is given
+            turn = turns[taken.decision, taken.actor]
+            turns[taken.decision, taken.actor] += 1
+            if start.parent and not follows_start:
+                taken = self._inherit_values(start.parent, state, taken, turn, tracker)
+            if taken.is_component_fault:
+                component_faults += 1
+
             step = self.machine.decode_step(taken.step)
             tracker.split(state, step)
             self._pacer.record(taken.choice)
-            self._length.record(taken, is_given=is_given)
-            state, before, values = step.target, values, self.machine.decode(step.target)
-            yield TakenStep(taken, step, self._coverage.record(taken, step, before, values))
+            self._length.record(taken, is_given=follows_start)
+            next_values = self.machine.decode(step.target)
+            features = self._coverage.record(taken, step, values, next_values)
+            yield TakenStep(taken, step, features)
+            state = step.target
+            values = next_values
 
     def _find_given(
         self, start: _Start, number: int, state: State, tracker: Tracker
     ) -> Candidate | None:
+        """Return step `number` of the run, if `start` prescribes it and it is enabled."""
         if number < len(start.cues):
             return self._stepper.follow(state, start.cues[number], tracker)
-        return start.prefix[number].candidate if number < len(start.prefix) else None
+        if number < len(start.prefix):
+            return start.prefix[number].candidate
+        return None
 
     def _select(
-        self, state: State, number: int, given: Candidate | None, tracker: Tracker, faults: int
+        self,
+        state: State,
+        number: int,
+        given: Candidate | None,
+        tracker: Tracker,
+        component_faults: int,
     ) -> Candidate | None:
-        """Return the given step or a random one, unless a fault is to strike it first.
-
-        `faults` counts those of components that the run has had.
-        """
-        selector, passes = self._selector, partial(self._stepper.passes, state)
+        """Return the given step or a random one, unless a fault is to make that step fail first."""
+        selector = self._selector
         if given and not selector.aims_faults:
             return given
-        sources = [Source.COMPONENT_FAULTS] if given and not tracker.busy else selector.sources
-        candidates = self._stepper.list_candidates(state, sources)
-        candidates = list(filter(self._length.allows, candidates))
-        if self._boundaries:
-            allowed = self._pacer.allow([(one.choice, one.step) for one in candidates])
-            candidates = list(compress(candidates, allowed))
-        candidates = self._stepper.continue_routines(state, candidates, tracker)
-        chosen = given or selector.select(candidates, number, passes)
-        if not (chosen and selector.aims_faults):
-            return chosen
-        if fault := self._strikes.find_fault(state, chosen, candidates, faults):
-            selector.expect(chosen)
-        return fault or chosen
 
-    def _inherit(
+        needs_only_faults = given and not tracker.busy
+        sources = [Source.COMPONENT_FAULTS] if needs_only_faults else selector.sources
+        candidates = self._list_allowed(state, sources, tracker)
+        chosen = given or selector.select(candidates, number, partial(self._stepper.passes, state))
+        if chosen and selector.aims_faults:
+            fault = self._strikes.find_fault(state, chosen, candidates, component_faults)
+            if fault:
+                selector.expect(chosen)
+                return fault
+        return chosen
+
+    def _list_allowed(
+        self, state: State, sources: Sequence[Source], tracker: Tracker
+    ) -> list[Candidate]:
+        """Return the enabled steps that suit the run's length and pace, and interrupt no busy routine."""
+        enabled = self._stepper.list_candidates(state, sources)
+        candidates = [candidate for candidate in enabled if self._length.allows(candidate)]
+        if self._boundaries:
+            steps = [(candidate.choice, candidate.step) for candidate in candidates]
+            candidates = list(compress(candidates, self._pacer.allow(steps)))
+        return self._stepper.continue_routines(state, candidates, tracker)
+
+    def _inherit_values(
         self, parent: Parent, state: State, selected: Candidate, turn: int, tracker: Tracker
     ) -> Candidate:
-        """Return the selected step with values of the parent, unless that would miss what it aims at."""
+        """Return the selected step with values of the parent, unless it would then miss a new goal."""
         if selected.is_failure or selected.origin.fault:
             return selected
         cue = parent.vary(selected, self.machine.decode_step(selected.step), turn)
         varied = self._stepper.follow(state, cue, tracker) if cue else None
         if varied is None or varied.is_failure:
             return selected
-        is_missed = self._coverage.is_new(selected) and not self._coverage.is_new(varied)
-        return selected if is_missed else varied
+        if self._coverage.is_new(selected) and not self._coverage.is_new(varied):
+            return selected
+        return varied

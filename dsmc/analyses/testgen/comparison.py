@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from dsmc.analyses.testgen.adapter import Effect, Reading
 from dsmc.analyses.testgen.mismatches import Mismatch
@@ -11,6 +11,14 @@ from dsmc.analyses.testgen.operations import render_arguments
 from dsmc.analyses.testgen.vocabulary import find_type
 from dsmc.ir import types as t
 from dsmc.ir.protocol import NetworkKind
+
+
+class _Channel(NamedTuple):
+    """The way that an effect takes. The events of a node have no receiver and no network."""
+
+    sender: str
+    receiver: str
+    network: NetworkKind | None
 
 
 def compare_effects(
@@ -21,17 +29,22 @@ def compare_effects(
 ) -> None:
     """Raise `Mismatch` unless the effects are the same, and in the same order where that matters."""
 
-    def find_channel(effect: Effect) -> tuple[str, str, NetworkKind | None]:
-        return effect.node, effect.to, networks.get(effect.name) if effect.to else None
+    def find_channel(effect: Effect) -> _Channel:
+        network = networks.get(effect.name) if effect.to else None
+        return _Channel(effect.node, effect.to, network)
 
-    left = list(actual)
+    unmatched = list(actual)
     for effect in expected:
         channel = find_channel(effect)
-        same = [one for one in left if find_channel(one) == channel]
-        if effect in same[: None if channel[-1] is NetworkKind.UNORDERED else 1]:
-            left.remove(effect)
-    if left or len(actual) != len(expected):
-        spec, code = _render_effects(expected, show), _render_effects(actual, show)
+        candidates = [other for other in unmatched if find_channel(other) == channel]
+        if channel.network is not NetworkKind.UNORDERED:
+            candidates = candidates[:1]
+        if effect in candidates:
+            unmatched.remove(effect)
+
+    if unmatched or len(actual) != len(expected):
+        spec = _render_effects(expected, show)
+        code = _render_effects(actual, show)
         raise Mismatch(f"spec: {spec}\ncode: {code}")
 
 
@@ -39,21 +52,23 @@ def compare_variable(
     reading: Reading, wanted: Any, initial: Callable[[], Any], show: Callable[[Any], str]
 ) -> None:
     """Raise `Mismatch` unless a variable has the wanted value. A key that a map lacks has its initial one."""
-    node, variable, found = reading
-    of = find_type(variable)
-    if isinstance(of, t.Map) and not t.is_partial(of) and isinstance(found, dict):
-        found = initial() | found
-    if isinstance(of, t.Bag) and isinstance(found, tuple):
-        wanted, found = sorted(wanted, key=repr), sorted(found, key=repr)
-    if found != wanted:
-        name = f"{node.name}.{variable.short_name}"
-        raise Mismatch(f"spec: {name} is {show(wanted)}\ncode: {name} is {show(found)}")
+    actual = reading.value
+    of = find_type(reading.variable)
+    if isinstance(of, t.Map) and not t.is_partial(of) and isinstance(actual, dict):
+        actual = initial() | actual
+    if isinstance(of, t.Bag) and isinstance(actual, tuple):
+        wanted = sorted(wanted, key=repr)
+        actual = sorted(actual, key=repr)
+    if actual != wanted:
+        name = f"{reading.node.name}.{reading.variable.short_name}"
+        raise Mismatch(f"spec: {name} is {show(wanted)}\ncode: {name} is {show(actual)}")
 
 
 def _render_effects(effects: Sequence[Effect], show: Callable[[Any], str]) -> str:
     """List the messages before the events, since their order among each other is not compared."""
-    ordered = sorted(effects, key=lambda one: not one.to)
-    return "; ".join(_render_effect(one, show) for one in ordered) or "nothing"
+    messages = [effect for effect in effects if effect.to]
+    events = [effect for effect in effects if not effect.to]
+    return "; ".join(_render_effect(effect, show) for effect in messages + events) or "nothing"
 
 
 def _render_effect(effect: Effect, show: Callable[[Any], str]) -> str:

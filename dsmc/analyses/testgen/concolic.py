@@ -7,7 +7,6 @@ the run, which decides every branch, so no solver is needed here.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import suppress
 from itertools import compress, count
 from operator import is_not
 from typing import Any, NamedTuple
@@ -79,6 +78,11 @@ class Comparison(NamedTuple):
     before: Prefix
     is_true: bool = False
 
+    @property
+    def is_division(self) -> bool:
+        """Whether it stands for the rounding of a division."""
+        return self.outcome is None
+
 
 class TracedComparisons(NamedTuple):
     """The comparisons in one step, and the run up to the end of that step if it is taken."""
@@ -104,40 +108,55 @@ class _GuidedExplorer(Explorer):
         self.begin_path(Prefix((), Condition(), ()), Cue(None, (), ()))
 
     def begin_path(self, start: Prefix, guide: Cue) -> None:
-        self._start, self._guide, self.values = start, guide, tuple(start.values)
+        """Prepare to execute the step that `guide` describes, after the steps of `start`."""
+        self._start = start
+        self._guide = guide
+        self._parameter_count = len(guide.action.params) if guide.action else 0
+        #: The concrete value of each unknown.
+        self.values = tuple(start.values)
         self.comparisons: list[Comparison] = []
+        #: The arguments of the step, and then its choices so far.
         self._decisions: list[Decision] = []
+        #: The site of the next comparison, or None outside the comparing operators.
         self._site: Site | None = None
+        #: The guide's value for the current choice, and its wide integers that have no unknown yet.
         self._expected: Decision | None = None
         self._integers: Iterator[int] = iter(())
 
     def copy_prefix(self) -> Prefix:
-        action, decisions = self._guide.action, self._decisions
-        split = len(action.params) if action else 0
-        cue = self._guide._replace(arguments=decisions[:split], choices=decisions[split:])
+        """Return the run up to the current point of the step."""
+        arguments = self._decisions[: self._parameter_count]
+        choices = self._decisions[self._parameter_count :]
+        cue = self._guide._replace(arguments=arguments, choices=choices)
         return Prefix((*self._start.cues, cue), self.condition, self.values)
 
     # ------------------------------------------------------------ called by generated code
 
     def enter(self, operator: int, evaluate: Callable[[], Any]) -> Any:
-        outer, self._site = self._site, Site(operator, 0)
+        """Evaluate the operator with a number, and attribute the comparisons to it."""
+        outer = self._site
+        self._site = Site(operator, position=0)
         result = evaluate()
         self._site = outer
         return result
 
     def expect(self, name: str) -> None:
-        """Look up the value that the next choice has in the concrete step."""
-        guide, turn = self._guide, sum(one.name == name for one in self._decisions)
-        known = [one for one in (*guide.arguments, *guide.choices) if one.name == name]
-        self._expected = expected = known[turn] if turn < len(known) else None
-        self._integers = _list_integers(expected.type, expected.value) if expected else iter(())
+        """Look up the value that the next choice of a name has in the concrete step."""
+        namesakes = [decision for decision in self._guide.decisions if decision.name == name]
+        already_made = sum(decision.name == name for decision in self._decisions)
+        if already_made < len(namesakes):
+            self._expected = namesakes[already_made]
+            self._integers = _list_integers(self._expected.type, self._expected.value)
+        else:
+            self._expected = None
+            self._integers = iter(())
 
     def confirm(self, name: str, value: t.Value, of: t.Type) -> None:
-        """Leave the path if that choice has another value."""
+        """Record a choice, or leave the path if it does not have the expected value."""
         if self._expected and make_concrete(of, value, self.values) != self._expected.value:
             raise BlockedError
-        action = self._guide.action
-        if self._expected or (action and len(self._decisions) < len(action.params)):
+        is_parameter = len(self._decisions) < self._parameter_count
+        if self._expected or is_parameter:
             self._decisions.append(Decision(name, value, of))
 
     # ------------------------------------------------------------ see `Explorer`
@@ -145,32 +164,44 @@ class _GuidedExplorer(Explorer):
     def decide(
         self, left: Linear, relation: Relation, right: Linear | int, margin: int = 0
     ) -> bool:
-        difference = left.plus(Linear((), right) if isinstance(right, int) else right, -1)
-        is_true = constrain(Linear((), self._evaluate(difference) + margin), relation)
-        constraint = constrain(difference.plus(Linear((), margin)), relation)
-        if isinstance(constraint, Constraint):
+        """Decide a comparison by the concrete values, and add its outcome to the path condition."""
+        if isinstance(right, int):
+            right = _make_constant(right)
+        difference = left.plus(right, -1)
+        concrete = _make_constant(self._evaluate(difference) + margin)
+        is_true = bool(constrain(concrete, relation))
+
+        constraint = constrain(difference.plus(_make_constant(margin)), relation)
+        if isinstance(constraint, Constraint):  # otherwise no unknown can change the outcome
             outcome = constraint if is_true else constraint.negate()
-            self._record(difference, outcome, is_true=bool(is_true))
+            self._record(difference, outcome, is_true=is_true)
             self.condition = self.condition.extend(outcome)
-        return bool(is_true)
+        return is_true
 
     def choose_between(self, low: Number, high: Number) -> Term:
-        least, most = (self._evaluate(linearise(end)) for end in (low, high))
-        if not least <= (value := next(self._integers, least)) <= most:
+        """Return a new unknown. Its concrete value is that of the guide, or else the lowest."""
+        least = self._evaluate(linearise(low))
+        most = self._evaluate(linearise(high))
+        value = next(self._integers, least)
+        if not least <= value <= most:
             raise BlockedError
         self.values += (value,)
         return super().choose_between(low, high)
 
     def divide(self, dividend: Number, divisor: Number) -> Term:
-        """The boundaries of a division are its least and greatest remainder, and the one halfway."""
+        """Return the quotient, and record the remainders at which an error in rounding would show."""
         quotient = super().divide(dividend, divisor)
-        above, below = linearise(dividend), linearise(divisor)
-        if len(self.values) < self.condition.fresh:
-            self.values += (self._evaluate(above) // self._evaluate(below),)
-        remainder = above.plus(quotient.linear.multiply(below), -1)
-        self._record(remainder, None)
-        self._record(remainder.plus(Linear((), 1)).plus(below, -1), None)
-        self._record(remainder.times(2).plus(below, -1), None)
+        numerator = linearise(dividend)
+        denominator = linearise(divisor)
+        is_new_unknown = len(self.values) < self.condition.fresh
+        if is_new_unknown:
+            self.values += (self._evaluate(numerator) // self._evaluate(denominator),)
+
+        remainder = numerator.plus(quotient.linear.multiply(denominator), -1)
+        zero_if_greatest = remainder.plus(_make_constant(1)).plus(denominator, -1)
+        zero_if_halfway = remainder.times(2).plus(denominator, -1)
+        for difference in (remainder, zero_if_greatest, zero_if_halfway):
+            self._record(difference, outcome=None)
         return quotient
 
     def list_values(self, term: Term) -> list[int]:
@@ -182,11 +213,12 @@ class _GuidedExplorer(Explorer):
     def _record(
         self, difference: Linear, outcome: Constraint | None, *, is_true: bool = False
     ) -> None:
-        if site := self._site:
-            self.comparisons.append(
-                Comparison(site, difference, outcome, self.copy_prefix(), is_true)
-            )
-            self._site = site._replace(position=min(site.position + 1, _LAST_POSITION))
+        """Record a comparison, if one of the spec's comparing operators makes it."""
+        site = self._site
+        if site is None:
+            return
+        self.comparisons.append(Comparison(site, difference, outcome, self.copy_prefix(), is_true))
+        self._site = site._replace(position=min(site.position + 1, _LAST_POSITION))
 
 
 class _NumberedExpressions(Expressions):
@@ -194,35 +226,39 @@ class _NumberedExpressions(Expressions):
 
     def __init__(self, system: System, explorer: _GuidedExplorer) -> None:
         super().__init__(system, Flow(system, NARROW, 1).termless, 1, lambda *_: UNDECIDED)
-        self._enter, self._numbers = explorer.enter, count()
+        self._enter = explorer.enter
+        self._numbers = count()
 
     def write(self, e: x.Expr) -> str:
+        """Return the code of an expression. That of a comparing operator runs inside `enter`."""
         code = super().write(e)
+        if not self._is_comparing(e):
+            return code
+        number = next(self._numbers)
+        return self.call(self._enter, str(number), f"lambda: {code}")
+
+    def _is_comparing(self, e: x.Expr) -> bool:
         match e:
             case x.Apply(op, args) if op in _COMPARING:
-                compares = any(has_wide_integer(arg.type, self.narrow) for arg in args)
+                return any(has_wide_integer(arg.type, self.narrow) for arg in args)
             case x.Fold(quantifier):
-                compares = quantifier in (x.Quantifier.MIN, x.Quantifier.MAX)
-            case _:
-                compares = False
-        return (
-            self.call(self._enter, str(next(self._numbers)), f"lambda: {code}")
-            if compares
-            else code
-        )
+                return quantifier in (x.Quantifier.MIN, x.Quantifier.MAX)
+        return False
 
 
 class _GuidedCompiler(Compiler):
     """Lets the explorer check each choice, and evaluates the fields of events, which may compare too."""
 
     def __init__(self, system: System, explorer: _GuidedExplorer, reported: Reported) -> None:
-        self._expect, self._confirm = explorer.expect, explorer.confirm
+        self._expect = explorer.expect
+        self._confirm = explorer.confirm
         expressions = _NumberedExpressions(system, explorer)
         super().__init__(system, expressions, Chooser(explorer, NARROW), reported)
 
     def _statement(self, statement: s.Statement) -> Iterator[str]:
         match statement:
             case s.Pick(name, of, _, where):
+                # Reject other values before the condition is evaluated, and makes comparisons.
                 choose = super()._statement(replace(statement, where=x.TRUE))
                 yield from self._check(written(name), choose, x.Local(name, of))
                 yield from super()._statement(s.Require(where))
@@ -234,6 +270,7 @@ class _GuidedCompiler(Compiler):
                 yield from super()._statement(statement)
 
     def _check(self, name: str, choose: Iterator[str], value: x.Expr) -> Iterator[str]:
+        """Yield the lines that `choose` a value, between calls of `expect` and `confirm`."""
         e = self._e
         yield e.call(self._expect, e.refer(name))
         yield from choose
@@ -244,16 +281,24 @@ class ConcolicTracer:
     """Lists the comparisons in runs of one machine."""
 
     def __init__(self, machine: PythonMachine, solver: LinearSolver) -> None:
-        self._machine, system = machine, machine.system
-        self._explorer, reported = _GuidedExplorer(solver), Reported(system, (), NARROW)
+        system = machine.system
+        reported = Reported(system, (), NARROW)
+        self._machine = machine
+        self._explorer = _GuidedExplorer(solver)
         self._compiler = _GuidedCompiler(system, self._explorer, reported)
         self._codes: dict[str, Code] = {}
-        self._init, self._reported = self._compiler.compile_init(), reported.values
+        self._init = self._compiler.compile_init()
+        self._reported = reported.values
+
         observers = {observer.variable for observer in system.observers}
-        self._visible = {
-            n: v.type for n, v in enumerate(system.variables) if v.name not in observers
+        #: By position, the variables in which a symbolic step must agree with the concrete one.
+        self._compared_types = {
+            position: variable.type
+            for position, variable in enumerate(system.variables)
+            if variable.name not in observers
         }
-        self._names = [v.name for v in system.variables]
+        self._names = [variable.name for variable in system.variables]
+
         #: The run so far, and its last state with terms and without them.
         self._prefix = Prefix((), Condition(), ())
         self._state: Sequence[t.Value] = ()
@@ -262,7 +307,8 @@ class ConcolicTracer:
     def start(self, first: State) -> TracedComparisons:
         """Begin a run."""
         defaults = (t.default(variable.type) for variable in self._machine.system.variables)
-        self._prefix, self._state = Prefix((), Condition(), ()), (*defaults, self._reported)
+        self._prefix = Prefix((), Condition(), ())
+        self._state = (*defaults, self._reported)
         self._concrete = self._state
         return self._follow(self._init, make_start_cue(self._machine.starts[first]), first)
 
@@ -272,18 +318,19 @@ class ConcolicTracer:
 
     def attempt(self, actions: Collection[Action]) -> TracedComparisons:
         """Return the comparisons that some actions would make now, such as those of false guards."""
-        explorer, found = self._explorer, list[Comparison]()
+        explorer = self._explorer
+        comparisons: list[Comparison] = []
 
         def run(action: Action) -> None:
             explorer.begin_path(self._prefix, Cue(action, (), ()))
             try:
                 self._compile(action)(self._state)
-            finally:
-                found.extend(explorer.comparisons)
+            finally:  # a false guard ends the path with an exception
+                comparisons.extend(explorer.comparisons)
 
         for action in actions:
             explorer.explore(self._prefix.condition, run, action)
-        return TracedComparisons(found, None)
+        return TracedComparisons(comparisons, after=None)
 
     def _compile(self, action: Action) -> Code:
         if action.name not in self._codes:
@@ -291,28 +338,46 @@ class ConcolicTracer:
         return self._codes[action.name]
 
     def _follow(self, code: Code, cue: Cue, target: State) -> TracedComparisons:
+        """Execute a step symbolically, along the path that leads to its concrete `target`."""
         explorer = self._explorer
-        wanted = list(map(self._machine.decode(target).__getitem__, self._names))
-        changed = _find_changes(self._concrete, wanted)
-        self._concrete = wanted
+        target_values = self._machine.decode(target)
+        concrete = [target_values[name] for name in self._names]
+        changed = _find_changes(self._concrete, concrete)
+        self._concrete = concrete
 
-        def run() -> None:
+        def try_path() -> None:
             explorer.begin_path(self._prefix, cue)
-            if (result := code(self._state)) and all(
-                make_concrete(self._visible[n], result[0][n], explorer.values) == wanted[n]
-                for n in changed | _find_changes(self._state, result[0])
-                if n in self._visible
-            ):
-                self._prefix, self._state = explorer.copy_prefix(), result[0]
+            result = code(self._state)
+            if not result:
+                return
+            successor = result[0]
+            if self._matches_concrete(successor, changed | _find_changes(self._state, successor)):
+                self._prefix = explorer.copy_prefix()
+                self._state = successor
                 raise _MatchedError
 
-        with suppress(_MatchedError):
-            explorer.explore(self._prefix.condition, run)
-            # The symbolic engine cannot execute the step, so the run goes on from its concrete result.
-            self._prefix = self._prefix._replace(cues=(*self._prefix.cues, cue))
-            self._state = (*wanted, self._reported)
-            return TracedComparisons((), self._prefix)
-        return TracedComparisons(explorer.comparisons, self._prefix)
+        try:
+            explorer.explore(self._prefix.condition, try_path)
+        except _MatchedError:
+            return TracedComparisons(explorer.comparisons, self._prefix)
+
+        # The symbolic engine cannot execute the step, so the run goes on from its concrete result.
+        self._prefix = self._prefix._replace(cues=(*self._prefix.cues, cue))
+        self._state = (*concrete, self._reported)
+        return TracedComparisons((), self._prefix)
+
+    def _matches_concrete(self, state: Sequence[t.Value], positions: set[int]) -> bool:
+        """Do the variables at some positions of a symbolic state evaluate to their concrete values?"""
+        for position in positions & self._compared_types.keys():
+            of = self._compared_types[position]
+            value = make_concrete(of, state[position], self._explorer.values)
+            if value != self._concrete[position]:
+                return False
+        return True
+
+
+def _make_constant(value: int) -> Linear:
+    return Linear((), value)
 
 
 def _find_changes(old: Sequence[t.Value], new: Sequence[t.Value]) -> set[int]:
@@ -327,5 +392,5 @@ def _list_integers(of: t.Type, value: t.Value) -> Iterator[int]:
     if isinstance(of, t.Int):
         yield value
     else:
-        for own, part in zip(list_part_types(of, value), value, strict=True):
-            yield from _list_integers(own, part)
+        for part_type, part in zip(list_part_types(of, value), value, strict=True):
+            yield from _list_integers(part_type, part)

@@ -16,7 +16,7 @@ from dsmc.analyses.testgen.goals import TakenStep
 from dsmc.analyses.testgen.variation import Echo, Mutation, Parent
 from dsmc.engine.machine import State
 
-#: So many derived runs are an `Echo`, and the others a `Mutation`.
+#: This share of the derived runs is an `Echo`. The others are a `Mutation`.
 _ECHO_SHARE = 0.4
 
 
@@ -49,12 +49,13 @@ class Corpus:
         The `boundaries` that it meets, each after some number of steps, are features too. The `weight`
         multiplies its merit; with 0, it is never a parent.
         """
-        lengths = dict(boundaries)
+        lengths = dict(boundaries)  # for each feature, the number of steps that lead to it
         for length, step in enumerate(steps, 1):
             for feature in step.features:
                 lengths.setdefault(feature, length)
-        is_new = not lengths.keys() <= self._entries.keys()
+        is_new = any(feature not in self._entries for feature in lengths)
         self._uses.update(lengths.keys())
+
         # A run whose requests are all valid has only somewhat more features, but should be far likelier.
         merit = len(lengths) ** 2 * weight
         for feature, length in lengths.items():
@@ -63,13 +64,18 @@ class Corpus:
         return is_new
 
     def select_parent(self, random: Random) -> Parent | None:
-        """Return a run to derive the next one from, if there is any."""
-        weights = [one.merit / self._uses[key] ** 2 for key, one in self._entries.items()]
+        """Draw a run to derive the next one from, if there is any. Rare features are likelier."""
+        weights = [
+            entry.merit / self._uses[feature] ** 2 for feature, entry in self._entries.items()
+        ]
         if not any(weights):
             return None
         (feature,) = random.choices(list(self._entries), weights)
         self._uses[feature] += 1
-        first, steps, length, _ = self._entries[feature]
-        if random.random() < _ECHO_SHARE and (echo := Echo(first, steps, random)).has_repetitions:
-            return echo
-        return Mutation(first, steps, random, length)
+
+        entry = self._entries[feature]
+        if random.random() < _ECHO_SHARE:
+            echo = Echo(entry.first, entry.steps, random)
+            if echo.has_repetitions:
+                return echo
+        return Mutation(entry.first, entry.steps, random, entry.length)

@@ -42,14 +42,19 @@ class Cue(NamedTuple):
     #: Those of the original step, which break ties between steps with the same decisions.
     events: Sequence[Event] = ()
 
+    @property
+    def decisions(self) -> tuple[Decision, ...]:
+        """The arguments, and then the choices."""
+        return (*self.arguments, *self.choices)
+
     def find_wide_value(self, name: str, _: t.Type, turn: int) -> t.Value | None:
         """See `WideValues`."""
-        values = [one.value for one in self.list_wide_decisions() if one.name == name]
+        values = [wide.value for wide in self.list_wide_decisions() if wide.name == name]
         return values[turn] if turn < len(values) else None
 
     def list_wide_decisions(self) -> list[Decision]:
         """Return the decisions that contain wide integers, in order."""
-        return [one for one in (*self.arguments, *self.choices) if has_wide_integer(one.type)]
+        return [decision for decision in self.decisions if has_wide_integer(decision.type)]
 
 
 def make_cue(step: TracedStep) -> Cue:
@@ -61,8 +66,9 @@ def make_cue(step: TracedStep) -> Cue:
 
 def make_start_cue(events: Sequence[Event]) -> Cue:
     """Return the cue that repeats the initialisation with these events."""
-    marks = (one for one in Chosen.among(events) if one.kind in (CHOICE, INTERNAL_CHOICE))
-    return Cue(None, (), [Decision(one.text, one.value, one.type) for one in marks], events)
+    marks = (mark for mark in Chosen.among(events) if mark.kind in (CHOICE, INTERNAL_CHOICE))
+    choices = [Decision(mark.text, mark.value, mark.type) for mark in marks]
+    return Cue(action=None, arguments=(), choices=choices, events=events)
 
 
 class CuedMachine(PythonMachine):
@@ -79,17 +85,19 @@ class CuedMachine(PythonMachine):
 
     @cached_property
     def _traced(self) -> dict[str, Any]:
-        actions, twin = self.system.actions, self._twin
-        borrowed = {
-            n: code
-            for n, code in enumerate(twin.raw_actions if twin else ())
-            if not chooses_widely(actions[n])
-        }
-        kept = (replace(one, body=()) if n in borrowed else one for n, one in enumerate(actions))
-        system = replace(self.system, actions=tuple(kept))
-        names = self._compiled(generate_traced(system, self.layout, self._pool))
-        names["actions"] = [borrowed.get(n, own) for n, own in enumerate(names["actions"])]
-        return names
+        """The generated code. Actions that the twin lends are emptied first, to save compiling them."""
+        actions = list(self.system.actions)
+        borrowed = {}
+        if self._twin:
+            for number, code in enumerate(self._twin.raw_actions):
+                if not chooses_widely(actions[number]):
+                    borrowed[number] = code
+                    actions[number] = replace(actions[number], body=())
+
+        system = replace(self.system, actions=tuple(actions))
+        module = self._compiled(generate_traced(system, self.layout, self._pool))
+        module["actions"] = [borrowed.get(n, own) for n, own in enumerate(module["actions"])]
+        return module
 
     def count_samples(self) -> int:
         """See `PythonMachine`."""
@@ -110,40 +118,62 @@ class CuedMachine(PythonMachine):
 
     def follow_start(self, cue: Cue) -> State | None:
         """Return the initial state that is most like that of a cue, if there is one."""
-        states = self.list_starts(cue.find_wide_value)
-        return max(states, key=lambda s: _rate(make_start_cue(self.starts[s]), cue), default=None)
+
+        def rate(state: State) -> _Similarity:
+            return _measure_similarity(make_start_cue(self.starts[state]), cue)
+
+        return max(self.list_starts(cue.find_wide_value), key=rate, default=None)
 
     def follow(self, state: State, cue: Cue) -> tuple[Choice, RawStep] | None:
         """Return the step that has the arguments of a cue and most of its choices, if there is one."""
         assert cue.action is not None
-        rated = []
+        step_by_similarity: dict[_Similarity, tuple[Choice, RawStep]] = {}
         for choice, step in self.list_steps(state, cue.action, cue.find_wide_value):
-            own = make_cue(self.decode_step(step))
-            if all(one in own.arguments for one in cue.arguments):
-                rated.append((_rate(own, cue), (choice, step)))
-        return max(rated, key=lambda pair: pair[0])[1] if rated else None
+            actual = make_cue(self.decode_step(step))
+            if all(argument in actual.arguments for argument in cue.arguments):
+                step_by_similarity.setdefault(_measure_similarity(actual, cue), (choice, step))
+        if not step_by_similarity:
+            return None
+        return step_by_similarity[max(step_by_similarity)]
 
     def _sample(self, _step: WideChoices, _state: Any) -> ValueLister:
-        turns: Counter[str] = Counter()
+        """Return the function from which generated code gets the values of the wide choices in a step."""
+        turns: Counter[str] = Counter()  # the choices of each name on the current path
 
-        def list_values(name: str, of: t.Type, *ends: int) -> Iterator[Register]:
+        def list_values(name: str, of: t.Type, *bounds: int) -> Iterator[Register]:
+            """Yield the given value of a choice, or the lowest if that is missing or out of bounds."""
             name = written(name)
             value = self._wide_values(name, of, turns[name])
-            if value is None or (ends and not ends[0] <= value <= ends[1]):
-                value = ends[0] if ends else t.default(of)
-            if not ends or value <= ends[1]:
-                turns[name] += 1
-                yield encode(of, value)
-                turns[name] -= 1
+            if bounds:
+                low, high = bounds
+                if low > high:
+                    return
+                if value is None or not low <= value <= high:
+                    value = low
+            elif value is None:
+                value = t.default(of)
+
+            turns[name] += 1
+            yield encode(of, value)  # the rest of the step runs here
+            turns[name] -= 1
 
         return list_values
 
 
-def _rate(found: Cue, wanted: Cue) -> tuple[int, bool, int]:
-    """Return a measure of how similar two steps of one action are."""
-    kinds, wanted_kinds = ([(e.kind, e.text) for e in one.events] for one in (found, wanted))
-    return (
-        sum(map(Decision.__eq__, found.choices, wanted.choices)),
-        kinds == wanted_kinds,
-        sum(event in found.events for event in wanted.events),
+class _Similarity(NamedTuple):
+    """How much two steps of one action have in common. Earlier fields matter more."""
+
+    equal_choices: int
+    has_same_event_kinds: bool
+    equal_events: int
+
+
+def _measure_similarity(actual: Cue, wanted: Cue) -> _Similarity:
+    choices = zip(actual.choices, wanted.choices, strict=False)
+    actual_kinds = [(event.kind, event.text) for event in actual.events]
+    wanted_kinds = [(event.kind, event.text) for event in wanted.events]
+    return _Similarity(
+        equal_choices=sum(first == second for first, second in choices),
+        has_same_event_kinds=actual_kinds == wanted_kinds,
+        equal_events=sum(event in actual.events for event in wanted.events),
     )

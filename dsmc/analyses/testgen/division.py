@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Mapping
 
 from dsmc.analyses.testgen.activations import Driven
 from dsmc.analyses.testgen.adapter import OPERATIONS, Adapter, AdapterError, Op, SpecNode
@@ -14,59 +14,77 @@ class Division:
     """Asks an adapter about the nodes that are `running`. Its owner keeps these up to date."""
 
     def __init__(self, names: Vocabulary, adapter: Adapter, running: Container[SpecNode]) -> None:
-        self._names, self._adapter, self._running = names, adapter, running
+        self._names = names
+        self._adapter = adapter
+        self._running = running
 
     def select_driven(self) -> Driven:
         """Return the routines that the code performs as a whole. Raises `AdapterError`."""
-        nodes = {node.role: node for node in self._names.nodes if node in self._running}
+        # All nodes of a role have the same code, so any of them can answer for it.
+        node_by_role = {node.role: node for node in self._names.nodes if node in self._running}
+        played = self._select_played(node_by_role)
+
+        driven = set()
+        inlined = set()
+        for routine in self._names.routines:
+            node = node_by_role.get(routine.role)
+            if node is None:
+                continue
+            if self._is_inlined(node, routine):
+                inlined.add(routine)
+            elif self._is_driven(node, routine):
+                driven.add(routine)
+        return Driven(driven, inlined, played, can_wait=OPERATIONS in self._adapter.compares)
+
+    def _select_played(self, node_by_role: Mapping[str, SpecNode]) -> set[tuple[str, str]]:
+        """Return each role with each instance of a component that the spec plays for its code."""
         probes = self._names.probes.values()
-        routines = {one.routine for one in probes if one.routine and one.routine.role in nodes}
-        ports = {(probe.role, probe.port.group) for probe in probes if probe.port}
-        played = {
+        groups = {(probe.role, probe.port.group) for probe in probes if probe.port}
+        return {
             (role, instance)
-            for role, instance in (*ports, *self._names.ports)
-            if role in nodes and self.is_played(nodes[role], f"{instance}.")
+            for role, instance in (*groups, *self._names.ports)
+            if role in node_by_role and self.is_played(node_by_role[role], f"{instance}.")
         }
-        inlined = {one for one in routines if self._is_inlined(nodes[one.role], one)}
-        driven = {one for one in routines - inlined if self._is_driven(nodes[one.role], one)}
-        return Driven(driven, inlined, played, OPERATIONS in self._adapter.compares)
 
     def claims(self, node: SpecNode, label: str) -> bool:
         """Does the code perform this statement of a thread as a step of its own?"""
         return node in self._running and self._adapter.implements(Op.LABEL, node, label)
 
     def is_played(self, node: SpecNode, name: str) -> bool:
-        """Is it a member of a component none of whose messages and actions the code implements?"""
+        """Does a name belong to a component of which the code implements no message and no action?"""
         instance = self._names.find_instance(name)
         if not instance or node not in self._running:
             return False
-        return not any(
-            self._adapter.implements(op, node, step)
-            for op, steps in ((Op.DELIVER, self._names.messages), (Op.ACTION, self._names.actions))
-            for step in steps
-            if step.startswith(f"{instance}.")
-        )
+        for op, steps in ((Op.DELIVER, self._names.messages), (Op.ACTION, self._names.actions)):
+            for step in steps:
+                if step.startswith(f"{instance}.") and self._adapter.implements(op, node, step):
+                    return False
+        return True
 
     def _is_inlined(self, node: SpecNode, routine: Routine) -> bool:
+        """Is it a callback that the code's own version of a component calls?"""
         is_named = self._adapter.names_step(node, routine.name)
         return routine.is_callback and not (is_named or self.is_played(node, routine.name))
 
     def _is_driven(self, node: SpecNode, routine: Routine) -> bool:
-        adapter, name = self._adapter, routine.name
-        has_scripts = OPERATIONS in adapter.compares
-        if routine.needs_operations and not has_scripts:
+        """Does the code perform a routine in one call, and not label by label?"""
+        name = routine.name
+        compares_operations = OPERATIONS in self._adapter.compares
+        if routine.needs_operations and not compares_operations:
             return False
         labels = sorted(label for label in routine.labels if self.claims(node, label))
-        if labels and has_scripts and routine.instances:
+        if labels and compares_operations and routine.instances:
             raise AdapterError(
                 f"the code implements the label `{labels[0]}`, so the operations of `{name}` cannot"
                 " be compared; let it implement all of that code as one step"
             )
-        return adapter.implements(find_op(routine), node, name) and not labels
+        return self._adapter.implements(find_op(routine), node, name) and not labels
 
 
 def find_op(routine: Routine) -> Op:
     """Return the kind of call with which a routine begins."""
     if routine.is_process:
         return Op.PROCESS
-    return Op.CALLBACK if routine.is_callback else Op.DELIVER if routine.is_handler else Op.ACTION
+    if routine.is_callback:
+        return Op.CALLBACK
+    return Op.DELIVER if routine.is_handler else Op.ACTION

@@ -42,7 +42,8 @@ class CodeMismatch(AssertionError):
 
     def __init__(self, trace: Trace, diagram: Path | None) -> None:
         super().__init__(trace, diagram)
-        self.trace, self.diagram = trace, diagram
+        self.trace = trace
+        self.diagram = diagram
 
     def __str__(self) -> str:
         return f"{self.trace}\ndiagram: {self.diagram or 'could not be written'}"
@@ -84,42 +85,62 @@ def check_code(
     Raises `SpecError` for a bad spec or saved run, and `ValueError` for arguments that do not fit it.
     """
     __tracebackhide__ = True  # for pytest
-    jobs = [spec] if isinstance(spec, Job) else load(spec)
-    if len(jobs) > 1:
-        raise AdapterError(
-            f"`{spec}` has {len(jobs)} models; pass one of those that `load` returns"
-        )
-    (job,) = jobs
+    job = spec if isinstance(spec, Job) else _load_only_job(spec)
     if min_runs < 0 or minimise_runs < 0:
         raise AdapterError("`min_runs` and `minimise_runs` cannot be negative")
     if replay and (min_runs or require_coverage):
         raise AdapterError(
             "`replay` takes one run, so it excludes `min_runs` and `require_coverage`"
         )
+
     saved = read_runs(Path(replay), [job.name])[job.name] if replay else None
     plan = Plan(runs, MOST_STEPS if depth is None else depth, seed)
     lines = _select_faults(job, faults)
     tester = Tester(job, lines, plan, roles, ignore, finishes_work=depth is None, saved=saved)
     with open_event_loop() as wait:
-        members = roles, steps or {}, state or {}
-        with closing(ObjectAdapter(tester.names, *members, wait, compare, unguarded)) as adapter:
+        adapter = ObjectAdapter(
+            tester.names, roles, steps or {}, state or {}, wait, compare, unguarded
+        )
+        with closing(adapter):
             tester.run(adapter, Effort(min_runs, minimise_runs))
+
     if tester.failure:
         error = tester.failure.error
-        raise _report_failure(tester, job, out, save) from (
-            None if isinstance(error, Mismatch) else error
-        )
+        cause = None if isinstance(error, Mismatch) else error
+        raise _report_failure(tester, job, out, save) from cause
     if not tester.calls:
         raise AdapterError("nothing was tested: no run has a step that calls the code")
+    return _report_success(tester, require_coverage=require_coverage)
+
+
+def _load_only_job(spec: Path | str) -> Job:
+    __tracebackhide__ = True  # for pytest
+    jobs = load(spec)
+    if len(jobs) > 1:
+        raise AdapterError(
+            f"`{spec}` has {len(jobs)} models; pass one of those that `load` returns"
+        )
+    return jobs[0]
+
+
+def _report_success(tester: Tester, *, require_coverage: bool) -> CodeReport:
+    """Summarise a test without a mismatch. Raises `AssertionError` if it lacks required coverage."""
+    __tracebackhide__ = True  # for pytest
     uncovered = tuple(f"{point.span}: {point.name}" for point in tester.list_uncovered())
     omissions = tester.list_omissions()
     untested = (*tester.list_untested(), *omissions.components)
     if require_coverage and (uncovered or untested):
-        gaps = (f"nothing was compared for `{one}`" for one in untested)
-        raise AssertionError("\n".join([*(f"not covered: {one}" for one in uncovered), *gaps]))
-    skipped = tuple(map(str, omissions.conditions))
+        gaps = [f"not covered: {point}" for point in uncovered]
+        gaps += [f"nothing was compared for `{name}`" for name in untested]
+        raise AssertionError("\n".join(gaps))
+
     return CodeReport(
-        tester.runs, tester.calls, uncovered, tuple(omissions.describe()), skipped, tester.cut_off
+        runs=tester.runs,
+        calls=tester.calls,
+        uncovered=uncovered,
+        not_compared=tuple(omissions.describe()),
+        skipped_conditions=tuple(map(str, omissions.conditions)),
+        cut_off=tester.cut_off,
     )
 
 
@@ -140,13 +161,16 @@ def _report_failure(
 
 
 def _select_faults(job: Job, names: Collection[str]) -> list[FaultLine]:
+    """Return the job's fault lines of the named kinds. Raises `AdapterError` for any other name."""
     lines = list_faults(job)
-    declared = [name for name in PERFORMABLE if any(line.kind == name for line in lines)]
-    for name in (name for name in names if name not in declared):
-        choices = ", ".join(declared) or "none"
-        raise AdapterError(
-            f"`{name}` is not a fault of the spec that a test can perform: {choices}"
-        )
+    declared = {line.kind for line in lines}
+    available = [name for name in PERFORMABLE if name in declared]
+    for name in names:
+        if name not in available:
+            choices = ", ".join(available) or "none"
+            raise AdapterError(
+                f"`{name}` is not a fault of the spec that a test can perform: {choices}"
+            )
     return [line for line in lines if line.kind in names]
 
 

@@ -27,12 +27,15 @@ def write_suite(suite: Suite, folder: Path, extensions: Sequence[str] = ()) -> t
     """
     make_folder(folder)
     paths: list[Path] = []
-    for extension in [one for one in extensions if one in itf.DIALECTS] or ["itf.json"]:
+    dialects = [extension for extension in extensions if extension in itf.DIALECTS]
+    for extension in dialects or ["itf.json"]:
+        # A number is skipped if a file of the user has its name.
         numbered = (folder / f"run_{n:03}.{extension}" for n in count(1))
         free = islice((path for path in numbered if may_replace(path, _is_run)), len(suite.runs))
         for path, run in zip(free, suite.runs, strict=True):
             write_file(path, _render(suite.machine, run, itf.DIALECTS[extension]))
             paths.append(path)
+
     for path in set(folder.iterdir()).difference(paths):
         if re.fullmatch(r"run_\d+(\.\w+)?\.itf\.json", path.name) and may_replace(path, _is_run):
             path.unlink()
@@ -44,6 +47,7 @@ def _is_run(data: bytes) -> bool:
 
 
 def _render(machine: PythonMachine, run: PassingRun, dialect: dict[str, bool]) -> str:
+    """Return a run as ITF. Its first entry is the initialisation, which has no arguments."""
     trace = trace_path(machine, Scenario("", (), False), run.first, run.steps)
     encode = partial(itf.encode_value, for_python=dialect.get("for_python", False))
     arguments = [{}, *(list_arguments(step, encode) for step in run.steps)]

@@ -26,8 +26,9 @@ from dsmc.ir.faults import STOPPING
 
 #: How often a node is crashed on purpose after one write, for reads that may be impossible after that.
 _MOST_AIMED_CRASHES = 20
-#: Up to so many repetitions of a path in one run are told apart. Timeouts need more, to exhaust retries.
-_MOST_REPETITIONS, MOST_TIMEOUTS = 3, 10
+#: The most repetitions of a path in one run that are distinguished. Timeouts need more, to exhaust retries.
+_MOST_REPETITIONS = 3
+MOST_TIMEOUTS = 10
 
 _Values: TypeAlias = Mapping[str, t.Value]
 
@@ -41,6 +42,8 @@ class _Write(NamedTuple):
 
 
 class _Repetition(NamedTuple):
+    """How often the current run has taken a path."""
+
     path: int
     times: int
 
@@ -93,17 +96,26 @@ class Coverage:
     """The points and goals that have been covered, and the writes of the current run."""
 
     def __init__(self, system: y.System, instrument: Instrument) -> None:
-        self._system, self._instrument = system, instrument
+        self._system = system
+        self._instrument = instrument
         self.points = instrument.list_points()
         self.uncovered = set(self.points)
-        declared = y.Purpose.DECLARED.select(system.variables).values()
+
+        #: The role of each variable whose writes and reads make goals.
         self._owners = {
-            v.name: v.owner for v in declared if v.owner and v.storage is not y.Storage.GHOST
+            variable.name: variable.owner
+            for variable in y.Purpose.DECLARED.select(system.variables).values()
+            if variable.owner and variable.storage is not y.Storage.GHOST
         }
-        self._reads = [summarise(one).looks_at & self._owners.keys() for one in system.actions]
+        #: For each action, those of these variables that it reads.
+        self._reads = [
+            summarise(action).looks_at & self._owners.keys() for action in system.actions
+        ]
+
+        #: The number of each path, by its action and the kinds and texts of its marks.
         self._paths: dict[tuple[int, frozenset[tuple[str, str]]], int] = {}
-        self._passed: list[list[Point]] = []
-        self._taken: set[int] = set()
+        self._points_by_path: list[list[Point]] = []
+        self._taken_paths: set[int] = set()
         #: The paths that have been taken after each path or write.
         self._covered: dict[_Write | _Repetition | int | None, set[int]] = defaultdict(set)
         self._aimed_crashes: Counter[_Write] = Counter()
@@ -112,8 +124,12 @@ class Coverage:
     def begin_run(self, probes: Mapping[str, Probe]) -> None:
         """Forget the last run. The probes show which rows the code under test reads."""
         self._probes = probes
+        #: The roles whose code makes operations.
         self._callers = {probe.role for probe in probes.values() if probe.port}
-        self._eithers = {text: (BRANCH, p.either) for text, p in probes.items() if p.kind == BRANCH}
+        #: The `Candidate.decision` for the mark of each branch.
+        self._eithers = {
+            text: (BRANCH, probe.either) for text, probe in probes.items() if probe.kind == BRANCH
+        }
         #: How often the run has changed a row.
         self.row_writes = 0
         #: The variable with the committed rows, for each mark at the beginning of an operation on a table.
@@ -127,7 +143,7 @@ class Coverage:
         self._latest: dict[int, int] = {}
         self._writes: dict[int, dict[str, _Write]] = defaultdict(dict)
         #: For each table, the last write to each key.
-        self._rows: dict[str, dict[t.Value, _Write]] = {one: {} for one in self._tables.values()}
+        self._rows: dict[str, dict[t.Value, _Write]] = {name: {} for name in self._tables.values()}
 
     def count_goals(self) -> int:
         """Return the number of goals that have been covered."""
@@ -136,41 +152,58 @@ class Coverage:
     def make_candidates(self, steps: Iterable[tuple[Choice, RawStep]]) -> Iterator[Candidate]:
         """Yield the steps that fail no assertion, with the goals that they would cover now."""
         for choice, step in steps:
-            marks = frozenset((kind, text) for kind, _, _, text in step[2])
+            _, _, events, _ = step
+            marks = frozenset((kind, text) for kind, _, _, text in events)
             if all(kind != "assert" for kind, _ in marks):
-                path = self._paths.setdefault((choice.action, marks), len(self._paths))
-                if path == len(self._passed):
-                    action = self._system.actions[choice.action]
-                    self._passed.append(self._instrument.list_passed(action, marks))
-                yield self._make_candidate(choice, step, path)
+                yield self._make_candidate(choice, step, self._number_path(choice.action, marks))
+
+    def _number_path(self, action: int, marks: frozenset[tuple[str, str]]) -> int:
+        """Return the number of a path. A new path gets the next one."""
+        path = self._paths.get((action, marks))
+        if path is None:
+            path = len(self._paths)
+            self._paths[action, marks] = path
+            points = self._instrument.list_passed(self._system.actions[action], marks)
+            self._points_by_path.append(points)
+        return path
 
     def _make_candidate(self, choice: Choice, step: RawStep, path: int) -> Candidate:
+        """Describe a step by its nodes, its goals, and the kind of failure that it is, if any."""
         _, labels, events, _ = step
-        action, reads = self._system.actions[choice.action], self._reads[choice.action]
-        nodes, origin = list_acting(self._system, action, labels), action.origin
-        writes = (w for n in nodes for w in self._writes[n].values() if w.variable in reads)
-        latest = (self._latest.get(node) for node in nodes or [choice.actor])
-        goals = [_Goal(earlier, path) for earlier in (*latest, *writes)]
-        fails = bool(origin.component_fault) or any(
-            kind == s.DESCRIBE and s.is_failure(types[0]) for kind, _, types, _ in events
-        )
-        if fails:
-            times = min(self._repetitions[path], MOST_TIMEOUTS)
-            goals.append(_Goal(_Repetition(path, times), path))
+        action = self._system.actions[choice.action]
+        origin = action.origin
+        nodes = list_acting(self._system, action, labels)
+        fails = bool(origin.component_fault) or _describes_failure(step)
         concerns_code = origin.kind is y.Kind.FAULT or origin.role in self._callers
+        stops_nodes = (origin.interrupted_by or origin.fault) in STOPPING
         eithers = (self._eithers[text] for *_, text in events if text in self._eithers)
         return Candidate(
             choice,
             step,
             origin,
             path,
-            victims=nodes if (origin.interrupted_by or origin.fault) in STOPPING else (),
-            goals=goals,
+            victims=nodes if stops_nodes else (),
+            goals=self._list_goals(choice, nodes, path, fails=fails),
             actor=nodes[0] if len(nodes) == 1 else choice.actor,
             is_failure=fails and concerns_code,
             is_impatient=fails and not concerns_code,
             decision=next(eithers, ("action", choice.action)),
         )
+
+    def _list_goals(
+        self, choice: Choice, nodes: Sequence[int], path: int, *, fails: bool
+    ) -> list[_Goal]:
+        """Pair a step's path with the last paths of its nodes, and with the writes that it reads."""
+        goals = [_Goal(self._latest.get(node), path) for node in nodes or [choice.actor]]
+        reads = self._reads[choice.action]
+        for node in nodes:
+            for write in self._writes[node].values():
+                if write.variable in reads:
+                    goals.append(_Goal(write, path))
+        if fails:  # each further failure is a goal too, so that some run exhausts the retries
+            times = min(self._repetitions[path], MOST_TIMEOUTS)
+            goals.append(_Goal(_Repetition(path, times), path))
+        return goals
 
     def is_new(self, candidate: Candidate) -> bool:
         """Return whether a step covers a new goal."""
@@ -178,63 +211,78 @@ class Coverage:
 
     def is_untaken(self, candidate: Candidate) -> bool:
         """Return whether no run has taken the path of a step."""
-        return candidate.path not in self._taken
+        return candidate.path not in self._taken_paths
 
     def list_aims(self, candidate: Candidate) -> list[_Write]:
-        """Return the writes of a crash's victims that have a read which has yet to follow a crash."""
-        return [
-            write
-            for node in candidate.victims
-            for write in self._writes[node].values()
-            if self._aimed_crashes[write] < _MOST_AIMED_CRASHES
-            and self._covered[write]
-            - self._covered[write._replace(has_crashed=True)]
-            - {candidate.path}
-        ]
+        """Return the writes that make a crash worthwhile: some path has read them, but never after one."""
+        aims = []
+        for node in candidate.victims:
+            for write in self._writes[node].values():
+                if self._aimed_crashes[write] >= _MOST_AIMED_CRASHES:
+                    continue
+                readers = self._covered[write] - {candidate.path}
+                readers_after_crash = self._covered[write._replace(has_crashed=True)]
+                if readers - readers_after_crash:
+                    aims.append(write)
+        return aims
 
     def record(
         self, taken: Candidate, step: TracedStep, before: _Values, after: _Values
     ) -> list[Hashable]:
         """Record a step. Return its *features*: how often the run has taken its path, and what it reads."""
         path = taken.path
-        self._taken.add(path)
-        self.uncovered.difference_update(self._passed[path])
+        self._taken_paths.add(path)
+        self.uncovered.difference_update(self._points_by_path[path])
         self._aimed_crashes.update(self.list_aims(taken))
         self._latest[taken.actor] = path
         self._repetitions[path] += 1
         self._record_variables(taken, before, after)
         self._record_rows(path, before, after)
-        goals = [*taken.goals, *(_Goal(write, path) for write in self._list_read_rows(step))]
+
+        row_goals = [_Goal(write, path) for write in self._list_read_rows(step)]
+        goals = [*taken.goals, *row_goals]
         for goal in goals:
             self._covered[goal.earlier].add(path)
+
         repetition = _Repetition(path, min(self._repetitions[path], _MOST_REPETITIONS))
-        return [repetition, *(goal for goal in goals if isinstance(goal.earlier, _Write))]
+        reads = [goal for goal in goals if isinstance(goal.earlier, _Write)]
+        return [repetition, *reads]
 
     def _record_variables(self, taken: Candidate, before: _Values, after: _Values) -> None:
+        """Note which variables a step writes, and which earlier writes it follows with a crash."""
         for name, role in self._owners.items():
             pairs = zip(before[name], after[name], strict=True)
             for node, (old, new) in enumerate(pairs, role.first):
                 writes = self._writes[node]
-                if old != new and node not in taken.victims:
+                if node in taken.victims:
+                    if name in writes:
+                        writes[name] = writes[name]._replace(has_crashed=True)
+                elif old != new:
                     writes[name] = _Write(name, taken.path)
-                elif node in taken.victims and name in writes:
-                    writes[name] = writes[name]._replace(has_crashed=True)
 
     def _record_rows(self, path: int, before: _Values, after: _Values) -> None:
-        for name, writes in self._rows.items():
-            if before.get(name) != after.get(name):
-                keys = t.values(t.parts(self._system.variable(name).type)[0])
-                rows = zip(keys, before[name], after[name], strict=True)
-                changed = (key for key, old, new in rows if old != new)
-                self.row_writes += 1
-                writes.update(dict.fromkeys(changed, _Write(name, path)))
+        """Note which rows of the tables a step writes."""
+        for table, writes in self._rows.items():
+            if before.get(table) == after.get(table):
+                continue
+            self.row_writes += 1
+            key_type = t.parts(self._system.variable(table).type)[0]
+            for key, old, new in zip(t.values(key_type), before[table], after[table], strict=True):
+                if old != new:
+                    writes[key] = _Write(table, path)
 
     def _list_read_rows(self, step: TracedStep) -> Iterator[_Write]:
-        """Yield the last write to each row that a statement which begins in a step names."""
+        """Yield the last write to each row whose key an operation in a step has as an argument."""
         for event in Emitted.among(step.events):
             if table := self._tables.get(event.text):
                 values = (field.value for field in event.fields)
-                given = dict(zip(self._probes[event.text].names, values, strict=True))
+                arguments = dict(zip(self._probes[event.text].names, values, strict=True))
                 for key, write in self._rows[table].items():
-                    if key == given.get("key") or key in given.get("keys", ()):
+                    if key == arguments.get("key") or key in arguments.get("keys", ()):
                         yield write
+
+
+def _describes_failure(step: RawStep) -> bool:
+    """Does a component report a failure in a step, such as the timeout of a call?"""
+    _, _, events, _ = step
+    return any(kind == s.DESCRIBE and s.is_failure(types[0]) for kind, _, types, _ in events)

@@ -10,10 +10,11 @@ from __future__ import annotations
 from dsmc.analyses.testgen.goals import Candidate
 
 #: The most steps of a run without an explicit depth, and the fewest after which one is drained.
-MOST_STEPS, SHORT_RUN = 1000, 60
-#: A run repeats itself if it has known the paths of so many steps in a row.
+MOST_STEPS = 1000
+SHORT_RUN = 60
+#: A run repeats itself if this many steps in a row take paths that it has taken before.
 _REPEATED_STEPS = 30
-#: At most one of so many runs is long and fails to end by itself.
+#: At most one run in this many is long and fails to end by itself.
 _LONG_INTERVAL = 40
 #: The share of the depth after which a long run is drained.
 _LONG_SHARE = 0.8
@@ -23,8 +24,11 @@ class Length:
     """Limits each run to `depth` steps. If it `finishes_work`, it drains runs before that."""
 
     def __init__(self, depth: int, *, finishes_work: bool) -> None:
-        self._depth, self._finishes_work = depth, finishes_work
-        self._runs = self._endless_runs = 0
+        self._depth = depth
+        self._finishes_work = finishes_work
+        self._runs = 0
+        #: The long runs that had to be drained.
+        self._endless_runs = 0
         #: The longest run that has ended by itself. No run is drained earlier.
         self._longest = SHORT_RUN
         self._reset()
@@ -48,18 +52,27 @@ class Length:
     def record(self, taken: Candidate, *, is_given: bool) -> None:
         """Count a step. One that `is_given` by a plan or a parent does not count as a repetition."""
         self._steps += 1
-        self._repeated = self._repeated + 1 if taken.path in self._paths and not is_given else 0
+        if taken.path in self._paths and not is_given:
+            self._repeated += 1
+        else:
+            self._repeated = 0
         self._paths.add(taken.path)
-        if self._finishes_work and not self._is_draining:
-            is_stale = self._steps >= self._longest and self._repeated >= _REPEATED_STEPS
-            if self._steps >= self._depth * _LONG_SHARE or (is_stale and not self._is_long):
-                self._is_draining, self._repeated = True, 0
+
+        if self._finishes_work and not self._is_draining and self._should_drain():
+            self._is_draining = True
+            self._repeated = 0
+
+    def _should_drain(self) -> bool:
+        if self._steps >= self._depth * _LONG_SHARE:
+            return True
+        is_stale = self._steps >= self._longest and self._repeated >= _REPEATED_STEPS
+        return is_stale and not self._is_long
 
     def end_run(self) -> None:
         """Learn from the length of the run, and prepare for the next."""
         self._runs += 1
-        if self._is_draining:
-            self._endless_runs += self._is_long
-        else:
+        if not self._is_draining:
             self._longest = max(self._longest, self._steps)
+        elif self._is_long:
+            self._endless_runs += 1
         self._reset()

@@ -56,7 +56,9 @@ class Node:
 
     def __init__(self, name: str, role: str, adapter: ObjectAdapter) -> None:
         #: The node's name, such as `Server.2`, or the name of its role if that has one node.
-        self.name, self.role, self._adapter = name, role, adapter
+        self.name = name
+        self.role = role
+        self._adapter = adapter
         #: Storage that survives a restart.
         self.disk: dict[Any, Any] = {}
         #: The values that the spec's variables have when the object is built.
@@ -104,12 +106,21 @@ class ObjectAdapter:
         unguarded: Collection[str] = (),
     ) -> None:
         names.check_steps([*steps, *unguarded])
-        for name in (one for one in compares if one not in (OPERATIONS, GUARDS)):
-            raise AdapterError(f'`compare` takes "{OPERATIONS}" and "{GUARDS}", not {name!r}')
-        self.compares, self.unguarded = compares, unguarded
+        for name in compares:
+            if name not in (OPERATIONS, GUARDS):
+                raise AdapterError(f'`compare` takes "{OPERATIONS}" and "{GUARDS}", not {name!r}')
         check_names("variable with code", state, names.variables)
-        self.names, self._roles, self._steps, self._state = names, roles, steps, state
-        self._wait, self.calls = wait, 0
+
+        self.names = names
+        self._roles = roles
+        self._steps = steps
+        self._state = state
+        self._wait = wait
+        self.compares = compares
+        self.unguarded = unguarded
+        self.calls = 0
+
+        #: The choices of the current step that the code has not asked for yet.
         self._choices: list[dict[str, Any]] = []
         #: The methods that have waited in this run, and the script and task of the current call.
         self._tasks: dict[Hashable, Task] = {}
@@ -156,9 +167,10 @@ class ObjectAdapter:
     def close(self) -> None:
         """End the methods that still wait. A crash must not, since it runs no `finally` block."""
         self._script = None
-        for task in (one for one in self._tasks.values() if one.is_stopped):
-            with suppress(asyncio.CancelledError, *_FAILURES):
-                task.resume(None)
+        for task in self._tasks.values():
+            if task.is_stopped:
+                with suppress(asyncio.CancelledError, *_FAILURES):
+                    task.resume(None)
         self._tasks = {}
 
     def begin_step(self, choices: list[dict[str, Any]]) -> None:
@@ -166,23 +178,27 @@ class ObjectAdapter:
         self._choices = choices
 
     def perform(self, call: Call) -> Any:
-        """Run the code of a call. One that stops in an operation has the choices of earlier steps."""
-        choices, self._script, self._task = (
-            self._choices,
-            call.script,
-            self._tasks.get(call.handler),
-        )
+        """Run the code of a call. A wrong operation is reported even if the code catches the error."""
+        self._script = call.script
+        self._task = self._tasks.get(call.handler)
+        self._stages = []
+        self._stage_effects = []
+        step_choices = self._choices
         if call.script and call.script.pauses:
-            self._choices = []
-        self._stages, self._stage_effects = [], []
+            self._choices = []  # the call stands for earlier steps, and its task has their choices
+
         try:
             result = self._run(call)
         except _FAILURES:
-            if not (self._is_unwinding or isinstance(self._mismatch, OperationMismatch)):
+            is_caused_by_test = self._is_unwinding or isinstance(self._mismatch, OperationMismatch)
+            if not is_caused_by_test:
                 raise
         finally:
-            self._choices, self._script, self._pending = choices, None, ""
+            self._choices = step_choices
+            self._script = None
+            self._pending = ""
             self._is_unwinding = False
+
         if self._is_run_abandoned:
             raise RunAbandoned
         if isinstance(self._mismatch, OperationMismatch):
@@ -191,20 +207,27 @@ class ObjectAdapter:
 
     def _run(self, call: Call) -> Any:
         """Build the node's object if it comes up, and call or resume the method of the step."""
-        op, node, result = call.op, call.node, None
+        op = call.op
+        node = call.node
         self._nodes[node].timeouts = call.timeouts
-        if self._task and call.script:
+        if self._task and call.script:  # the method has stopped in an earlier call
             self.calls += 1
-            self._task.choices += call.choices if call.script.pauses else ()
+            if call.script.pauses:
+                self._task.choices += call.choices
             return self._task.resume(call.script.awaited)
+
         if op in (Op.CREATE, Op.RESTART):
             self._nodes[node].variables = dict(call.variables)
-            self._objects[node] = self._roles[node.role](self._nodes[node])
+            build_object = self._roles[node.role]
+            self._objects[node] = build_object(self._nodes[node])
         if op is Op.CREATE:
             return None
+
         name = call.name or op.value
+        result = None
         if method := self._find_method(op, node, name):
-            self.calls += not op.is_lifecycle
+            if not op.is_lifecycle:
+                self.calls += 1
             result = self._begin_method(_bind_arguments(method, call), call)
         elif not call.is_optional:
             raise _report_missing(node, name, _list_method_names(op, name)[0])
@@ -262,26 +285,34 @@ class ObjectAdapter:
             variable = self.names.variables[name]
             for node, target in self._objects.items():
                 if node.role == find_role(variable) and node not in busy:
-                    found = member(target) if callable(member) else getattr(target, member)
-                    yield Reading(node, variable, _normalise(found))
+                    value = member(target) if callable(member) else getattr(target, member)
+                    yield Reading(node, variable, _normalise(value))
 
     def record(
         self, node: Node, to: str, name: str, values: Sequence[Any], fields: dict[str, Any]
     ) -> None:
-        """Note a message or an event of the code."""
-        declared = (self.names.messages if to else self.names.events).get(name)
-        if self._is_unwinding or name in self.names.ignore or (declared is None and not to):
+        """Note a message of the code, or an event if `to` is empty."""
+        if self._is_unwinding or name in self.names.ignore:
             return
+        declared = self.names.messages.get(name) if to else self.names.events.get(name)
         if declared is not None:
             if len(values) > len(declared):
                 raise self._keep_mismatch(f"{node.name} gives `{name}` too many fields: {values!r}")
             given = dict(zip(declared, values, strict=False)) | fields
             fields = {field: given[field] for field in declared if field in given}
-        if to not in (known := self.names.node_by_name):
-            to = next((one for one in known if one.lower() == to.lower()), to)
-        effect = Effect(node.name, to, name, _normalise(fields))
+        elif not to:
+            return  # the code may have further events, but no further messages
+
+        effect = Effect(node.name, self._correct_case(to), name, _normalise(fields))
         self._effects.append(effect)
         self._stage_effects.append(effect)
+
+    def _correct_case(self, node: str) -> str:
+        """Return the spec's spelling of a node's name."""
+        known = self.names.node_by_name
+        if node in known:
+            return node
+        return next((name for name in known if name.lower() == node.lower()), node)
 
     def check_stub(self, instance: str) -> None:
         """Raise `AdapterError` unless the code can have a stub for an instance."""
@@ -300,7 +331,8 @@ class ObjectAdapter:
         self, name: str, values: Sequence[Any], named: Mapping[str, Any]
     ) -> Outcome:
         """Like `operate`, but other tasks run between the operation and its outcome."""
-        outcome, self._pending = self._begin_operation(name, values, named), name
+        outcome = self._begin_operation(name, values, named)
+        self._pending = name
         try:
             for _ in range(_TURNS):
                 await asyncio.sleep(0)
@@ -316,21 +348,26 @@ class ObjectAdapter:
     def _begin_operation(
         self, name: str, values: Sequence[Any], named: Mapping[str, Any]
     ) -> Outcome | None:
+        """Compare an operation with the script. Return its outcome, or None if the code must wait."""
         if (
             self._script is None
             or self._is_unwinding
             or isinstance(self._mismatch, OperationMismatch)
         ):
             raise Abandoned
-        given = ", ".join(filter(None, (*map(repr, values), render_arguments(named, repr))))
+
+        def read_arguments(operation: Operation) -> Any:
+            return _normalise(name_arguments(operation, values, named))
+
+        shown = [repr(value) for value in values]
+        if named:
+            shown.append(render_arguments(named, repr))
         expected = next(iter(self._script.remaining), None)
         self._operation = expected if expected and expected.name == name else None
         try:
             if self._pending:
                 raise self._script.report_hasty(self._pending, name)
-            return self._script.take(
-                name, lambda one: _normalise(name_arguments(one, values, named)), given
-            )
+            return self._script.take(name, read_arguments, ", ".join(shown))
         except OperationMismatch as error:
             self._mismatch = error
             raise Abandoned from None
@@ -346,7 +383,9 @@ class ObjectAdapter:
         """Block the method's thread until the spec has an outcome for its operation."""
         runner = self._task.runner if self._task else None
         if isinstance(runner, LoopRunner):
-            self._needs_own_loops = self._is_run_abandoned = True
+            # Blocking would stop the shared loop, so the run begins again with a loop for each method.
+            self._needs_own_loops = True
+            self._is_run_abandoned = True
         if not isinstance(runner, ThreadRunner):
             self._is_unwinding = True
             raise Abandoned
@@ -359,7 +398,8 @@ class ObjectAdapter:
         """Return the next choice of a name in the current method or step."""
         if self._is_unwinding:
             raise Abandoned
-        for choices in (self._task.choices if self._task else [], self._choices):
+        task_choices = self._task.choices if self._task else []
+        for choices in (task_choices, self._choices):
             for number, choice in enumerate(choices):
                 if choice["name"] == name:
                     return choices.pop(number)["value"]
@@ -374,18 +414,25 @@ class ObjectAdapter:
         return self._steps.get(f"{node.role}.{name}", self._steps.get(name))
 
     def _find_method(self, op: Op, node: SpecNode, name: str) -> Callable[..., Any] | None:
+        """Return the method for a step: the one given in `steps`, or else one with a conventional name."""
         target = self._objects[node]
-        member = None if op is Op.QUORUM else self._find_step(node, name)  # that is for a delivery
+        # An entry in `steps` with the name of a message is for its delivery, not for its quorum.
+        member = None if op is Op.QUORUM else self._find_step(node, name)
         if callable(member):
             return partial(member, target)
-        names = [member] if member else _list_method_names(op, name)
-        found = next((getattr(target, one) for one in names if hasattr(target, one)), None)
-        if callable(found):
-            return found  # type: ignore[no-any-return]
+
+        spellings = [member] if member else _list_method_names(op, name)
+        attributes = (
+            getattr(target, spelling) for spelling in spellings if hasattr(target, spelling)
+        )
+        method = next(attributes, None)
+        if callable(method):
+            return method  # type: ignore[no-any-return]
         if member:
             raise _report_missing(node, name, member)
-        if op is Op.CALLBACK:
-            return self._find_method(Op.ACTION, node, name.rpartition(".")[2])
+        if op is Op.CALLBACK:  # `jobs.deliver` may simply be `deliver`
+            _, _, short_name = name.rpartition(".")
+            return self._find_method(Op.ACTION, node, short_name)
         return None
 
 
@@ -422,6 +469,7 @@ def open_event_loop() -> Iterator[Wait]:
 
 
 def _list_method_names(op: Op, name: str) -> list[str]:
+    """Return the conventional names of a step's method, such as `on_vote_request` for `VoteRequest`."""
     snake = re.sub(r"(?<=[a-z\d])(?=[A-Z])|\.", "_", name).lower()
     prefix = {Op.DELIVER: "on_", Op.QUORUM: "on_quorum_of_"}.get(op)
     return [prefix + snake, prefix + name] if prefix else [name, snake]
@@ -439,7 +487,7 @@ def _normalise(value: Any) -> Any:
     if dataclasses.is_dataclass(value):
         value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, Mapping):
-        return HashableDict((_normalise(key), _normalise(one)) for key, one in value.items())
+        return HashableDict((_normalise(key), _normalise(item)) for key, item in value.items())
     if isinstance(value, set | frozenset):
         return frozenset(map(_normalise, value))
     if isinstance(value, Sequence) and not isinstance(value, str | bytes):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import islice
 
 from dsmc.analyses.testgen.adapter import Adapter, Call, Op
 from dsmc.analyses.testgen.cluster import Cluster
@@ -36,9 +37,14 @@ class Offers:
         names: Vocabulary,
         adapter: Adapter,
     ) -> None:
-        self._cluster, self._guards, self._machine = cluster, guards, machine
-        self._names, self._adapter = names, adapter
-        self._known: set[tuple[str, tuple[t.Value, ...]]] = set()
+        self._cluster = cluster
+        self._guards = guards
+        self._machine = machine
+        self._names = names
+        self._adapter = adapter
+        #: The title of each offer so far, with the values that its node's variables had.
+        self._offered: set[tuple[str, tuple[t.Value, ...]]] = set()
+        #: The offers that showed no effect. One may still be the cause of a later mismatch.
         self._passed: list[str] = []
         self._steps = 0
 
@@ -62,6 +68,7 @@ class Offers:
         self._offer(step.target)
 
     def _offer(self, state: State) -> None:
+        """Offer the code what the spec refuses in a state. Raises `Mismatch` if that has an effect."""
         for call, title in self._select(state):
             self._cluster.catch_up(state, call.node)
             try:
@@ -71,38 +78,50 @@ class Offers:
             self._passed.append(f"{title} after step {self._steps}")
 
     def _select(self, state: State) -> Iterator[tuple[Call, str]]:
-        """Yield the new refusals of idle nodes. Which values of a step come first changes with each step."""
+        """Yield the calls that idle nodes must refuse and have not been offered, each with its title."""
         if self._guards is None:
             return
-        values, idle = self._machine.decode(state), self._cluster.list_idle()
+        values = self._machine.decode(state)
+        idle = self._cluster.list_idle()
         groups: dict[tuple[int, str], list[Refusal]] = defaultdict(list)
         for refusal in self._guards.list_refusals(self._machine.system, values):
             if self._names.nodes[refusal.node] in idle:
                 groups[refusal.node, refusal.name].append(refusal)
         for (node, _), group in groups.items():
-            own = self._names.list_variables(self._names.nodes[node].role).values()
-            local = tuple(
-                values[one.name][node - one.owner.first] if one.owner else values[one.name]
-                for one in own
-            )
-            first, taken = self._steps * _MOST_VALUES % len(group), 0
-            for call in map(self._build_call, (*group[first:], *group[:first])):
-                title = self._render(call)
-                if taken < _MOST_VALUES and (title, local) not in self._known:
-                    self._known.add((title, local))
-                    taken += 1
-                    yield call, title
+            new_offers = self._list_new(group, self._read_local_state(node, values))
+            yield from islice(new_offers, _MOST_VALUES)
+
+    def _list_new(
+        self, refusals: list[Refusal], local_state: tuple[t.Value, ...]
+    ) -> Iterator[tuple[Call, str]]:
+        """Yield the refusals of one message or action that are new for the state of their node."""
+        # Only the first few are offered, so each step begins at another one.
+        first = self._steps * _MOST_VALUES % len(refusals)
+        for refusal in refusals[first:] + refusals[:first]:
+            call = self._build_call(refusal)
+            title = self._render(call)
+            if (title, local_state) not in self._offered:
+                self._offered.add((title, local_state))
+                yield call, title
+
+    def _read_local_state(self, node: int, values: dict[str, t.Value]) -> tuple[t.Value, ...]:
+        """Return the values of a node's own variables."""
+        local_state = []
+        for variable in self._names.list_variables(self._names.nodes[node].role).values():
+            value = values[variable.name]
+            local_state.append(value[node - variable.owner.first] if variable.owner else value)
+        return tuple(local_state)
 
     def _build_call(self, refusal: Refusal) -> Call:
-        node, step, encode = self._names.nodes[refusal.node], refusal.step, self._adapter.encode
+        node = self._names.nodes[refusal.node]
+        encode = self._adapter.encode
         if not refusal.is_message:
-            return Call(Op.ACTION, node, refusal.name, list_arguments(step, encode))
-        described = describe_events(step.events, self._machine.system, encode)
-        receipt = next(one for one in described if one["kind"] == "receive")
-        return Call(Op.DELIVER, node, refusal.name, receipt["fields"], receipt["from"])
+            return Call(Op.ACTION, node, refusal.name, list_arguments(refusal.step, encode))
+        described = describe_events(refusal.step.events, self._machine.system, encode)
+        receipt = next(event for event in described if event["kind"] == "receive")
+        return Call(Op.DELIVER, node, refusal.name, receipt["fields"], sender=receipt["from"])
 
     def _render(self, call: Call) -> str:
         arguments = render_arguments(call.arguments, self._adapter.show)
-        return (
-            f"{call.name}({arguments}){call.sender and f' from {call.sender}'} at {call.node.name}"
-        )
+        source = f" from {call.sender}" if call.sender else ""
+        return f"{call.name}({arguments}){source} at {call.node.name}"

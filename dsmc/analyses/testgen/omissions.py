@@ -23,7 +23,7 @@ class Omissions(NamedTuple):
 
     def describe(self) -> list[str]:
         """Return a phrase for each of them, except the conditions."""
-        cancellations = (f"the cancellations of {one}" for one in self.cancellations)
+        cancellations = (f"the cancellations of {instance}" for instance in self.cancellations)
         order = (f"the order of operations and outputs of {role}" for role in self.order)
         guards = (f"the guard of {name}" for name in self.guards)
         return [*self.components, *order, *cancellations, *guards]
@@ -37,17 +37,27 @@ def list_omissions(
     guards: Guards | None = None,
 ) -> Omissions:
     """Return what a test has left out, given each role and instance or step that it has `tested`."""
-    ports = [port for port in names.ports if port in driven.played]
-    routines = (probe.routine for probe in names.probes.values() if probe.routine)
-    skipped = {
-        (one.role, instance)
-        for one in routines
-        if one not in driven.routines and one not in driven.inlined
-        for instance in one.instances
-    }
-    components = {port[1] for port in ports if port not in tested or port in skipped}
-    untested = (f"{role}.{name}" for role, name in list_guards(names) if (role, name) not in tested)
-    conditions = [one for one in guards.skipped if (one.role, one.name) in tested] if guards else []
+    untested = [f"{role}.{name}" for role, name in list_guards(names) if (role, name) not in tested]
+    skipped = guards.skipped if guards else []
+    conditions = [condition for condition in skipped if (condition.role, condition.name) in tested]
     return Omissions(
-        tuple(sorted(components)), tuple(sorted(cancelling)), tuple(untested), tuple(conditions)
+        components=tuple(sorted(_list_untested_instances(names, driven, tested))),
+        cancellations=tuple(sorted(cancelling)),
+        guards=tuple(untested),
+        conditions=tuple(conditions),
     )
+
+
+def _list_untested_instances(
+    names: Vocabulary, driven: Driven, tested: Container[object]
+) -> set[str]:
+    """Return the instances that the spec plays for a role, unless all their operations were compared."""
+    in_skipped_routines = {
+        (routine.role, instance)
+        for routine in names.routines
+        if routine not in driven.routines and routine not in driven.inlined
+        for instance in routine.instances
+    }
+    played = [port for port in names.ports if port in driven.played]
+    untested = [port for port in played if port not in tested or port in in_skipped_routines]
+    return {instance for _, instance in untested}

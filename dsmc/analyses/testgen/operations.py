@@ -56,46 +56,54 @@ def read_operations(
     """Return the operations that begin in the events of a thread, if their instance is `played`."""
     operations: list[Operation] = []
     transactions: frozenset[str] = frozenset()
-    current: Port | None = None
+    current: Port | None = None  # the beginning of the operation in progress
     for position, event in enumerate(events):
         probe = probes.get(event.text)
-        if not (probe and (port := probe.port)):
+        if probe is None or probe.port is None:
             continue
         assert isinstance(event, Emitted)
-        values = [encode(*field) for field in event.fields]
+        port = probe.port
+
         if port.phase is Phase.ROLLS_BACK:
             transactions -= {port.group}
         elif port.phase is Phase.BEGINS and port.instance in played:
-            arguments = dict(zip(probe.names, values, strict=True))
-            fields = zip(probe.names, event.fields, strict=True)
-            types = {name: field.type for name, field in fields}
-            operations.append(
-                Operation(
-                    port.name,
-                    arguments,
-                    types,
-                    port.optional,
-                    transactions=transactions,
-                    waits=port.waits,
-                    position=position,
-                )
+            fields = dict(zip(probe.names, event.fields, strict=True))
+            operation = Operation(
+                port.name,
+                arguments={name: encode(*field) for name, field in fields.items()},
+                types={name: field.type for name, field in fields.items()},
+                optional=port.optional,
+                transactions=transactions,
+                waits=port.waits,
+                position=position,
             )
+            operations.append(operation)
             current = port
-        elif current and port.group == current.group:
-            last, error = operations[-1], port.error * (port.phase is not Phase.RETURNS)
-            operations[-1] = last._replace(
-                outcome=Outcome(last.name, next(iter(values), None), error)
-            )
-            verb = split_qualified(last.name)[1]
-            if port.component == DATABASE and (error or verb == "commit"):
-                transactions -= {port.group}
-            elif port.component == DATABASE and verb == "begin":
-                transactions |= {port.group}
+        elif current and port.group == current.group:  # the operation ends
+            operation = operations.pop()
+            result = encode(*event.fields[0]) if event.fields else None
+            error = "" if port.phase is Phase.RETURNS else port.error
+            outcome = Outcome(operation.name, result, error)
+            operations.append(operation._replace(outcome=outcome))
+            transactions = _update_transactions(transactions, port, outcome)
             if port.phase is Phase.REPEATS:
-                operations.append(last._replace(position=position))
+                operations.append(operation._replace(position=position))
             else:
                 current = None
     return Transcript(operations, transactions)
+
+
+def _update_transactions(
+    transactions: frozenset[str], port: Port, outcome: Outcome
+) -> frozenset[str]:
+    """Return the databases in which a thread has a transaction after an operation has ended."""
+    if port.component == DATABASE:
+        _, verb = split_qualified(outcome.name)
+        if outcome.error or verb == "commit":
+            return transactions - {port.group}
+        if verb == "begin":
+            return transactions | {port.group}
+    return transactions
 
 
 class Script:
@@ -115,19 +123,25 @@ class Script:
         made: int = 0,
         acknowledgement: str = "",
     ) -> None:
-        self._subject, self._show, self._rollbacks = subject, show, rollbacks
-        self._operations, self._transactions = list(transcript.operations), transcript.transactions
-        self._required, self._idle_rollbacks = len(self._operations), 0
+        self._subject = subject
+        self._show = show
+        self._rollbacks = rollbacks
+        self._operations = list(transcript.operations)
+        self._transactions = transcript.transactions
+        #: The number of operations without the optional acknowledgement.
+        self._required = len(self._operations)
+        self._idle_rollbacks = 0
         #: The outcome with which the code goes on, if it has waited since an earlier call.
         self.awaited = self._operations[made - 1].outcome if made else None
         #: Whether the spec's thread is still in its last operation.
-        self.pauses = any(one.outcome is None for one in self._operations)
+        self.pauses = any(operation.outcome is None for operation in self._operations)
         if acknowledgement:
             outcome = Outcome(acknowledgement)
             last = Operation(acknowledgement, outcome=outcome, transactions=self._transactions)
             self._operations.append(last)
         #: The number of the spec's operations that the code has made.
-        self._first = self._made = made
+        self._made = made
+        self._made_earlier = made
 
     @property
     def remaining(self) -> Sequence[Operation]:
@@ -136,7 +150,7 @@ class Script:
 
     def list_outcomes(self) -> list[Outcome]:
         """Return the outcomes of the operations that the code has yet to make."""
-        return [one.outcome for one in self.remaining if one.outcome]
+        return [operation.outcome for operation in self.remaining if operation.outcome]
 
     def take(
         self, name: str, read_arguments: Callable[[Operation], Mapping[str, Any]], given: str
@@ -153,6 +167,8 @@ class Script:
             return expected.outcome
         if self.pauses and not expected:
             raise self.report_hasty(self._operations[-1].name, name)
+
+        # A rollback outside a transaction does nothing, so the code may add one.
         transactions = expected.transactions if expected else self._transactions
         if name in self._rollbacks and self._rollbacks[name] not in transactions:
             self._idle_rollbacks += 1
@@ -163,41 +179,53 @@ class Script:
     def finish(self) -> list[str]:
         """Return the instance of each operation made. Raises `OperationMismatch` if one is missing."""
         if self._made < self._required:
-            raise self._report(f"it makes no {'further ' * bool(self._made)}operation")
-        made = self._operations[self._first : self._required]
-        return [split_qualified(one.name)[0] for one in made]
+            raise self._report(f"it {self._describe_end()}")
+        made = self._operations[self._made_earlier : self._required]
+        return [split_qualified(operation.name)[0] for operation in made]
 
     def report_hasty(self, awaited: str, name: str) -> OperationMismatch:
         """Return the error for an operation that begins before the last one has an outcome."""
         spec = f"{self._subject} waits for the outcome of {awaited}"
         return OperationMismatch(f"spec: {spec}\ncode: it calls {name} without waiting")
 
-    def _compare_arguments(self, expected: Operation, found: Mapping[str, Any]) -> None:
-        omitted = {name: expected.arguments[name] for name in expected.optional}
-        whole = {**omitted, **found}
-        names = {**expected.arguments, **whole}
-        wrong = [
-            f"`{name}`"
-            for name in names
-            if name not in whole
-            or name not in expected.arguments
-            or whole[name] != expected.arguments[name]
-        ]
+    def _compare_arguments(self, expected: Operation, given: Mapping[str, Any]) -> None:
+        """Raise `OperationMismatch` for arguments that are missing, different or unknown."""
+        wrong = []
+        for name, value in expected.arguments.items():
+            if name in given:
+                if given[name] != value:
+                    wrong.append(name)
+            elif name not in expected.optional:
+                wrong.append(name)
+        wrong += [name for name in given if name not in expected.arguments]
+
         if wrong:
-            call = self._render(expected.name, found)
-            raise self._report(f"it calls {call}, which differs in {' and '.join(wrong)}")
+            call = self._render(expected.name, given)
+            names = " and ".join(f"`{name}`" for name in wrong)
+            raise self._report(f"it calls {call}, which differs in {names}")
 
     def _report(self, code: str) -> OperationMismatch:
+        """Return the error that contrasts the spec's next operation with what the `code` does."""
         if self._made < self._required:
             expected = self._operations[self._made]
             call = self._render(expected.name, expected.arguments)
             spec = f"operation {self._made + 1} of {self._subject} is {call}"
         else:
-            spec = f"{self._subject} makes no {'further ' * bool(self._made)}operation"
-        if self._made and (last := self._operations[self._made - 1].outcome):
-            result = "" if last.result is None else f" returned {self._show(last.result)}"
-            spec += f", after {last.name}{f' failed with {last.error}' if last.error else result}"
+            spec = f"{self._subject} {self._describe_end()}"
+        previous = self._operations[self._made - 1].outcome if self._made else None
+        if previous:
+            spec += f", after {self._describe_outcome(previous)}"
         return OperationMismatch(f"spec: {spec}\ncode: {code}")
+
+    def _describe_end(self) -> str:
+        return "makes no further operation" if self._made else "makes no operation"
+
+    def _describe_outcome(self, outcome: Outcome) -> str:
+        if outcome.error:
+            return f"{outcome.name} failed with {outcome.error}"
+        if outcome.result is None:
+            return outcome.name
+        return f"{outcome.name} returned {self._show(outcome.result)}"
 
     def _render(self, name: str, arguments: Mapping[str, Any]) -> str:
         return f"{name}({render_arguments(arguments, self._show)})"

@@ -17,7 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.width import has_wide_integer, is_wide_domain
 
-#: An action is stuck if its values span so many times less than the most that they have ever spanned.
+#: An action is stuck if the span of its values has shrunk by more than this factor from its widest.
 _STUCK_RATIO = 64
 #: How often a run takes a stuck action before it leaves it alone.
 _MOST_STUCK_STEPS = 2
@@ -42,16 +42,23 @@ class Pacer:
 
     def __init__(self, system: System, depth: int) -> None:
         self._depth = depth
+        #: For each action, the position and the type of each wide parameter.
         self._parameters = [
-            [(n, one.type) for n, one in enumerate(action.params) if is_wide_domain(one.domain)]
+            [
+                (n, param.type)
+                for n, param in enumerate(action.params)
+                if is_wide_domain(param.domain)
+            ]
             for action in system.actions
         ]
+        #: The widest span of values that each source has ever offered.
         self._widest: dict[_Source, int] = defaultdict(int)
         self.begin_run(None, drops_stuck=False)
 
     def begin_run(self, stride: float | None, *, drops_stuck: bool) -> None:
         """Begin a run, which is gradual if it has a stride. It may drop the actions that are stuck."""
-        self._stride, self._drops_stuck = stride, drops_stuck
+        self._stride = stride
+        self._drops_stuck = drops_stuck
         #: For each action that is stuck, the steps that it has taken since.
         self._stuck_steps: dict[_Source, int] = {}
 
@@ -62,13 +69,17 @@ class Pacer:
 
     def allow(self, steps: Sequence[tuple[Choice, RawStep]]) -> list[bool]:
         """Return for each step from a state whether the run may take it."""
-        measured = [((one.action, one.actor), self._measure(step)) for one, step in steps]
+        measured = []
         offered: dict[_Source, list[_Size]] = defaultdict(list)
-        for source, size in measured:
-            if size:
+        for choice, step in steps:
+            source = (choice.action, choice.actor)
+            size = self._measure(step)
+            measured.append((source, size))
+            if size is not None:
                 offered[source].append(size)
+
         limits = {source: self._find_limit(source, sizes) for source, sizes in offered.items()}
-        return [not size or size.distance <= limits[source] for source, size in measured]
+        return [size is None or size.distance <= limits[source] for source, size in measured]
 
     def record(self, choice: Choice) -> None:
         """Note that the run takes a step."""
@@ -77,35 +88,49 @@ class Pacer:
 
     def _find_limit(self, source: _Source, sizes: Sequence[_Size]) -> int:
         """Return the largest distance that an action may choose now, and note whether it is stuck."""
-        least, most = min(sizes), max(sizes)
+        least = min(sizes)
+        most = max(sizes)
         span = most.distance - least.distance
         self._widest[source] = max(self._widest[source], span)
-        if span * _STUCK_RATIO >= self._widest[source]:
+        is_stuck = span * _STUCK_RATIO < self._widest[source]
+        if is_stuck:
+            stuck_steps = self._stuck_steps.setdefault(source, 0)
+            if self._drops_stuck and stuck_steps >= _MOST_STUCK_STEPS:
+                return -1  # this excludes every value
+        else:
             self._stuck_steps.pop(source, None)
-        elif self._stuck_steps.setdefault(source, 0) >= _MOST_STUCK_STEPS and self._drops_stuck:
-            return -1
+
         if self._stride is None:
             return most.distance
-        return least.distance + int(min(self._stride, max(most.extent // self._depth, 1)))
+        share_per_step = max(most.extent // self._depth, 1)
+        return least.distance + int(min(self._stride, share_per_step))
 
     def _measure(self, step: RawStep) -> _Size | None:
         """Return the size of the largest wide integer that a step chooses, if it chooses one."""
         action, labels, events, _ = step
-        chosen = [(of, labels[n]) for n, of in self._parameters[action]]
-        chosen += [(e[2][0], e[1][0]) for e in events if e[0] in (CHOICE, INTERNAL_CHOICE)]
-        values = ((of, decode(of, register)) for of, register in chosen)
-        return max((size for pair in values for size in _list_sizes(*pair)), default=None)
+        chosen = [(of, labels[position]) for position, of in self._parameters[action]]
+        for kind, values, types, _ in events:
+            if kind in (CHOICE, INTERNAL_CHOICE):
+                chosen.append((types[0], values[0]))
+
+        sizes: list[_Size] = []
+        for of, encoded in chosen:
+            sizes += _list_sizes(of, decode(of, encoded))
+        return max(sizes, default=None)
 
 
 def _list_sizes(of: t.Type, value: t.Value) -> Iterator[_Size]:
+    """Yield the size of each wide integer in a value."""
     if not has_wide_integer(of):
         return
     if isinstance(of, t.Int):
         origin = min(max(0, of.low), of.high)
-        yield _Size(abs(value - origin), max(of.high - origin, origin - of.low))
+        yield _Size(distance=abs(value - origin), extent=max(of.high - origin, origin - of.low))
     elif isinstance(of, t.VARIANTS):
-        for field, part in zip(t.field_types(of, value[0]), value[1:], strict=True):
-            yield from _list_sizes(field, part)
+        case, *parts = value
+        for field_type, part in zip(t.field_types(of, case), parts, strict=True):
+            yield from _list_sizes(field_type, part)
     else:
-        for part in value:
-            yield from _list_sizes(t.parts(of)[-1], part)
+        element_type = t.parts(of)[-1]
+        for element in value:
+            yield from _list_sizes(element_type, element)

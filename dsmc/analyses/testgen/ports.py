@@ -26,7 +26,9 @@ DATABASE = components.DATABASE.source_name
 QUEUE = components.QUEUE.source_name
 REMOTE_CALL = components.REMOTE_CALL.source_name
 #: The errors that have no name in a spec.
-TIMEOUT, CONNECTION_LOST = "timeout", "connection_lost"
+TIMEOUT = "timeout"
+CONNECTION_LOST = "connection_lost"
+#: The fields of `RoleCode` whose members have a body.
 _GROUPS = ("handlers", "quorum_handlers", "actions", "on_crash", "on_restart", "processes")
 
 
@@ -69,12 +71,18 @@ class Port(NamedTuple):
         return components.find_table(self.component)
 
 
-#: The marks at the beginning of a component's inner procedures, with the parameter that each carries.
-_INNER = {
-    (REMOTE_CALL, "accept"): (Phase.RETURNS, "response"),
-    (REMOTE_CALL, "give_up"): (Phase.FAILS, ""),
-    (REMOTE_CALL, "resend"): (Phase.REPEATS, ""),
-    (DATABASE, "roll_back"): (Phase.ROLLS_BACK, ""),
+class _InnerMark(NamedTuple):
+    """The mark at the beginning of a component's inner procedure, and the parameter that it carries."""
+
+    phase: Phase
+    parameter: str = ""
+
+
+_INNER_MARKS = {
+    (REMOTE_CALL, "accept"): _InnerMark(Phase.RETURNS, "response"),
+    (REMOTE_CALL, "give_up"): _InnerMark(Phase.FAILS),
+    (REMOTE_CALL, "resend"): _InnerMark(Phase.REPEATS),
+    (DATABASE, "roll_back"): _InnerMark(Phase.ROLLS_BACK),
 }
 
 
@@ -95,19 +103,25 @@ class PortMarker:
         self._functions = {function.name: function for function in program.functions}
         #: The places of role members. Only the statements of a component's member have the same one.
         self._members = {
-            one.span for code in program.codes for group in _GROUPS for one in getattr(code, group)
+            member.span
+            for code in program.codes
+            for group in _GROUPS
+            for member in getattr(code, group)
         }
         self._marked: dict[str, Proc] = {}
         #: The instances that could cancel a handler.
         self.cancelling: set[str] = set()
-        codes = tuple(self._mark_role(c) if c.role.name in roles else c for c in program.codes)
+
+        codes = tuple(
+            self._mark_role(code) if code.role.name in roles else code for code in program.codes
+        )
         procs = tuple((self._original | self._marked).values())
         self.program = replace(program, codes=codes, procs=procs)
 
     def _mark_role(self, code: RoleCode) -> RoleCode:
         mark = partial(self._mark_block, code.role)
         marked: dict[str, Any] = {
-            group: tuple(replace(one, body=mark(one.body)) for one in getattr(code, group))
+            group: tuple(replace(member, body=mark(member.body)) for member in getattr(code, group))
             for group in _GROUPS
         }
         return replace(code, start=tuple(map(mark, code.start)), **marked)
@@ -116,49 +130,64 @@ class PortMarker:
         return tuple(new for old in block for new in self._mark_statement(role, old))
 
     def _mark_statement(self, role: t.Role, statement: s.Statement) -> s.Block:
-        span = statement.span
-        is_written = not (is_prelude(span.source) or (span.source.name and span in self._members))
+        """Redirect each operation in a statement to a marked copy of its procedure."""
         if isinstance(statement, s.Interruptible) and (instance := self._find_server(statement)):
-            required = (one.condition for one in statement.interrupt if isinstance(one, s.Require))
-            if not any(is_false(condition, self._functions) for condition in required):
+            if self._can_interrupt(statement):
                 self.cancelling.add(instance)
-            return self._mark_block(role, statement.body)
+            return self._mark_block(role, statement.body)  # without the cancellation
         if not isinstance(statement, s.CallProc):
             return (map_blocks(statement, partial(self._mark_block, role)),)
+
         proc = self._mark_procedure(role, self._original[statement.procedure])
-        if _is_standard(proc) and is_written:
+        if _is_standard(proc) and self._is_written_by_user(statement):
             name = numbered(proc.name, len(self._marked))
             self._marked[name] = replace(self._enclose(role, proc, statement), name=name)
             return (replace(statement, procedure=name),)
         return (statement,)
 
+    def _is_written_by_user(self, statement: s.Statement) -> bool:
+        span = statement.span
+        is_in_component_member = span.source.name and span in self._members
+        return not (is_prelude(span.source) or is_in_component_member)
+
+    def _can_interrupt(self, statement: s.Interruptible) -> bool:
+        required = (part.condition for part in statement.interrupt if isinstance(part, s.Require))
+        return not any(is_false(condition, self._functions) for condition in required)
+
     def _find_server(self, statement: s.Interruptible) -> str:
-        """Return the instance of `RemoteCall` if this is how its server runs and answers a request."""
-        calls = (one for one in statement.body if isinstance(one, s.CallProc))
-        for proc in (self._original[one.procedure] for one in calls):
-            instance, name = split_qualified(proc.written_name)
-            if (proc.span.source.name, name) == (REMOTE_CALL, "respond"):
-                return instance
+        """Return the instance of `RemoteCall` whose server answers a request in a statement, or nothing."""
+        for part in statement.body:
+            if isinstance(part, s.CallProc):
+                proc = self._original[part.procedure]
+                instance, name = split_qualified(proc.written_name)
+                if proc.span.source.name == REMOTE_CALL and name == "respond":
+                    return instance
         return ""
 
     def _mark_procedure(self, role: t.Role, proc: Proc) -> Proc:
         """Return the procedure with the marks that are the same for all of its calls."""
         if proc.name not in self._marked:
-            body, port = self._mark_block(role, proc.body), _build_port(proc, Phase.FAILS)
+            body = self._mark_block(role, proc.body)
             if _is_standard(proc):
-                body = self._mark_throws(role, port, body)
-            marked = replace(proc, body=body)
-            if inner := _INNER.get((port.component, split_qualified(proc.written_name)[1])):
-                phase, carried = inner
-                values = tuple(
-                    one for one in _list_parameters(proc) if written(one.name) == carried
-                )
-                mark = self._make_mark(role, port._replace(phase=phase, error=TIMEOUT), values)
-                marked = _rewrite(marked, lambda block: (mark, *block))
-            self._marked[proc.name] = marked
+                body = self._mark_throws(role, _build_port(proc, Phase.FAILS), body)
+            self._marked[proc.name] = self._add_inner_mark(role, replace(proc, body=body))
         return self._marked[proc.name]
 
+    def _add_inner_mark(self, role: t.Role, proc: Proc) -> Proc:
+        """Mark the beginning of a procedure if it is one of `_INNER_MARKS`."""
+        _, name = split_qualified(proc.written_name)
+        inner = _INNER_MARKS.get((proc.span.source.name, name))
+        if inner is None:
+            return proc
+        parameters = list_parameters(proc)
+        carried = tuple(local for local in parameters if written(local.name) == inner.parameter)
+        port = _build_port(proc, inner.phase)._replace(error=TIMEOUT)
+        mark = self._make_mark(role, port, carried)
+        return _rewrite(proc, lambda block: (mark, *block))
+
     def _mark_throws(self, role: t.Role, port: Port, block: s.Block) -> s.Block:
+        """Put a mark with the name of the error before each `throw`."""
+
         def mark_throw(statement: s.Statement) -> s.Block:
             if not isinstance(statement, s.Throw):
                 return (statement,)
@@ -169,23 +198,19 @@ class PortMarker:
 
     def _enclose(self, role: t.Role, proc: Proc, call: s.CallProc) -> Proc:
         """Return a copy of a procedure that marks the beginning and the return of one operation."""
-        port, parameters = _build_port(proc, Phase.BEGINS), _list_parameters(proc)
+        port = _build_port(proc, Phase.BEGINS)
+        is_remote_call = port.component == REMOTE_CALL
         instance, name = split_qualified(proc.written_name)
-        optional = frozenset(
-            written(parameter.name)
-            for parameter, argument in zip(parameters, call.args, strict=False)
-            if is_prelude(argument.span.source)
-            or (isinstance(parameter.type, t.Role) and parameter.type.size == 1)
-        )
-        is_call = port.component == REMOTE_CALL
-        port = port._replace(name=f"{instance}.{'call' if is_call else name}", optional=optional)
-        begins = self._make_mark(role, port, parameters)
-        if is_call:  # its inner procedures mark how each attempt ends
+        verb = "call" if is_remote_call else name
+        port = port._replace(name=f"{instance}.{verb}", optional=_list_optional(proc, call))
+        begins = self._make_mark(role, port, list_parameters(proc))
+        if is_remote_call:  # its inner procedures mark how each attempt ends
             return _rewrite(proc, lambda block: (begins, *block))
-        result = () if proc.result == t.UNKNOWN else (x.Local(RESULT, proc.result),)
-        returns = self._make_mark(role, _build_port(proc, Phase.RETURNS), result)
-        last = () if result else (returns,)
-        return _rewrite(proc, lambda block: (begins, *mark_exits(block, returns), *last))
+
+        results = list_results(proc)
+        returns = self._make_mark(role, _build_port(proc, Phase.RETURNS), results)
+        implicit_return = () if results else (returns,)
+        return _rewrite(proc, lambda block: (begins, *mark_exits(block, returns), *implicit_return))
 
 
 def mark_exits(block: s.Block, mark: s.Mark) -> s.Block:
@@ -203,6 +228,17 @@ def list_queues(program: Program) -> set[str]:
     return {split_qualified(proc.written_name)[0] for proc in procs}
 
 
+def list_parameters(proc: Proc) -> tuple[x.Local, ...]:
+    """Return the declared parameters of a procedure, without the implicit sender."""
+    declared = proc.parameters[:-1] if proc.takes_sender else proc.parameters
+    return tuple(x.Local(name, of) for name, of in declared)
+
+
+def list_results(proc: Proc) -> tuple[x.Local, ...]:
+    """Return the local that holds the result of a procedure, if it has one."""
+    return () if proc.result == t.UNKNOWN else (x.Local(RESULT, proc.result),)
+
+
 def _is_standard(proc: Proc) -> bool:
     return bool(proc.instance) and is_prelude(proc.span.source)
 
@@ -211,13 +247,19 @@ def _build_port(proc: Proc, phase: Phase) -> Port:
     return Port(phase, proc.span.source.name, proc.instance)
 
 
-def _list_parameters(proc: Proc) -> tuple[x.Local, ...]:
-    declared = proc.parameters[:-1] if proc.takes_sender else proc.parameters
-    return tuple(x.Local(*one) for one in declared)
+def _list_optional(proc: Proc, call: s.CallProc) -> frozenset[str]:
+    """Return the parameters that the code may leave out in a call."""
+    optional = set()
+    for parameter, argument in zip(list_parameters(proc), call.args, strict=False):
+        is_default = is_prelude(argument.span.source)
+        is_only_node = isinstance(parameter.type, t.Role) and parameter.type.size == 1
+        if is_default or is_only_node:
+            optional.add(written(parameter.name))
+    return frozenset(optional)
 
 
 def _rewrite(proc: Proc, change: s.Rewrite) -> Proc:
     """Change the code of a procedure. That of an atomic one stays a single statement."""
     if not proc.is_atomic:
         return replace(proc, body=change(proc.body))
-    return replace(proc, body=(s.map_parts(proc.body[0], lambda e: e, change),))
+    return replace(proc, body=(map_blocks(proc.body[0], change),))

@@ -8,11 +8,10 @@ show whose code runs in a step that has code of several nodes.
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.ports import Port, PortMarker, mark_exits
+from dsmc.analyses.testgen.ports import Port, PortMarker, list_parameters, list_results, mark_exits
 from dsmc.backends.python.events import STARTS
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
@@ -20,11 +19,17 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import me
 from dsmc.ir.fresh import list_blocks
-from dsmc.ir.names import RESULT, own, was_own, written
-from dsmc.ir.protocol import Proc, Process, Program, RoleCode
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.names import own, was_own, written
+from dsmc.ir.protocol import Proc, Process, Program, RoleAction, RoleCode
+from dsmc.ir.traversal import map_blocks, walk_with_calls
 
-BEGIN, RETURN, THROW, LABEL, BRANCH, PORT = "begin", "return", "throw", "label", "branch", "port"
+#: The kinds of `Probe`.
+BEGIN = "begin"
+RETURN = "return"
+THROW = "throw"
+LABEL = "label"
+BRANCH = "branch"
+PORT = "port"
 #: The name of the routine of a process without a name.
 UNNAMED_PROCESS = "process"
 
@@ -73,7 +78,9 @@ class Prober:
         #: By the text of their marks.
         self.probes: dict[str, Probe] = {}
         marker = PortMarker(program, roles, self._mark_port)
-        program, self.cancelling = marker.program, marker.cancelling
+        program = marker.program
+        self.cancelling = marker.cancelling
+
         self._original = {proc.name: proc for proc in program.procs}
         self._procs = dict(self._original)
         codes = tuple(map(self._probe_role, program.codes))
@@ -81,84 +88,107 @@ class Prober:
         self.program = replace(program, codes=codes, procs=procs, marks_handlers=True)
 
     def _probe_role(self, code: RoleCode) -> RoleCode:
+        """Probe the processes and `start` blocks of a role, and the procedures that it calls."""
         self._role = code.role
-        code = replace(
-            code,
-            processes=tuple(replace(p, body=self._probe_branches(p.body)) for p in code.processes),
+        processes = tuple(
+            replace(process, body=self._probe_branches(process.body)) for process in code.processes
         )
-        blocks = list_blocks(replace(code, start=()))  # the initial state is no step
-        for proc in {p.name: p for block in blocks for p in self._list_called(block)}.values():
-            declared = proc.parameters[:-1] if proc.takes_sender else proc.parameters
-            parameters = tuple(x.Local(*one) for one in declared)
-            body = self._probe_labels(self._procs[proc.name].body, parameters)
-            if proc.handles:
-                routine = self._describe(proc.handles, proc.body)._replace(is_callback=True)
-                result = () if proc.result == t.UNKNOWN else (x.Local(RESULT, proc.result),)
-                body = self._enclose(body, routine, parameters, result)
-            self._procs[proc.name] = replace(proc, body=body)
+        # The initial state is no step, so the calls in `start` blocks do not count.
+        blocks = list_blocks(replace(code, start=(), processes=processes))
+        called = {proc.name: proc for block in blocks for proc in self._list_called(block)}
+        for proc in called.values():
+            self._procs[proc.name] = self._probe_procedure(proc)
+
         starts = s.Mark(STARTS, (me(self._role),))
         return replace(
             code,
             start=tuple((starts, *block) for block in code.start),
-            processes=tuple(map(self._probe_process, code.processes)),
+            processes=tuple(map(self._probe_process, processes)),
         )
 
+    def _probe_procedure(self, proc: Proc) -> Proc:
+        """Probe the labels of a procedure, and make it a routine if it is a callback."""
+        parameters = list_parameters(proc)
+        body = self._probe_labels(self._procs[proc.name].body, parameters)
+        if proc.handles:
+            routine = self._build_routine(proc.handles, proc.body)._replace(is_callback=True)
+            body = self._enclose(body, routine, parameters, list_results(proc))
+        return replace(proc, body=body)
+
     def _probe_process(self, process: Process) -> Process:
-        body, action = self._probe_labels(process.body, ()), process.action
+        """Probe the labels of a process, and make it a routine if it stands for one method."""
+        body = self._probe_labels(process.body, ())
         if process.is_handler:
-            (receive,) = body
-            assert isinstance(receive, s.Receive)
-            (arm,) = receive.arms
-            assert arm.pattern is not None
-            routine = self._describe(arm.pattern.kind, arm.body)._replace(is_handler=True)
-            arm = replace(arm, body=self._enclose(arm.body, routine))
-            body = (replace(receive, arms=(arm,)),)
-        elif action is not None and body and isinstance(body[0], s.Await):
-            head = body[: 1 + len(action.params)]  # tests the guard, and keeps the parameters
-            kept = tuple(x.Local(st.name, st.value.type) for st in head if isinstance(st, s.Let))
-            routine = self._describe(process.name, body)
-            body = (*head, *self._enclose(body[len(head) :], routine, kept))
+            body = self._enclose_handler(body)
+        elif process.action is not None and body and isinstance(body[0], s.Await):
+            body = self._enclose_action(process.name, process.action, body)
         elif self._list_instances(body):
-            is_process = action is None or process.is_due != x.FALSE
-            routine = self._describe(process.name or UNNAMED_PROCESS, body)
-            routine = routine._replace(is_process=is_process, needs_operations=True)
-            # A mark needs a step before it. The thread of a hook begins with one that is not the spec's.
-            skipped = int(process.is_due != x.FALSE)
-            head = body[:skipped] or (s.Await(x.TRUE).at(process.span),)
-            number = x.Local(process.thread, t.Int(0, process.count - 1))
-            kept = (number,) if action is None and process.count > 1 else ()
-            body = (*head, *self._enclose(body[skipped:], routine, kept))
+            body = self._enclose_process(process, body)
         return replace(process, body=body)
 
-    def _list_called(self, block: s.Block) -> Iterator[Proc]:
-        for call in (st for st in s.walk(block) if isinstance(st, s.CallProc)):
-            yield (proc := self._original[call.procedure])
-            yield from self._list_called(proc.body)
+    def _enclose_handler(self, body: s.Block) -> s.Block:
+        """Make a routine of a handler that waits, whose process is a `receive` with one arm."""
+        (receive,) = body
+        assert isinstance(receive, s.Receive)
+        (arm,) = receive.arms
+        assert arm.pattern is not None
+        routine = self._build_routine(arm.pattern.kind, arm.body)._replace(is_handler=True)
+        arm = replace(arm, body=self._enclose(arm.body, routine))
+        return (replace(receive, arms=(arm,)),)
 
-    def _describe(self, name: str, body: s.Block) -> Routine:
-        blocks = (body, *(proc.body for proc in self._list_called(body)))
-        labels = (st.label for b in blocks for st in s.walk(b) if isinstance(st, s.Labelled))
+    def _enclose_action(self, name: str, action: RoleAction, body: s.Block) -> s.Block:
+        """Make a routine of an action that waits. It begins after the guard and a `let` per parameter."""
+        head = body[: 1 + len(action.params)]
+        rest = body[len(head) :]
+        lets = (statement for statement in head if isinstance(statement, s.Let))
+        parameters = tuple(x.Local(let.name, let.value.type) for let in lets)
+        return (*head, *self._enclose(rest, self._build_routine(name, body), parameters))
+
+    def _enclose_process(self, process: Process, body: s.Block) -> s.Block:
+        """Make a routine of any other process that makes operations, such as a hook like `on start`."""
+        is_hook = process.is_due != x.FALSE
+        is_declared = process.action is None
+        routine = self._build_routine(process.name or UNNAMED_PROCESS, body)
+        routine = routine._replace(is_process=is_declared or is_hook, needs_operations=True)
+
+        thread_number = x.Local(process.thread, t.Int(0, process.count - 1))
+        parameters = (thread_number,) if is_declared and process.count > 1 else ()
+        # A mark needs a step before it. The thread of a hook already begins with a generated one.
+        if not is_hook:
+            body = (s.Await(x.TRUE).at(process.span), *body)
+        return (body[0], *self._enclose(body[1:], routine, parameters))
+
+    def _list_called(self, block: s.Block) -> Iterator[Proc]:
+        """Yield the procedures that a block calls, also indirectly."""
+        for statement in walk_with_calls(block, self._original):
+            if isinstance(statement, s.CallProc):
+                yield self._original[statement.procedure]
+
+    def _build_routine(self, name: str, body: s.Block) -> Routine:
+        statements = walk_with_calls(body, self._original)
+        labels = (statement.label for statement in statements if isinstance(statement, s.Labelled))
         instances = self._list_instances(body)
         return Routine(self._role.name, name, frozenset(labels), instances=instances)
 
     def _list_instances(self, block: s.Block) -> frozenset[str]:
         """Return the instances whose operations a block makes, apart from those in callbacks."""
-        found: set[str] = set()
-        for statement in s.walk(block):
-            if isinstance(statement, s.CallProc):
-                proc = self._original[statement.procedure]
-                found |= set() if proc.handles else self._list_instances(proc.body)
-            elif isinstance(statement, s.Mark) and (probe := self.probes.get(statement.text)):
-                found |= {probe.port.instance} if probe.port and probe.port.name else set()
-        return frozenset(found)
+        followed = {name: proc for name, proc in self._original.items() if not proc.handles}
+        instances = set()
+        for statement in walk_with_calls(block, followed):
+            if isinstance(statement, s.Mark) and statement.text in self.probes:
+                port = self.probes[statement.text].port
+                if port and port.name:
+                    instances.add(port.instance)
+        return frozenset(instances)
 
     def _mark_port(self, role: t.Role, port: Port, values: tuple[x.Local, ...]) -> s.Mark:
         self._role = role
         return self._mark(Probe(PORT, (), port=port, role=role.name), values)
 
     def _mark(self, probe: Probe, values: tuple[x.Local, ...]) -> s.Mark:
+        """Register a probe, and return its mark, which carries the node and some locals."""
         text = own(f"probe{len(self.probes)}")
-        self.probes[text] = probe._replace(names=tuple(written(one.name) for one in values))
+        self.probes[text] = probe._replace(names=tuple(written(local.name) for local in values))
         return s.Mark(s.EMIT, (me(self._role), *values), text)
 
     def _enclose(
@@ -170,44 +200,53 @@ class Prober:
     ) -> s.Block:
         """Mark the beginning of a routine, and every way in which it ends."""
         returns = self._mark(Probe(RETURN, (), routine), result)
-        throws = (self._mark(Probe(THROW, (), routine), ()), s.Throw())
+        rethrow = (self._mark(Probe(THROW, (), routine), ()), s.Throw())
         begins = self._mark(Probe(BEGIN, (), routine), parameters)
-        return (begins, s.Try(mark_exits(body, returns), throws), *(() if result else (returns,)))
+        implicit_return = () if result else (returns,)
+        return (begins, s.Try(mark_exits(body, returns), rethrow), *implicit_return)
 
     def _probe_branches(self, block: s.Block) -> s.Block:
         """Mark the branches that become steps of their own. `mark_choices` marks those within a step."""
-
-        def probe(statement: s.Statement) -> s.Statement:
-            if isinstance(statement, s.Atomic):
-                return statement
+        probed: list[s.Statement] = []
+        for statement in block:
             if isinstance(statement, s.CallProc):
-                proc = self._original[statement.procedure]
-                if self._procs[proc.name] is proc and not proc.is_hidden:
-                    self._procs[proc.name] = replace(proc, body=self._probe_branches(proc.body))
-                elif proc.is_hidden:
-                    self._probe_branches(proc.body)  # for the callbacks that it calls
-            probed = map_blocks(statement, self._probe_branches)
-            if not isinstance(probed, s.Choose):
-                return probed
-            first = Probe(BRANCH, (), either=len(self.probes))
-            marks = (self._mark(first._replace(branch=n), ()) for n in itertools.count())
-            return replace(probed, branches=tuple((next(marks), *one) for one in probed.branches))
+                self._probe_called_branches(self._original[statement.procedure])
+            if not isinstance(statement, s.Atomic):
+                statement = map_blocks(statement, self._probe_branches)
+            if isinstance(statement, s.Choose):
+                statement = self._mark_branches(statement)
+            probed.append(statement)
+        return tuple(probed)
 
-        return tuple(map(probe, block))
+    def _probe_called_branches(self, proc: Proc) -> None:
+        if proc.is_hidden:
+            self._probe_branches(proc.body)  # only for the callbacks that it calls
+        elif self._procs[proc.name] is proc:  # it has no probes yet
+            self._procs[proc.name] = replace(proc, body=self._probe_branches(proc.body))
+
+    def _mark_branches(self, choice: s.Choose) -> s.Choose:
+        either = len(self.probes)
+        branches = []
+        for number, branch in enumerate(choice.branches):
+            mark = self._mark(Probe(BRANCH, (), branch=number, either=either), ())
+            branches.append((mark, *branch))
+        return replace(choice, branches=tuple(branches))
 
     def _probe_labels(self, block: s.Block, scope: tuple[x.Local, ...]) -> s.Block:
-        """Mark the locals that are in scope after each labelled statement."""
+        """Put a mark after each labelled statement, which carries the locals that are in scope."""
         probed: list[s.Statement] = []
         for statement in block:
             probed.append(self._probe_inside(statement, scope))
-            scope += tuple(one for one in self._list_declared(statement) if one not in scope)
+            scope += tuple(local for local in self._list_declared(statement) if local not in scope)
             if isinstance(statement, s.Labelled):
                 waits = any(proc.is_hidden for proc in self._list_called(statement.body))
-                visible = tuple(one for one in scope if not was_own(one.name))
-                probed.append(self._mark(Probe(LABEL, (), None, statement.label, waits), visible))
+                probe = Probe(LABEL, (), label=statement.label, waits=waits)
+                visible = tuple(local for local in scope if not was_own(local.name))
+                probed.append(self._mark(probe, visible))
         return tuple(probed)
 
     def _probe_inside(self, statement: s.Statement, scope: tuple[x.Local, ...]) -> s.Statement:
+        """Probe the labels in the blocks of a statement, which also see the names that it binds."""
         if isinstance(statement, s.Receive):
             arms = (
                 replace(arm, body=self._probe_labels(arm.body, (*scope, *_list_bound(arm))))
@@ -231,5 +270,5 @@ def _list_bound(arm: s.Arm | s.Collect) -> Iterator[x.Local]:
     if isinstance(arm, s.Collect):
         yield x.Local(arm.bound, arm.bound_type)
     elif arm.pattern is not None:
-        yield from (x.Local(*one) for one in arm.pattern.bound if one)
+        yield from (x.Local(*binding) for binding in arm.pattern.bound if binding)
         yield x.Local(arm.pattern.sender, arm.pattern.sender_type)

@@ -15,7 +15,12 @@ from typing import Any, NamedTuple
 from dsmc.analyses.testgen.choose import PassingRun
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue, make_start_cue
 from dsmc.analyses.testgen.external.values import encode
-from dsmc.analyses.testgen.steps import describe_events, list_acting, list_arguments, list_choices
+from dsmc.analyses.testgen.steps import (
+    describe_events,
+    list_arguments,
+    list_choices,
+    list_step_nodes,
+)
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
@@ -43,7 +48,7 @@ class SavedRun(NamedTuple):
 def write_runs(path: Path, runs: Sequence[SavedRun]) -> None:
     """Write the runs, and create the file's folder. Raises `OSError`."""
     make_folder(path.parent, for_file=path)
-    write_named_file(path, format_json({"format": FORMAT, "runs": [one._asdict() for one in runs]}))
+    write_named_file(path, format_json({"format": FORMAT, "runs": [run._asdict() for run in runs]}))
 
 
 def read_runs(path: Path, models: Sequence[str]) -> dict[str, SavedRun]:
@@ -54,18 +59,24 @@ def read_runs(path: Path, models: Sequence[str]) -> dict[str, SavedRun]:
         raise _reject_file(path, error.strerror or "it cannot be read") from None
     except (ValueError, RecursionError) as error:
         raise _reject_file(path, f"it is not valid JSON ({error})") from None
+
     match data:
         case {"format": str(name)} if name != FORMAT:
             raise _reject_file(path, f"it has the format `{name[:80]}`, and not `{FORMAT}`")
         case {"format": str(), "runs": list(entries)} if all(map(_is_run, entries)):
-            runs = {one["model"]: SavedRun(one["model"], one["steps"]) for one in entries}
+            runs = {entry["model"]: SavedRun(entry["model"], entry["steps"]) for entry in entries}
         case _:
             raise _reject_file(path, f"it does not have the keys of the format `{FORMAT}`")
+
+    if not runs:
+        raise _reject_file(path, "it has no run")
     if len(runs) < len(entries):
         raise _reject_file(path, "it has several runs of one model")
     if runs.keys().isdisjoint(models):
-        saved = ", ".join(f"the model `{one[:80]}`" if one else "a plain spec" for one in runs)
-        raise _reject_file(path, f"it has a run only for {saved}" if runs else "it has no run")
+        saved = ", ".join(
+            f"the model `{model[:80]}`" if model else "a plain spec" for model in runs
+        )
+        raise _reject_file(path, f"it has a run only for {saved}")
     return {model: runs[model] for model in models if model in runs}
 
 
@@ -80,8 +91,11 @@ def find_run(machine: CuedMachine, saved: SavedRun) -> PassingRun:
     """Return a run that has the saved description. Raises `Mistakes` if the spec has none."""
     start, *entries = saved.steps
     states = machine.list_starts(partial(_find_wide_value, start))
+    # Several runs may fit the description so far. One is kept for each last state.
     runs = {
-        one: PassingRun(one, []) for one in states if _agree(_describe_start(machine, one), start)
+        state: PassingRun(state, [])
+        for state in states
+        if _agree(_describe_start(machine, state), start)
     }
     if not runs:
         raise _reject_step("its initial state")
@@ -107,11 +121,15 @@ def _list_steps(machine: CuedMachine, state: State, entry: dict[str, Any]) -> It
                     yield step
 
 
-def _agree(found: dict[str, Any], saved: dict[str, Any]) -> bool:
-    """Variables that only one of them has are ignored, so that a spec can gain or lose some."""
-    new, old = found["variables"], saved["variables"]
-    are_alike = all(old.get(name, value) == value for name, value in new.items())
-    return are_alike and all(saved.get(key) == found[key] for key in found.keys() - {"variables"})
+def _agree(actual: dict[str, Any], saved: dict[str, Any]) -> bool:
+    """Do two descriptions stand for the same step?
+
+    Variables that only one of them has are ignored, so that a spec can gain or lose some.
+    """
+    common = actual["variables"].keys() & saved["variables"].keys()
+    if any(actual["variables"][name] != saved["variables"][name] for name in common):
+        return False
+    return all(saved.get(key) == actual[key] for key in actual if key != "variables")
 
 
 def _name_step(action: Action) -> str:
@@ -125,35 +143,40 @@ def _describe_start(machine: PythonMachine, state: State) -> dict[str, Any]:
 
 
 def _describe_step(machine: PythonMachine, before: State, step: TracedStep) -> dict[str, Any]:
-    action, system = step.action, machine.system
-    acting = list_acting(system, action, [value for _, value, _ in step.labels])
+    """Return the entry of a step in a saved run."""
+    acting = list_step_nodes(machine.system, step)
+    nodes = [
+        encode(role, index)
+        for role in machine.system.roles
+        for index in range(role.size)
+        if role.first + index in acting
+    ]
+    old_values = machine.decode(before)
+    new_values = machine.decode(step.target)
     return {
-        "step": _name_step(action),
-        "nodes": [
-            encode(r, n) for r in system.roles for n in range(r.size) if r.first + n in acting
-        ],
+        "step": _name_step(step.action),
+        "nodes": nodes,
         "arguments": list_arguments(step, encode),
-        **_describe_cue(
-            machine, make_cue(step), machine.decode(before), machine.decode(step.target)
-        ),
+        **_describe_cue(machine, make_cue(step), old_values, new_values),
     }
 
 
 def _describe_cue(
     machine: PythonMachine, cue: Cue, before: dict[str, t.Value], after: dict[str, t.Value]
 ) -> dict[str, Any]:
-    declared = Purpose.DECLARED.select(machine.system.variables)
-    known = {event.name for event in machine.system.events}
-    events = [one for one in cue.events if one.kind != EMIT or one.text in known]
+    """Return the keys that the entries of a step and of the initialisation share. Probes are left out."""
+    declared = {event.name for event in machine.system.events}
+    events = [event for event in cue.events if event.kind != EMIT or event.text in declared]
+    changed = {
+        name: encode(variable.type, after[name])
+        for name, variable in Purpose.DECLARED.select(machine.system.variables).items()
+        if not variable.is_hidden and before.get(name) != after[name]
+    }
     return {
         "choices": list_choices(events, encode),
         "events": list(describe_events(events, machine.system, encode)),
-        "variables": {
-            name: encode(one.type, after[name])
-            for name, one in declared.items()
-            if not one.is_hidden and before.get(name) != after[name]
-        },
-        "wide": [[one.name, _flatten(one.value)] for one in cue.list_wide_decisions()],
+        "variables": changed,
+        "wide": [[wide.name, _flatten(wide.value)] for wide in cue.list_wide_decisions()],
     }
 
 
@@ -167,7 +190,8 @@ def _flatten(value: t.Value) -> Any:
 def _find_wide_value(entry: dict[str, Any], name: str, of: t.Type, turn: int) -> t.Value | None:
     """See `WideValues`. A value that does not fit the type counts as missing, so the step will not agree."""
     try:
-        return _unflatten(of, [data for own, data in entry["wide"] if own == name][turn])
+        saved = [data for saved_name, data in entry["wide"] if saved_name == name]
+        return _unflatten(of, saved[turn])
     except _MALFORMED:
         return None
 
@@ -177,20 +201,24 @@ def _unflatten(of: t.Type, data: Any) -> t.Value:
     if isinstance(of, t.VARIANTS):
         case = _unflatten(t.Int(0, len(t.cases(of)) - 1), data[0])
         fields = zip(t.field_types(of, case), data[1:], strict=True)
-        return (case, *(_unflatten(*pair) for pair in fields))
+        return (case, *(_unflatten(field_type, field) for field_type, field in fields))
     if isinstance(of, t.SCALARS):
         low = of.low if isinstance(of, t.Int) else 0
         if not 0 <= int(data) - low < (t.size(of) or 0):
             raise ValueError(data)
         return int(data)
-    parts = tuple(_unflatten(t.parts(of)[-1], one) for one in data)
+
+    element_type = t.parts(of)[-1]
+    elements = tuple(_unflatten(element_type, element) for element in data)
     if isinstance(of, t.Set):
-        return frozenset(parts)
-    is_map = isinstance(of, t.Map)
-    most = t.size(t.parts(of)[0]) if is_map else getattr(of, "bound", None)
-    if len(parts) > (most or 0) or (is_map and len(parts) != most):
+        return frozenset(elements)
+    if isinstance(of, t.Map):
+        fits = len(elements) == t.size(of.key)
+    else:
+        fits = len(elements) <= (getattr(of, "bound", None) or 0)
+    if not fits:
         raise ValueError(data)
-    return parts
+    return elements
 
 
 def _is_run(data: Any) -> bool:

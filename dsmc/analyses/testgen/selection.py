@@ -25,11 +25,11 @@ class _Faults(enum.Enum):
 _CYCLE = (
     _Faults.NODES, _Faults.AIMED, _Faults.NONE, _Faults.RANDOM, _Faults.NODES, _Faults.AIMED, _Faults.NODES,
 )  # fmt: skip
-#: A run considers faults in one of so many steps. Otherwise their budgets would be spent at the start.
+#: A run considers faults in one step in this many. Otherwise their budgets would be spent at the start.
 _FAULT_INTERVALS = (1, 4, 16)
-#: One of so many runs is *serial*: it follows a request to its end before it turns to the next.
+#: One run in this many is *serial*: it follows a request to its end before it turns to the next.
 _SERIAL_INTERVAL = 2
-#: In one of so many steps, a serial run takes any step.
+#: In one step in this many, a serial run takes any step.
 _SWITCH_INTERVAL = 16
 
 
@@ -37,21 +37,24 @@ class Selector:
     """Prefers the steps that cover a new goal."""
 
     def __init__(self, plan: Plan, coverage: Coverage) -> None:
-        self._plan, self._coverage = plan, coverage
+        self._plan = plan
+        self._coverage = coverage
         #: Whether some run has had the chance of a component's failure.
         self._can_fail = False
 
     def begin_run(self, number: int, random: SplitMix, *, has_waiting_code: bool) -> None:
         """Decide the faults and the scheduling of a run."""
-        self._random, self._faults = random, _CYCLE[number % len(_CYCLE)]
+        self._random = random
+        self._faults = _CYCLE[number % len(_CYCLE)]
         if self._faults is _Faults.AIMED and not self._can_fail:
             self._faults = _Faults.NODES
-        #: A crash costs waiting code a whole request, so only half as many of its runs have such faults.
-        self._has_node_faults = self._faults in (_Faults.NODES, _Faults.RANDOM) and not (
-            has_waiting_code and random.below(2)
-        )
+        self._has_node_faults = self._faults in (_Faults.NODES, _Faults.RANDOM)
+        if self._has_node_faults and has_waiting_code:
+            # A crash costs waiting code a whole request, so only half as many runs have such faults.
+            self._has_node_faults = random.below(2) == 0
+
         self._schedule = SCHEDULERS[self._plan.scheduler](random, self._plan.depth)
-        self._interval = random.choice(_FAULT_INTERVALS)
+        self._fault_interval = random.choice(_FAULT_INTERVALS)
         self._is_serial = random.below(_SERIAL_INTERVAL) == 0
         #: Whether the roles without code wait for each answer that will come.
         self._is_patient = self._is_serial or random.below(2) == 0
@@ -83,15 +86,22 @@ class Selector:
         self, candidates: Sequence[Candidate], number: int, passes: Callable[[Candidate], bool]
     ) -> Candidate | None:
         """Return step `number` of the run, which must be one that `passes`."""
-        self._can_fail = self._can_fail or any(one.is_failure for one in candidates)
-        is_calm = self._random.below(self._interval) > 0
-        left, chosen = list(filter(self._allows, candidates)), None
-        while left and chosen is None:
-            preferred = self._prefer(left, is_calm=is_calm)
-            choice = self._schedule([one.choice for one in preferred], number)
-            candidate = left.pop(next(n for n, one in enumerate(left) if one.choice is choice))
-            chosen = candidate if passes(candidate) else None
-        self._enabled = {(one.choice.action, one.actor) for one in candidates}
+        if not self._can_fail:
+            self._can_fail = any(candidate.is_failure for candidate in candidates)
+        avoids_faults = self._random.below(self._fault_interval) > 0
+
+        # `passes` is costly, so it is called only for the candidates that are drawn.
+        untried = [candidate for candidate in candidates if self._allows(candidate)]
+        chosen = None
+        while untried and chosen is None:
+            preferred = self._prefer(untried, avoids_faults=avoids_faults)
+            choice = self._schedule([candidate.choice for candidate in preferred], number)
+            position = next(n for n, candidate in enumerate(untried) if candidate.choice is choice)
+            drawn = untried.pop(position)
+            if passes(drawn):
+                chosen = drawn
+
+        self._enabled = {(candidate.choice.action, candidate.actor) for candidate in candidates}
         self._next_actor = None
         return chosen
 
@@ -100,24 +110,37 @@ class Selector:
         self._next_actor = struck.actor
 
     def _allows(self, candidate: Candidate) -> bool:
+        """May a run with these faults take a step at all?"""
         if candidate.is_component_fault:
             is_aimed = self._faults is _Faults.AIMED and self._coverage.is_untaken(candidate)
             return is_aimed or self._faults is _Faults.RANDOM
-        return not (candidate.victims and self._saves_crashes) or self._coverage.is_new(candidate)
+        if candidate.victims and self._saves_crashes:
+            return self._coverage.is_new(candidate)
+        return True
 
-    def _prefer(self, candidates: list[Candidate], *, is_calm: bool) -> list[Candidate]:
+    def _prefer(self, candidates: list[Candidate], *, avoids_faults: bool) -> list[Candidate]:
         """Narrow the candidates by each preference that leaves some."""
-        own = (one for one in candidates if one.actor == self._next_actor)
-        candidates = [one for one in own if one.origin.kind is Kind.STEP] or candidates
-        wanted = [one for one in candidates if self._is_wanted(one)]
-        usual = [one for one in candidates if not self._is_postponed(one, is_calm=is_calm)]
-        if self._is_serial and self._random.below(_SWITCH_INTERVAL):
-            for group in (wanted, usual):
-                if caused := [o for o in group if (o.choice.action, o.actor) not in self._enabled]:
-                    return caused
+        expected = [
+            step
+            for step in candidates
+            if step.actor == self._next_actor and step.origin.kind is Kind.STEP
+        ]
+        candidates = expected or candidates
+        wanted = [step for step in candidates if self._is_wanted(step)]
+        usual = [step for step in candidates if not self._is_postponed(step, avoids_faults)]
+
+        follows_request = self._is_serial and self._random.below(_SWITCH_INTERVAL) > 0
+        if follows_request:
+            caused = self._list_newly_enabled(wanted) or self._list_newly_enabled(usual)
+            if caused:
+                return caused
         return wanted or usual or candidates
 
+    def _list_newly_enabled(self, steps: list[Candidate]) -> list[Candidate]:
+        return [step for step in steps if (step.choice.action, step.actor) not in self._enabled]
+
     def _is_wanted(self, candidate: Candidate) -> bool:
+        """Would a step cover something new, with only the timeouts and failures that suit this run?"""
         if candidate.is_component_fault:
             return self._coverage.is_untaken(candidate)
         if candidate.is_impatient and self._is_patient:
@@ -126,9 +149,10 @@ class Selector:
             return False
         return self._coverage.is_new(candidate) or bool(self._coverage.list_aims(candidate))
 
-    def _is_postponed(self, candidate: Candidate, *, is_calm: bool) -> bool:
+    def _is_postponed(self, candidate: Candidate, avoids_faults: bool) -> bool:
+        """Is it a timeout or fault that should happen now only if nothing else can?"""
         if candidate.is_impatient:
             return self._is_patient
         if candidate.is_failure:
-            return is_calm or self._faults is not _Faults.RANDOM
-        return is_calm and bool(candidate.origin.fault)
+            return avoids_faults or self._faults is not _Faults.RANDOM
+        return avoids_faults and bool(candidate.origin.fault)

@@ -34,28 +34,38 @@ def _find_source(origin: y.Origin) -> Source:
     return Source.COMPONENT_FAULTS if is_in_component else Source.NODE_FAULTS
 
 
+def _has_output(candidate: Candidate) -> bool:
+    _, _, events, _ = candidate.step
+    return any(kind in _OUTPUTS for kind, *_ in events)
+
+
 class Stepper:
     """Takes the steps of a machine, or of its twin that follows cues."""
 
     def __init__(self, machine: PythonMachine, cued: CuedMachine, coverage: Coverage) -> None:
-        self._machine, self._cued, self._coverage = machine, cued, coverage
+        self._machine = machine
+        self._cued = cued
+        self._coverage = coverage
+        #: Each returns the index of the first of some states that violates it, or -1.
         self._invariants = [
             decide
             for number, decide in machine.state_deciders.items()
             if not isinstance(machine.system.properties[number], y.Reachable | y.Fires)
         ]
+
+        actions = machine.system.actions
         #: The numbers of the actions from each source.
         self._actions: dict[Source, list[int]] = {source: [] for source in Source}
-        for number, action in enumerate(machine.system.actions):
+        for number, action in enumerate(actions):
             self._actions[_find_source(action.origin)].append(number)
-        actions = machine.system.actions
         work = (n for n, action in enumerate(actions) if action.origin.kind.is_work)
         #: The numbers of the actions that are work. Those that sample are costly, and come last.
         self._work = sorted(work, key=lambda n: chooses_widely(actions[n]))
 
     def list_starts(self) -> list[State]:
         """Return the initial states that violate no property, with the values that are sampled now."""
-        return list(filter(self.may_start, self._machine.initial()[0]))
+        states, _ = self._machine.initial()
+        return [state for state in states if self.may_start(state)]
 
     def may_start(self, state: State) -> bool:
         """Return whether an initial state violates no property."""
@@ -64,26 +74,26 @@ class Stepper:
 
     def list_candidates(self, state: State, sources: Iterable[Source]) -> list[Candidate]:
         """Return the steps that fail no assertion. One without any effect must cover a new goal."""
-        steps = self._machine.generate_choices(
-            state, (n for one in sources for n in self._actions[one])
-        )
+        actions = (action for source in sources for action in self._actions[source])
+        steps = self._machine.generate_choices(state, actions)
         return [
-            one
-            for one in self._coverage.make_candidates(steps)
-            if one.choice.target != state
-            or any(kind in _OUTPUTS for kind, *_ in one.step[2])
-            or self._coverage.is_new(one)
+            candidate
+            for candidate in self._coverage.make_candidates(steps)
+            if candidate.choice.target != state
+            or _has_output(candidate)
+            or self._coverage.is_new(candidate)
         ]
 
     def follow(self, state: State, cue: Cue, tracker: Tracker) -> Candidate | None:
         """Return the step of a cue, if a run may take it."""
         candidates = self.continue_routines(state, self._list_cued(state, cue), tracker)
-        return next((one for one in candidates if self.passes(state, one)), None)
+        return next((candidate for candidate in candidates if self.passes(state, candidate)), None)
 
     def prevents(self, fault: Candidate, target: Candidate) -> bool:
         """Return whether `target` can no longer take its path after `fault`. Both leave the same state."""
         cue = make_cue(self._machine.decode_step(target.step))
-        return all(one.path != target.path for one in self._list_cued(fault.choice.target, cue))
+        after_fault = self._list_cued(fault.choice.target, cue)
+        return all(candidate.path != target.path for candidate in after_fault)
 
     def continue_routines(
         self, state: State, candidates: list[Candidate], tracker: Tracker
@@ -91,16 +101,27 @@ class Stepper:
         """Keep the steps of the `busy` routines, if any. While these wait, other nodes may move too."""
         if not tracker.busy:
             return candidates
-        kept = [one for one in candidates if not one.victims]
-        own = [o for o in kept if tracker.find_running(state, self._machine.decode_step(o.step))]
-        if any(one.origin.kind is y.Kind.STEP and one.choice.target != state for one in own):
-            return own
-        busy = {activation.node for activation in tracker.busy}
-        return [*own, *(one for one in kept if one.actor not in busy)]
+        crashless = [candidate for candidate in candidates if not candidate.victims]
+        continuing = [
+            candidate
+            for candidate in crashless
+            if tracker.find_running(state, self._machine.decode_step(candidate.step))
+        ]
+        can_advance = any(
+            candidate.origin.kind is y.Kind.STEP and candidate.choice.target != state
+            for candidate in continuing
+        )
+        if can_advance:
+            return continuing
+
+        busy_nodes = {activation.node for activation in tracker.busy}
+        elsewhere = [candidate for candidate in crashless if candidate.actor not in busy_nodes]
+        return continuing + elsewhere
 
     def passes(self, state: State, candidate: Candidate) -> bool:
         """Return whether a step and its target violate no property."""
-        deciders, target = self._machine.step_deciders.values(), candidate.choice.target
+        target = candidate.choice.target
+        deciders = self._machine.step_deciders.values()
         return all(decide(state, [target]) < 0 for decide in deciders) and self._is_good(target)
 
     def has_work(self, state: State) -> bool:
@@ -115,9 +136,14 @@ class Stepper:
     def _is_good(self, state: State) -> bool:
         """Is the state within the bound, and does it satisfy every property of states?"""
         machine = self._machine
-        if not is_within(machine, state) or any(one([state]) >= 0 for one in self._invariants):
+        if not is_within(machine, state):
             return False
+        if any(find_violation([state]) >= 0 for find_violation in self._invariants):
+            return False
+
+        # Other properties apply only where a run ends. Deciding that is costly, so it comes last.
         at_end = (*machine.exact.rest_deciders.values(), *machine.exact.stuck_deciders.values())
         if not any(fails(state) for fails in at_end) or self.has_work(state):
             return True
-        return not list(expand(machine, state).judge_end(lambda _: True))
+        violations = list(expand(machine, state).judge_end(lambda _: True))
+        return not violations

@@ -47,8 +47,10 @@ def mark_choices(system: System) -> System:
             case s.Pick(name, of, domain) if is_wide_domain(domain):
                 return statement, s.Mark(INTERNAL_CHOICE, (x.Local(name, of),), written(name))
             case s.Choose(branches) if statement.span.text.startswith(EITHER):
-                marks = (s.Mark(CHOICE, (x.number(n),), EITHER) for n in range(len(branches)))
-                marked = tuple((one, *body) for one, body in zip(marks, branches, strict=True))
+                marked = tuple(
+                    (s.Mark(CHOICE, (x.number(number),), EITHER), *branch)
+                    for number, branch in enumerate(branches)
+                )
                 return (replace(statement, branches=marked),)
         return (statement,)
 
@@ -61,10 +63,18 @@ def mark_choices(system: System) -> System:
 def list_acting(system: System, action: Action, labels: Sequence[t.Value]) -> Sequence[int]:
     """Return the ordinals of the nodes that a step belongs to: one, none, or a role in an outage."""
     role = next((role for role in system.roles if role.name == action.origin.role), None)
+    if role is None:
+        return ()
     names = [name for name, _ in acting.labels(action)]
-    if role and action.origin.node in names:
-        return [role.first + labels[names.index(action.origin.node)]]
-    return range(role.first, role.first + role.size) if role and action.origin.fault else ()
+    if action.origin.node in names:
+        index_in_role = labels[names.index(action.origin.node)]
+        return [role.first + index_in_role]
+    return range(role.first, role.first + role.size) if action.origin.fault else ()
+
+
+def list_step_nodes(system: System, step: TracedStep) -> Sequence[int]:
+    """Like `list_acting`, for a decoded step."""
+    return list_acting(system, step.action, [value for _, value, _ in step.labels])
 
 
 def list_arguments(step: TracedStep, encode: Encoder) -> dict[str, Any]:
@@ -79,7 +89,7 @@ def list_arguments(step: TracedStep, encode: Encoder) -> dict[str, Any]:
 def list_choices(events: Sequence[Event], encode: Encoder) -> list[dict[str, Any]]:
     """Return the name and the value of each choice, in order."""
     choices = (event for event in Chosen.among(events) if event.kind == CHOICE)
-    return [{"name": one.text, "value": encode(one.type, one.value)} for one in choices]
+    return [{"name": choice.text, "value": encode(choice.type, choice.value)} for choice in choices]
 
 
 def describe_events(
@@ -100,7 +110,7 @@ def describe_events(
                 "fields": encode_fields(event.fields.items()),
             }
         elif isinstance(event, Emitted):
-            declared = next(one for one in system.events if one.name == event.text)
+            declared = next(known for known in system.events if known.name == event.text)
             names = [name for name, _ in declared.fields]
             node = show(*event.node)
             fields = encode_fields(zip(names, event.fields, strict=True))

@@ -31,7 +31,8 @@ class Stub:
     """
 
     def __init__(self, instance: str, operate: Operate, errors: Errors) -> None:
-        self._instance, self._operate = instance, operate
+        self._instance = instance
+        self._operate = operate
         self._errors = {**_ERRORS, **errors}
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
@@ -57,8 +58,9 @@ def name_arguments(
     operation: Operation, values: Sequence[Any], named: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Return the arguments of a call by name. If there are too few, the optional ones are missing."""
-    free = [name for name in operation.types if name not in named]
-    if len(values) < len(free):
-        free = [name for name in free if name not in operation.optional]
-    free += (f"argument {n + 1}" for n in range(len(free), len(values)))
-    return {**dict(zip(free, values, strict=False)), **named}
+    positional = [name for name in operation.types if name not in named]
+    if len(values) < len(positional):
+        positional = [name for name in positional if name not in operation.optional]
+    # Surplus values get names too, so that the mismatch can show them.
+    positional += [f"argument {n + 1}" for n in range(len(positional), len(values))]
+    return {**dict(zip(positional, values, strict=False)), **named}

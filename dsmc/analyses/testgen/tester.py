@@ -38,7 +38,7 @@ from dsmc.traces.replay import trace_path
 #: The faults that a test can perform. The others act inside the code of a step.
 PERFORMABLE = [name for name in FAULTS if name not in (*THROWING, MISCONFIGURE, MUTATE, OMIT_SEND)]
 _BETWEEN_STEPS = "between steps"
-#: Each round of minimisation removes steps in groups that are so many times smaller.
+#: Each round of minimisation divides the size of the groups of steps that it removes by this.
 _SHRINKING = 4
 _ADVICE = "The code keeps state from an earlier run, or is not deterministic."
 
@@ -85,8 +85,9 @@ class Failure(NamedTuple):
         """Does another attempt fail in the same step and way? The text of an exception may vary."""
         if other is None or len(other.run.steps) != len(self.run.steps):
             return False
-        is_same_text = other.error.args == self.error.args if type(self.error) is Mismatch else True
-        return type(other.error) is type(self.error) and is_same_text
+        if type(other.error) is not type(self.error):
+            return False
+        return type(self.error) is not Mismatch or other.error.args == self.error.args
 
 
 class Replay(NamedTuple):
@@ -102,6 +103,29 @@ class Replay(NamedTuple):
 class _Passed(NamedTuple):
     run: PassingRun
     stops: Stops
+
+
+class _Controls:
+    """Keeps a few runs that have passed. If one fails later, the code keeps state between runs."""
+
+    def __init__(self) -> None:
+        self._first_and_last: list[_Passed] = []
+        self._first_by_action: dict[str, _Passed] = {}
+
+    def add(self, passed: _Passed) -> None:
+        self._first_and_last = [*self._first_and_last[:1], passed]
+        for step in passed.run.steps:
+            self._first_by_action.setdefault(step.action.name, passed)
+
+    def select(self, failure: Failure) -> list[_Passed]:
+        """Return the runs to repeat after a failure."""
+        selected = list(self._first_and_last)
+        if failure.run.steps:
+            # State that survives a reset may show only in the action that has failed.
+            similar = self._first_by_action.get(failure.run.steps[-1].action.name)
+            if similar and similar not in selected:
+                selected.append(similar)
+        return selected
 
 
 class Tester:
@@ -139,10 +163,12 @@ class Tester:
                     raise error from None
 
         self._machine = self._walker.machine
-        self._driven, self._cancelling = NOTHING_DRIVEN, prober.cancelling
+        self._driven = NOTHING_DRIVEN
+        self._cancelling = prober.cancelling
         self._guards: Guards | None = None
         self.system = self._machine.system
         self.names = Vocabulary(program, self.system, prober.probes, roles, ignore)
+
         #: The runs that have passed, those of them that left work undone, and their calls and comparisons.
         self.runs = self.cut_off = self.calls = 0
         self.compared: Counter[str] = Counter()
@@ -172,35 +198,36 @@ class Tester:
             self._driven = Cluster(self._machine, self.names, adapter).select_driven()
         if GUARDS in adapter.compares:
             self._guards = Guards(self.names, adapter.unguarded)
-        self._adapter, self._watch = adapter, watch
-        doubt, passed = "", list[_Passed]()
-        first_with: dict[str, _Passed] = {}  # by the name of an action in the run
+        self._adapter = adapter
+        self._watch = watch
+
+        doubt = ""
+        controls = _Controls()
         for number, replay in enumerate(self._replay_all(effort)):
-            run, cluster, failure = replay.run, replay.cluster, replay.failure
+            failure = replay.failure
             if failure is None:
-                latest = _Passed(run, replay.stops)
-                passed[1:] = [latest]  # the first one stays
-                for step in run.steps:
-                    first_with.setdefault(step.action.name, latest)
-                self.runs += 1
-                self.cut_off += number in self._walker.cut_off
-                self.calls += replay.calls
-                self.compared += cluster.compared
-                self._tested |= cluster.tested
-                self._unfinished.update(one.routine for one in cluster.tracker.running)
+                controls.add(_Passed(replay.run, replay.stops))
+                self._count_passed(replay, is_cut_off=number in self._walker.cut_off)
             elif failure.doubt:
                 doubt = failure.doubt
             else:
                 self.failure = failure
-                # State that survives a reset may show only in the action that has failed.
-                steps = failure.run.steps
-                similar = first_with.get(steps[-1].action.name) if steps else None
-                if similar and similar not in passed:
-                    passed.append(similar)
-                self._investigate(failure, passed, 0 if self._saved else effort.minimise_runs)
+                budget = 0 if self._saved else effort.minimise_runs
+                self._investigate(failure, controls.select(failure), budget)
                 return
         if doubt:
             raise AdapterError(f"the code cannot be compared with the spec: {doubt}")
+
+    def _count_passed(self, replay: Replay, *, is_cut_off: bool) -> None:
+        """Add a run that has passed to the totals."""
+        cluster = replay.cluster
+        self.runs += 1
+        if is_cut_off:
+            self.cut_off += 1
+        self.calls += replay.calls
+        self.compared += cluster.compared
+        self._tested |= cluster.tested
+        self._unfinished.update(activation.routine for activation in cluster.tracker.running)
 
     @property
     def needs_more_runs(self) -> bool:
@@ -214,8 +241,9 @@ class Tester:
 
     def list_untested(self) -> tuple[str, ...]:
         """Return the roles of which nothing was compared, and the routines that began but never ended."""
-        routines = (f"{one.role}.{one.name}" for one in self._unfinished - self._tested)
-        return (*(role for role in self.names.roles if role not in self._tested), *sorted(routines))
+        roles = [role for role in self.names.roles if role not in self._tested]
+        routines = [f"{routine.role}.{routine.name}" for routine in self._unfinished - self._tested]
+        return (*roles, *sorted(routines))
 
     def list_omissions(self) -> Omissions:
         """Return the components and guards that were not compared."""
@@ -226,27 +254,31 @@ class Tester:
     def list_uncovered(self) -> tuple[Point, ...]:
         """Return the code and the faults of the spec that no run has covered. A replay aims at none."""
         points = () if self._saved else self._walker.list_uncovered()
-        return tuple(one for one in points if one.span.source.name)
+        return tuple(point for point in points if point.span.source.name)
 
     def explain_failure(self) -> Trace:
         """Return the failing run, with the difference as its reason."""
         assert self.failure is not None
-        (first, probed), error, *_ = self.failure
+        run = self.failure.run
+        error = self.failure.error
 
         def is_added(event: Event) -> bool:
             return event.text in self.names.probes or event.kind == INTERNAL_CHOICE
 
         steps = [
             replace(step, events=tuple(event for event in step.events if not is_added(event)))
-            for step in probed
+            for step in run.steps
         ]
-        reason = str(error) if isinstance(error, Mismatch) else f"the code raises {error!r}"
+        difference = str(error) if isinstance(error, Mismatch) else f"the code raises {error!r}"
+        reasons = difference.split("\n")
+        if self._warning:
+            reasons.append(self._warning)
         return replace(
-            trace_path(self._machine, Scenario("", (), False), first, steps),
+            trace_path(self._machine, Scenario("", (), impossible=False), run.first, steps),
             headline=f"the code differs from the spec in step {len(steps)}",
             subject="the code",
             verdict="different",
-            reasons=(*reason.split("\n"), *filter(None, [self._warning])),
+            reasons=tuple(reasons),
         )
 
     def _list_runs(self, effort: Effort) -> Iterable[tuple[PassingRun, bool]]:
@@ -261,24 +293,13 @@ class Tester:
             yield self._replay(run, Stops.FINAL)
 
     def _replay(self, run: PassingRun, stops: Stops) -> Replay:
-        """Take the code through a run."""
+        """Take the code through a run, and catch the way in which it fails, if it does."""
         self._watch()
         earlier_calls = self._adapter.calls
         failure = None
         cluster = Cluster(self._machine, self.names, self._adapter, self._driven)
-        state, self.step = run.first, 0
-        offers = Offers(cluster, self._guards, self._machine, self.names, self._adapter)
         try:
-            offers.start(state)
-            for step in run.steps:
-                poll()
-                self.step += 1
-                offers.perform(state, step)
-                state = step.target
-                if stops is Stops.ALL and any(one.is_ahead for one in cluster.tracker.running):
-                    cluster.catch_up(state)
-            if stops is not Stops.NEEDED:
-                cluster.catch_up(state, is_final=True)
+            self._perform_steps(cluster, run, stops)
         except RunAbandoned:
             return self._replay(run, stops)
         except AdapterError:
@@ -287,6 +308,23 @@ class Tester:
             failed = PassingRun(run.first, run.steps[: self.step])
             failure = Failure(failed, error, len(cluster.tracker.busy), cluster.doubt, stops)
         return Replay(run, cluster, stops, self._adapter.calls - earlier_calls, failure)
+
+    def _perform_steps(self, cluster: Cluster, run: PassingRun, stops: Stops) -> None:
+        """Perform the steps of a run, and compare the handlers that wait as often as `stops` says."""
+        offers = Offers(cluster, self._guards, self._machine, self.names, self._adapter)
+        state = run.first
+        self.step = 0
+        offers.start(state)
+        for step in run.steps:
+            poll()
+            self.step += 1
+            offers.perform(state, step)
+            state = step.target
+            running = cluster.tracker.running
+            if stops is Stops.ALL and any(activation.is_ahead for activation in running):
+                cluster.catch_up(state)
+        if stops is not Stops.NEEDED:
+            cluster.catch_up(state, is_final=True)
 
     def _investigate(self, failure: Failure, passed: Sequence[_Passed], budget: int) -> None:
         """Confirm a failure, and minimise it if it depends on nothing but its own run."""
@@ -298,7 +336,8 @@ class Tester:
         if self.is_confirmed and budget:
             shortest = self._minimise(failure, budget)
             if shortest is not failure and not self._is_repeatable(shortest):
-                self.failure, self.stopped = failure, "a shorter run failed only once"
+                self.failure = failure
+                self.stopped = "a shorter run failed only once"
 
     def _is_repeatable(self, failure: Failure) -> bool:
         return failure.is_like(self._replay(failure.run, failure.stops).failure)
@@ -309,23 +348,29 @@ class Tester:
 
     def _minimise(self, failure: Failure, budget: int) -> Failure:
         """Remove ever fewer steps at a time, until the failure needs each one or the budget is spent."""
-        size, spent = len(failure.run.steps), 0
+        group_size = len(failure.run.steps)
+        replays = 0
         while True:
-            size, length = max(size // _SHRINKING, 1), len(failure.run.steps)
-            for start in reversed(range(0, length, size)):
+            group_size = max(group_size // _SHRINKING, 1)
+            length = len(failure.run.steps)
+            for start in reversed(range(0, length, group_size)):
                 if start >= len(failure.run.steps):
-                    continue
-                if spent == budget:
+                    continue  # the run has become shorter in this round
+                if replays == budget:
                     self.stopped = f"limit of {many(budget, 'run')}"
                     return failure
-                spent += 1
-                tracker = Tracker(self._machine, self.names.probes, self._driven)
-                shorter = self._walker.omit_steps(failure.run, range(start, start + size), tracker)
-                found = self._replay(shorter, failure.stops).failure
-                if found and found.can_replace(failure):
-                    self.failure = failure = found
-            if size == 1 and len(failure.run.steps) == length:
+                replays += 1
+                shorter = self._replay_without(failure, range(start, start + group_size))
+                if shorter and shorter.can_replace(failure):
+                    failure = shorter
+                    self.failure = shorter
+            if group_size == 1 and len(failure.run.steps) == length:
                 return failure
+
+    def _replay_without(self, failure: Failure, omitted: range) -> Failure | None:
+        tracker = Tracker(self._machine, self.names.probes, self._driven)
+        run = self._walker.omit_steps(failure.run, omitted, tracker)
+        return self._replay(run, failure.stops).failure
 
 
 def list_faults(job: Job) -> list[FaultLine]:
@@ -337,9 +382,11 @@ def _keep_faults(job: Job, lines: Sequence[FaultLine]) -> Program:
     """Keep only these faults. Code under test cannot be interrupted, so nodes stop between steps."""
     faults = []
     for line in lines:
-        can_interrupt = _BETWEEN_STEPS in FAULTS[line.kind].words
-        words = map(ast.Word, _BETWEEN_STEPS.split() if can_interrupt else ())
-        faults.append(replace(line.clause, parts=(*line.clause.parts, *words)))
+        clause = line.clause
+        if _BETWEEN_STEPS in FAULTS[line.kind].words:
+            words = map(ast.Word, _BETWEEN_STEPS.split())
+            clause = replace(clause, parts=(*clause.parts, *words))
+        faults.append(clause)
     program = derive(job, faults=faults, rewrite=make_reliable).program
     # The code of a `shared` step that emits an event can be called only through a running node.
     return replace(program, drives_code=True)

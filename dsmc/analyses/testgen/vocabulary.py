@@ -34,16 +34,27 @@ class Vocabulary:
         roles: Collection[str],
         ignore: Collection[str],
     ) -> None:
-        self.roles, self.ignore, self.probes = roles, ignore, probes
         self.program = program
+        self.probes = probes
+        self.roles = roles
+        self.ignore = ignore
+        self.routines = {probe.routine for probe in probes.values() if probe.routine}
+
         #: By ordinal. The last is the top level.
-        self.nodes = [SpecNode(show(r, n), r.name) for r in system.roles for n in range(r.size)]
+        self.nodes = [
+            SpecNode(show(role, index), role.name)
+            for role in system.roles
+            for index in range(role.size)
+        ]
         self.nodes.append(SpecNode(TOP_LEVEL, TOP_LEVEL))
         self.node_by_name = {node.name: node for node in self.nodes}
+
+        kinds = [message.kind for message in program.messages]
         #: The types of the fields of each message, and of each event.
-        self.messages = {one.kind.name: name_fields(one.kind.fields) for one in program.messages}
+        self.messages = {kind.name: name_fields(kind.fields) for kind in kinds}
         self.events = {event.name: name_fields(event.fields) for event in system.events}
-        self.networks = {one.kind.name: one.network for one in program.messages}
+        self.networks = {message.kind.name: message.network for message in program.messages}
+
         #: The variables of the roles that have code, by their full names.
         self.variables = {
             name: variable
@@ -51,20 +62,12 @@ class Vocabulary:
             if find_role(variable) in roles
         }
         #: The variables that change between a node's steps: timers and clocks, and suspicions.
-        timed = {*program.timers, *(one.variable for code in program.codes for one in code.clocks)}
-        self.times = [
-            variable
-            for name, variable in self.variables.items()
-            if name in timed and variable.storage is not y.Storage.GHOST
-        ]
-        detectors = y.Purpose.DETECTOR.select(system.variables).values()
-        self.detectors = [
-            replace(one, owner=one.type.key)
-            for one in detectors
-            if isinstance(one.type, t.Map) and isinstance(one.type.key, t.Role)
-        ]
+        self.times = _select_times(program, self.variables.values())
+        self.detectors = _list_detectors(system)
+
+        step_names = dict.fromkeys(name_step(action) for action in system.actions)
         #: The names of the actions, timeouts and labels.
-        self.actions = list(dict.fromkeys(filter(None, map(name_step, system.actions))))
+        self.actions = [name for name in step_names if name]
         #: Releases up to 0.7.0 called the code when a pause or partition ended, so tests may name these.
         self._recoveries = [
             action.origin.text
@@ -72,8 +75,11 @@ class Vocabulary:
             if action.origin.kind is y.Kind.RECOVERY
             and action.origin.construct is y.Construct.OTHER
         ]
+
         self.instances = {instance.name for instance in program.instances}
-        ports = [(one.role, one.port) for one in probes.values() if one.port and one.port.name]
+        ports = [
+            (probe.role, probe.port) for probe in probes.values() if probe.port and probe.port.name
+        ]
         #: The roles with code, each with the standard components whose operations it makes.
         self.ports = sorted({(role, port.instance) for role, port in ports})
         #: The database of each operation that rolls back, and the acknowledgement of each queue's callback.
@@ -82,7 +88,10 @@ class Vocabulary:
             for _, port in ports
             if port.component == DATABASE
         }
-        self.acknowledgements = {f"{one}.deliver": f"{one}.ack" for one in list_queues(program)}
+        self.acknowledgements = {
+            f"{queue}.deliver": f"{queue}.ack" for queue in list_queues(program)
+        }
+
         self._all_roles = [*(role.name for role in system.roles), TOP_LEVEL]
         check_names("role", roles, self._all_roles)
         check_names("message or event", ignore, [*self.messages, *self.events])
@@ -90,7 +99,8 @@ class Vocabulary:
     def check_steps(self, names: Iterable[str]) -> None:
         """Raise `AdapterError` unless each name is that of a step, with or without its role."""
         steps = [*(hook.value for hook in _HOOKS), *self.messages, *self.actions, *self._recoveries]
-        steps += (one.routine.name if one.routine else one.label for one in self.probes.values())
+        for probe in self.probes.values():
+            steps.append(probe.routine.name if probe.routine else probe.label)
         qualified = (f"{role}.{step}" for role in self._all_roles for step in steps)
         check_names("step", names, [*steps, *qualified])
 
@@ -100,21 +110,45 @@ class Vocabulary:
 
     def list_variables(self, role: str) -> dict[str, y.Variable]:
         """Return the variables of a role that has code, by their short names."""
-        return {one.short_name: one for one in self.variables.values() if find_role(one) == role}
+        own = (variable for variable in self.variables.values() if find_role(variable) == role)
+        return {variable.short_name: variable for variable in own}
 
     def find_instance(self, name: str) -> str:
         """Return the instance of a component to which a name belongs, or nothing."""
-        parts = name.split(".")  # the names of imports may come first
-        ends = (n for n, part in enumerate(parts[:-1], 1) if part in self.instances)
-        return ".".join(parts[: next(ends, 0)])
+        *qualifiers, _ = name.split(".")  # the names of imports may come first
+        for length, qualifier in enumerate(qualifiers, 1):
+            if qualifier in self.instances:
+                return ".".join(qualifiers[:length])
+        return ""
+
+
+def _select_times(program: Program, variables: Iterable[y.Variable]) -> list[y.Variable]:
+    """Return the timers and clocks among some variables, except the ghosts."""
+    clocks = [clock.variable for code in program.codes for clock in code.clocks]
+    names = {*program.timers, *clocks}
+    return [
+        variable
+        for variable in variables
+        if variable.name in names and variable.storage is not y.Storage.GHOST
+    ]
+
+
+def _list_detectors(system: y.System) -> list[y.Variable]:
+    """Return the variables of the failure detectors, each as if the suspecting role owned it."""
+    return [
+        replace(detector, owner=detector.type.key)
+        for detector in y.Purpose.DETECTOR.select(system.variables).values()
+        if isinstance(detector.type, t.Map) and isinstance(detector.type.key, t.Role)
+    ]
 
 
 def check_names(what: str, given: Iterable[str], known: Collection[str]) -> None:
     """Raise `AdapterError` for a name that the spec lacks, since it would leave something unchecked."""
     for name in given:
         if name not in known:
+            problem = f"the spec has no {what} `{name}`"
             hint = did_you_mean(name, known)
-            raise AdapterError(f"the spec has no {what} `{name}`" + (hint and f"; {hint}"))
+            raise AdapterError(f"{problem}; {hint}" if hint else problem)
 
 
 def name_fields(fields: Sequence[tuple[str, t.Type]]) -> dict[str, t.Type]:

@@ -124,6 +124,7 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
     configuration = evaluate_configuration(job)
     with catch_stop() as caught:
         problem = _test_program(job, tester, target, demands, watch)
+
     trace = saved = None
     if tester.failure:
         if not isinstance(tester.failure.error, Mismatch):
@@ -133,31 +134,33 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher, demands: Demands
             saved = tester.save_failure(job.name)
     elif not caught.reason:
         _require_comparisons(tester)
+
     return DriveReport(
-        job,
-        tester.system,
-        configuration,
-        target,
-        plan,
-        tester.runs,
-        tester.calls,
-        tester.compared,
-        tester.list_uncovered(),
-        tester.list_untested(),
-        trace,
-        caught.reason or problem or tester.stopped,
-        time.monotonic() - began,
-        demands,
-        saved,
-        tester.is_confirmed,
-        tester.list_omissions(),
-        tester.cut_off,
-        tester.needs_more_runs,
-        tester.may_lack_resume,
+        job=job,
+        system=tester.system,
+        configuration=configuration,
+        target=target,
+        plan=plan,
+        runs=tester.runs,
+        calls=tester.calls,
+        compared=tester.compared,
+        uncovered=tester.list_uncovered(),
+        untested=tester.list_untested(),
+        trace=trace,
+        stopped=caught.reason or problem or tester.stopped,
+        seconds=time.monotonic() - began,
+        demands=demands,
+        saved=saved,
+        is_confirmed=tester.is_confirmed,
+        omissions=tester.list_omissions(),
+        cut_off=tester.cut_off,
+        needs_more_runs=tester.needs_more_runs,
+        may_lack_resume=tester.may_lack_resume,
     )
 
 
 def _prepare_tester(job: Job, target: Target, plan: Plan, demands: Demands) -> ProgramTester:
+    """Build the tester. Raises `Mistakes` if a program cannot be driven through this spec."""
     faults = list_faults(job)
     check_faults(faults)
     try:
@@ -184,32 +187,37 @@ def _reject_setup(error: AdapterError) -> Mistakes:
 def _test_program(
     job: Job, tester: ProgramTester, target: Target, demands: Demands, watch: Watcher
 ) -> str:
-    """Run the test. Return the error that cut minimisation short, if any, since the mismatch stands."""
+    """Start the program, and take it through the runs. Raises `Mistakes` if it breaks the protocol.
+
+    If that happens while a mismatch is minimised, the mismatch stands, and the error is returned.
+    """
 
     def show_progress() -> None:
         note = f"run {tester.runs + 1:,}, {many(tester.calls, 'call')}"
         if tester.failure:
             note = f"minimising a mismatch in step {len(tester.failure.run.steps)}"
-        watch(Progress(0, 0, 0, 0, 0, note))
+        watch(Progress(states=0, transitions=0, depth=0, frontier=0, seconds=0, note=note))
 
     constants = check_spec(job.files, job.instance).constants
-    place: str | None = ""  # None while the tester knows it
+    encoded = {name: values.encode(constant.type, constant.value) for name, constant in constants}
+    place: str | None = ""  # for an error message; None during the runs, where the tester knows it
     adapter = ProgramAdapter(tester.names, target.command, target.timeouts)
     try:
         with closing(adapter):
             adapter.process.open()
             place = "at `hello`"
-            encoded = {name: values.encode(one.type, one.value) for name, one in constants}
             adapter.greet(tester.system.title, encoded)
             place = None
             tester.run(adapter, demands.effort, show_progress)
             if not tester.failure:
-                place, adapter.request = "after the last run", {}
+                place = "after the last run"
+                adapter.request = {}
                 adapter.process.finish()
     except ProgramError as error:
         if tester.failure:
             return show_controls(f"{error.code}: {error}")
-        raise Mistakes((adapter.abort(error, tester.place if place is None else place),)) from None
+        diagnostic = adapter.abort(error, tester.place if place is None else place)
+        raise Mistakes((diagnostic,)) from None
     except AdapterError as error:
         raise _reject_setup(error) from None
     return ""
@@ -218,7 +226,8 @@ def _test_program(
 def _require_comparisons(tester: Tester) -> None:
     """Raise `Mistakes` for a test that says nothing about the program's steps."""
     runs = many(tester.runs, "run")
-    if not (tester.calls or any(map(tester.compared.get, ("messages", "events", "operations")))):
+    has_outputs = any(tester.compared[kind] for kind in ("messages", "events", "operations"))
+    if not (tester.calls or has_outputs):
         message = f"nothing was tested: in {runs}, the program had no step to perform"
         help = "check `--role`, and that the spec passes `dsmc check`: a run violates no property"
     elif not tester.compared:

@@ -18,8 +18,15 @@ class _Link:
     #: For each message as the spec sees it: the positions of its payloads, and its undelivered copies.
     positions: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     copies: Counter[str] = field(default_factory=Counter)
+    #: The positions of the delivered payloads, and that of the last one.
     delivered: set[int] = field(default_factory=set)
     latest: int = -1
+
+    def list_candidates(self, key: str) -> list[int]:
+        """Return the positions of a message's undelivered payloads, or else that of its last one."""
+        positions = self.positions[key]
+        waiting = [position for position in positions if position not in self.delivered]
+        return waiting or positions[-1:]
 
 
 class Payloads:
@@ -46,23 +53,23 @@ class Payloads:
     def take(self, message: Effect) -> Any:
         """Return the payload for a delivery, or None if the program did not send the message."""
         link, key = self._locate(message)
-        if not (positions := link.positions[key]):
+        candidates = link.list_candidates(key)
+        if not candidates:
             return None
-        waiting = [one for one in positions if one not in link.delivered]
-        if link.copies[key] and link.latest in positions:
+        repeats_latest = link.copies[key] > 0 and link.latest in link.positions[key]
+        if repeats_latest:
             link.copies[key] -= 1
         else:
-            later = (one for one in waiting if one > link.latest)
-            link.latest = next(later, waiting[0] if waiting else positions[-1])
+            in_order = (position for position in candidates if position > link.latest)
+            link.latest = next(in_order, candidates[0])
         link.delivered.add(link.latest)
         return link.payloads[link.latest]
 
     def peek(self, message: Effect) -> Any:
         """Return a payload of a message in flight, and leave it there."""
         link, key = self._locate(message)
-        positions = link.positions[key]
-        waiting = [one for one in positions if one not in link.delivered] or positions[-1:]
-        return link.payloads[waiting[0]] if waiting else None
+        candidates = link.list_candidates(key)
+        return link.payloads[candidates[0]] if candidates else None
 
     def _locate(self, message: Effect) -> tuple[_Link, str]:
         return self._links[message.node, message.to], json.dumps([message.name, message.fields])

@@ -27,7 +27,8 @@ from dsmc.base.limits import poll
 
 MOST_ANSWER_BYTES = 4 << 20
 #: How much of the end of standard error is kept.
-_TAIL_BYTES, _TAIL_LINES = 16 << 10, 20
+_TAIL_BYTES = 16 << 10
+_TAIL_LINES = 20
 #: Waits are counted in ticks of these seconds, so that a suspended job does not time out.
 _TICK = 0.05
 #: Seconds for the output of a program that has ended, and for a program to end before it is killed.
@@ -42,7 +43,9 @@ class ProgramError(AdapterError):
 
     def __init__(self, code: str, problem: str, help: str = "", output: bytes = b"") -> None:
         super().__init__(problem)
-        self.code, self.help, self.output = code, help, output
+        self.code = code
+        self.help = help
+        self.output = output
 
 
 class Process:
@@ -98,10 +101,12 @@ class Process:
         """Close the program's input, and let it end. Raises `ProgramError` if it does so badly."""
         self.note_descendants()
         self._requests.put(None)
-        if (line := self._await_line(_EXIT_SECONDS)) and line.strip():
+        line = self._await_line(_EXIT_SECONDS)
+        if line and line.strip():
             help = "write logs to standard error"
             raise ProgramError("D794", "the program printed a line that is no answer", help, line)
-        if self._await_exit(_GRACE if line is None else _EXIT_SECONDS):
+        exit_code = self._await_exit(_GRACE if line is None else _EXIT_SECONDS)
+        if exit_code not in (None, 0):
             raise ProgramError("D792", self._describe_end())
 
     def note_descendants(self) -> None:
@@ -117,13 +122,16 @@ class Process:
 
     def _start(self, stack: ExitStack) -> subprocess.Popen[bytes]:
         """Start the program in a process group of its own, which Ctrl-C does not reach."""
-        command, pipe = self._command, subprocess.PIPE
+        command = self._command
+        pipe = subprocess.PIPE
         if sys.platform == "win32":
             flags = subprocess.CREATE_NEW_PROCESS_GROUP
             start = partial(
                 subprocess.Popen, stdin=pipe, stdout=pipe, stderr=pipe, creationflags=flags
             )
             return start_on_windows(start, command)
+
+        # Only this process can write to the pipe, so the pipe closes when this process ends.
         reader, writer = os.pipe()
         stack.callback(os.close, writer)
         try:
@@ -142,7 +150,9 @@ class Process:
         return child
 
     def _exchange_lines(self) -> None:
-        requests, answers = _require(self._child.stdin), _require(self._child.stdout)
+        """In a thread: write each request and read its answer. At the end, read one more line."""
+        requests = _require(self._child.stdin)
+        answers = _require(self._child.stdout)
         with answers:
             with suppress(OSError), requests:
                 while (request := self._requests.get()) is not None:
@@ -217,13 +227,15 @@ def resolve_launcher(command: Sequence[str]) -> list[str]:
     Raises `ValueError` for an argument that the interpreter of batch files would take for a command.
     """
     name, *arguments = command
-    found = next(filter(None, (shutil.which(name + one) for one in (".cmd", ".bat"))), None)
-    if found and not _BATCH_SYNTAX.isdisjoint("".join(arguments)):
+    batch_file = shutil.which(f"{name}.cmd") or shutil.which(f"{name}.bat")
+    if not batch_file:
+        return list(command)
+    if not _BATCH_SYNTAX.isdisjoint("".join(arguments)):
         raise ValueError(
             'it is a batch file, whose arguments cannot contain any of " % ! ^ & | < >'
         )
     # That interpreter would take the slash in `./gradlew.bat` for an option.
-    return [str(Path(found).absolute()) if found else name, *arguments]
+    return [str(Path(batch_file).absolute()), *arguments]
 
 
 def _start_guard(stack: ExitStack, reader: int, group: int) -> None:
@@ -231,13 +243,13 @@ def _start_guard(stack: ExitStack, reader: int, group: int) -> None:
 
     The kernel does that only on Linux, and only while the program keeps the pipe open, which `ssh` does not.
     """
-    script, none = 'read -r _; kill -s KILL -- "-$0"', subprocess.DEVNULL
+    script = 'read -r _; kill -s KILL -- "-$0"'
     with suppress(OSError):  # a system without a shell
         guard = subprocess.Popen(  # noqa: S603 - a fixed script
             ["/bin/sh", "-c", script, str(group)],
             stdin=reader,
-            stdout=none,
-            stderr=none,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
             start_new_session=True,
         )
         stack.callback(guard.wait)

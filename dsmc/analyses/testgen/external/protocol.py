@@ -56,7 +56,9 @@ class ProgramAdapter:
     """An `Adapter` that speaks the protocol of docs/drive.md. Its methods raise `ProgramError`."""
 
     def __init__(self, names: Vocabulary, command: Sequence[str], timeouts: Timeouts) -> None:
-        self._names, self._command, self._timeouts = names, command, timeouts
+        self._names = names
+        self._command = command
+        self._timeouts = timeouts
         self.process = Process(command)
         self._hello: dict[str, Any] = {}
         self._variables = {role: names.list_variables(role) for role in names.roles}
@@ -105,9 +107,9 @@ class ProgramAdapter:
             expect_keys(answer, _HELLO_KEYS, "")
             self._claimed = self._read_steps(answer, "implements")
             self.unguarded = self._read_steps(answer, "unguarded")
-            asked = enumerate(expect(answer.get("compare"), list, "compare"))
             self.compares = {
-                expect_name(name, (OPERATIONS, GUARDS), f"compare[{n}]") for n, name in asked
+                expect_name(name, (OPERATIONS, GUARDS), path)
+                for path, name in _list_items(answer, "compare")
             }
             if answer.get("can_stop") is not None:
                 self.can_stop = expect(answer["can_stop"], bool, "can_stop")
@@ -116,7 +118,8 @@ class ProgramAdapter:
     def restart(self) -> None:
         """Start the program again after a `ProgramError`, and repeat the greeting."""
         self.close()
-        self.process, self.request = Process(self._command), {}
+        self.process = Process(self._command)
+        self.request = {}
         self.process.open()
         self._exchange(self._hello, self._timeouts.start)
         self.process.note_descendants()
@@ -164,12 +167,15 @@ class ProgramAdapter:
 
     def implements(self, op: Op, node: SpecNode, name: str) -> bool:
         """A program performs all steps, except labels and those of components unless it lists them."""
-        is_in_component = op is not Op.CALLBACK and self._names.find_instance(name)
-        return self.names_step(node, name) or not (op is Op.LABEL or is_in_component)
+        if self.names_step(node, name) or op is Op.CALLBACK:
+            return True
+        return op is not Op.LABEL and not self._names.find_instance(name)
 
     def begin_run(self) -> None:
-        """Send `reset`."""
-        self._disks, self._handlers, self._payloads = {}, {}, Payloads()
+        """Forget the last run, and tell the program to `reset`."""
+        self._disks = {}
+        self._handlers = {}
+        self._payloads = Payloads()
         self._has_stopped_in_run = False
         with self._ask({"op": "reset"}, self._timeouts.step) as answer:
             expect_keys(answer, ("id", "error"), "")
@@ -178,7 +184,8 @@ class ProgramAdapter:
 
     def begin_step(self, choices: list[dict[str, Any]]) -> None:
         """Forget the answers of the last step. Each request carries its own choices."""
-        self._effects, self._readings = [], {}
+        self._effects = []
+        self._readings = {}
 
     def perform(self, call: Call) -> Any:
         """Send the request for a call, and keep what the answer reports.
@@ -187,18 +194,19 @@ class ProgramAdapter:
         operation all the same, the program is resumed at once.
         """
         script = call.script
-        further = ("operations", "result") if script else ("result",) * (call.op is Op.CALLBACK)
-        self.calls += not call.op.is_lifecycle
-        self._has_stopped_in_run |= bool(script and script.pauses)
+        if not call.op.is_lifecycle:
+            self.calls += 1
+        if script and script.pauses:
+            self._has_stopped_in_run = True
         if call.op is not Op.RESUME:
-            self._handlers[call.handler] = self.request["id"] + 1
+            self._handlers[call.handler] = self._next_id
         elif script and script.awaited:
             call = call._replace(outcomes=[script.awaited, *call.outcomes])
+
         while True:
             with self._ask_call(call) as answer:
-                expect_keys(answer, (*_ANSWER_KEYS, *further), "")
-                unused = call.outcomes[call.op is Op.RESUME :]
-                awaited = script and self._take_operations(script, unused, answer.get("operations"))
+                expect_keys(answer, _list_answer_keys(call), "")
+                awaited = self._compare_operations(call, script, answer) if script else None
                 self._record_answer(call, answer)
                 if not (script and awaited):
                     return self._read_result(call, answer)
@@ -218,40 +226,55 @@ class ProgramAdapter:
 
     def read_state(self, busy: Container[SpecNode]) -> list[Reading]:
         """Return the state in each node's last answer of this step."""
-        return [one for node, own in self._readings.items() if node not in busy for one in own]
+        readings: list[Reading] = []
+        for node, reported in self._readings.items():
+            if node not in busy:
+                readings += reported
+        return readings
 
     def _read_steps(self, answer: dict[str, Any], key: str) -> set[str]:
-        given = enumerate(expect(answer.get(key), list, key))
-        names = {expect(name, str, f"{key}[{n}]") for n, name in given}
+        """Return the names of steps that an answer lists under a key. Raises `BadValue`."""
+        names = {expect(name, str, path) for path, name in _list_items(answer, key)}
         try:
             self._names.check_steps(map(values.shorten, sorted(names)))
         except AdapterError as error:
             raise BadValue(f"in `{key}`, {error}") from None
         return names
 
-    def _take_operations(
-        self, script: Script, outcomes: Sequence[Outcome], operations: Any
+    def _compare_operations(
+        self, call: Call, script: Script, answer: dict[str, Any]
     ) -> Outcome | None:
         """Compare the operations of an answer. Return the outcome of the last, if the request lacked it."""
-        unused, awaited, stopped_at = list(outcomes), None, ""
-        for n, data in enumerate(expect(operations, list, "operations")):
-            operation = expect_keys(data, ("name", "arguments"), path := f"operations[{n}]")
-            name = values.shorten(expect(operation.get("name"), str, f"{path}.name"))
-            if not (name.isprintable() and self._names.find_instance(name)):
-                form = 'an instance of a component and its operation, such as "db.read"'
-                raise BadValue(f"`{path}.name` must be {form}, not {quote(name)}")
+        # The first outcome of a `resume` belongs to an operation in the previous answer.
+        unused = list(call.outcomes[1:] if call.op is Op.RESUME else call.outcomes)
+        awaited = None
+        stopped_at = ""
+        for path, data in _list_items(answer, "operations"):
+            operation = expect_keys(data, ("name", "arguments"), path)
+            name = self._read_operation_name(operation.get("name"), f"{path}.name")
             if stopped_at:
                 raise script.report_hasty(stopped_at, name)
-            given = expect(operation.get("arguments"), dict, path := f"{path}.arguments")
-            shown = show_controls(values.shorten(render_arguments(given, self.show)))
-            outcome = script.take(name, partial(_read_arguments, given, path), shown)
+
+            arguments_path = f"{path}.arguments"
+            arguments = expect(operation.get("arguments"), dict, arguments_path)
+            shown = show_controls(values.shorten(render_arguments(arguments, self.show)))
+            outcome = script.take(name, partial(_read_arguments, arguments, arguments_path), shown)
             if unused and unused[0].name == name:
                 unused.pop(0)
             else:
-                awaited, stopped_at = outcome, name
+                awaited = outcome
+                stopped_at = name
         return awaited
 
+    def _read_operation_name(self, data: Any, path: str) -> str:
+        name = values.shorten(expect(data, str, path))
+        if not (name.isprintable() and self._names.find_instance(name)):
+            form = 'an instance of a component and its operation, such as "db.read"'
+            raise BadValue(f"`{path}` must be {form}, not {quote(name)}")
+        return name
+
     def _record_answer(self, call: Call, answer: dict[str, Any]) -> None:
+        """Store the effects, state and disk in an answer. Raises `CodeFailure` if it has an error."""
         node = call.node
         self._record_effects(node, answer)
         readings = self._list_readings(node, answer.get("state"))
@@ -270,9 +293,10 @@ class ProgramAdapter:
         return values.normalise(call.returns, answer.get("result"), "result")
 
     def _build_request(self, call: Call) -> dict[str, Any]:
-        op, node = call.op, call.node
-        request: dict[str, Any] = {"op": op.value, "node": node.name, "role": node.role}
-        match op:
+        """Return the JSON request for a call, without its `id`."""
+        node = call.node
+        request: dict[str, Any] = {"op": call.op.value, "node": node.name, "role": node.role}
+        match call.op:
             case Op.CREATE:
                 return request | {"variables": call.variables}
             case Op.RESTART:
@@ -284,6 +308,7 @@ class ProgramAdapter:
                 request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
             case Op.RESUME:
                 request |= {"handler": self._handlers[call.handler]}
+
         if call.is_refused:
             request["refused"] = True
         if call.outcomes or call.script:
@@ -306,7 +331,7 @@ class ProgramAdapter:
 
     @contextmanager
     def _ask_call(self, call: Call) -> Iterator[dict[str, Any]]:
-        """Like `_ask`. A trial splits the call at its first operation that waits."""
+        """Send a call, and yield the answer. A trial splits it at its first operation that waits."""
         seconds = self._timeouts.step
         given = None if self._trial is None else _find_first_stop(call)
         if self._trial is None or given is None:
@@ -324,8 +349,12 @@ class ProgramAdapter:
             split.second = answer
             yield split.join_answers()
 
+    @property
+    def _next_id(self) -> int:
+        return int(self.request.get("id", 0)) + 1
+
     def _exchange(self, request: dict[str, Any], seconds: float) -> bytes:
-        self.request = {"id": self.request.get("id", 0) + 1, **request}
+        self.request = {"id": self._next_id, **request}
         return self.process.exchange(f"{json.dumps(self.request)}\n".encode(), seconds)
 
     @contextmanager
@@ -345,15 +374,18 @@ class ProgramAdapter:
             raise ProgramError("D794", f"the answer is invalid: {error}", output=line) from None
 
     def _record_effects(self, node: SpecNode, answer: dict[str, Any]) -> None:
-        for n, data in enumerate(expect(answer.get("sent"), list, "sent")):
-            sent = expect_keys(data, ("to", "name", "fields", "payload"), path := f"sent[{n}]")
+        """Store the sent messages and the events in an answer. Raises `BadValue`."""
+        for path, data in _list_items(answer, "sent"):
+            sent = expect_keys(data, ("to", "name", "fields", "payload"), path)
             to = expect_name(sent.get("to"), self._names.node_by_name, f"{path}.to")
-            self._payloads.add(self._record_effect(node, to, sent, path), sent.get("payload"))
-        for n, data in enumerate(expect(answer.get("events"), list, "events")):
-            event = expect_keys(data, ("name", "fields"), path := f"events[{n}]")
+            message = self._record_effect(node, to, sent, path)
+            self._payloads.add(message, sent.get("payload"))
+        for path, data in _list_items(answer, "events"):
+            event = expect_keys(data, ("name", "fields"), path)
             self._record_effect(node, "", event, path)
 
     def _record_effect(self, node: SpecNode, to: str, data: dict[str, Any], path: str) -> Effect:
+        """Read a message, or an event if `to` is empty, and store it unless it is ignored."""
         declared = self._names.messages if to else self._names.events
         name = expect_name(data.get("name"), declared, f"{path}.name")
         fields = values.normalise_fields(declared[name], data.get("fields"), f"{path}.fields")
@@ -363,11 +395,28 @@ class ProgramAdapter:
         return effect
 
     def _list_readings(self, node: SpecNode, state: Any) -> list[Reading]:
-        own = self._variables[node.role]
-        return [
-            Reading(node, own[name], values.normalise(find_type(own[name]), data, f"state.{name}"))
-            for name, data in expect_keys(state, own, "state").items()
-        ]
+        """Return the variables in the `state` of an answer. Raises `BadValue`."""
+        variables = self._variables[node.role]
+        readings = []
+        for name, data in expect_keys(state, variables, "state").items():
+            value = values.normalise(find_type(variables[name]), data, f"state.{name}")
+            readings.append(Reading(node, variables[name], value))
+        return readings
+
+
+def _list_items(answer: dict[str, Any], key: str) -> Iterator[tuple[str, Any]]:
+    """Yield the path, such as `sent[0]`, and the data of each item in an array. Raises `BadValue`."""
+    for index, data in enumerate(expect(answer.get(key), list, key)):
+        yield f"{key}[{index}]", data
+
+
+def _list_answer_keys(call: Call) -> tuple[str, ...]:
+    """Return the keys that the answer to a call may have."""
+    if call.script:
+        return (*_ANSWER_KEYS, "operations", "result")
+    if call.op is Op.CALLBACK:
+        return (*_ANSWER_KEYS, "result")
+    return _ANSWER_KEYS
 
 
 def _find_first_stop(call: Call) -> int | None:

@@ -33,8 +33,9 @@ def check_start_blocks(program: Program, system: y.System, names: Vocabulary) ->
     received = {told_kind(statement, "receive") for statement in s.walk(system.init)}
     problems = Problems()
     for code in program.codes:
-        patterns = [one.pattern for one in code.handlers]
-        for pattern in patterns + [one.pattern for one in code.quorum_handlers]:
+        patterns = [handler.pattern for handler in code.handlers]
+        patterns += [handler.pattern for handler in code.quorum_handlers]
+        for pattern in patterns:
             if pattern.kind in received and code.role.name in names.roles:
                 message = f"`{pattern.kind}` is handled before the program's nodes are created"
                 help = "send a synchronous message in `on start`, not in a `start` block"
@@ -48,25 +49,12 @@ def check_processes(program: Program, system: y.System, names: Vocabulary) -> No
 
     An `on start` or `on restart` that waits is a process too. One that makes operations can have a request.
     """
-    hooks = {
-        (code.role, process.name)
-        for code in program.codes
-        for process in code.processes
-        if process.is_due != x.FALSE
-    }
-    routines = {(p.routine.role, p.routine.name) for p in names.probes.values() if p.routine}
-    processes = {
-        name
-        for name, one in y.Purpose.COUNTER.select(system.variables).items()
-        if (not one.is_hidden or (one.owner, one.subject) in hooks)
-        and not names.find_instance(name)
-        and (find_role(one), one.subject or UNNAMED_PROCESS) not in routines
-    }
+    counters = _list_undriven_counters(program, system, names)
     problems = Problems()
     for action in system.actions:
         origin = action.origin
         is_nameless = origin.kind is y.Kind.STEP and not (origin.labels or origin.receives)
-        if is_nameless and origin.role in names.roles and processes & set(s.assigned(action.body)):
+        if is_nameless and origin.role in names.roles and counters & set(s.assigned(action.body)):
             for name in _list_compared(action, names):
                 message = f"no request can make the program produce `{name}`: this step has no name"
                 help = (
@@ -78,9 +66,27 @@ def check_processes(program: Program, system: y.System, names: Vocabulary) -> No
         raise Mistakes(problems.sorted())
 
 
+def _list_undriven_counters(program: Program, system: y.System, names: Vocabulary) -> set[str]:
+    """Return the program counters of the spec's own processes and hooks that are no routines."""
+    hooks = {
+        (code.role, process.name)
+        for code in program.codes
+        for process in code.processes
+        if process.is_due != x.FALSE
+    }
+    routines = {(routine.role, routine.name) for routine in names.routines}
+    undriven = set()
+    for name, counter in y.Purpose.COUNTER.select(system.variables).items():
+        is_process = not counter.is_hidden or (counter.owner, counter.subject) in hooks
+        is_routine = (find_role(counter), counter.subject or UNNAMED_PROCESS) in routines
+        if is_process and not is_routine and not names.find_instance(name):
+            undriven.add(name)
+    return undriven
+
+
 def _list_compared(action: y.Action, names: Vocabulary) -> Iterator[str]:
     """Yield the messages and events that a step without a request would leave unmatched."""
-    marks = [one for one in s.walk(action.body) if isinstance(one, s.Mark)]
+    marks = [statement for statement in s.walk(action.body) if isinstance(statement, s.Mark)]
     if any(mark.text in names.probes and names.probes[mark.text].waits for mark in marks):
         return  # it ends a labelled statement
     for mark in marks:

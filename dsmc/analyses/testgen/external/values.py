@@ -39,28 +39,27 @@ def encode(of: t.Type, value: t.Value) -> Any:
         case t.Int():
             return str(value) if _is_large(of) else value
         case t.Option(inner):
-            if not value[0]:
+            is_some = value[0]
+            if not is_some:
                 return None
             content = encode(inner, value[1])
             return [content] if isinstance(inner, t.Option) else content
         case t.Set(element) | t.Bag(element):
-            return _sort(encode(element, one) for one in value)
+            return _sort(encode(element, part) for part in value)
         case t.Record() if member := t.element_of(of):
             return encode(t.Set(member), value[1])
         case t.Seq(element):
-            return [encode(element, one) for one in value]
+            return [encode(element, part) for part in value]
         case t.Tuple(items):
-            return [encode(item, one) for item, one in zip(items, value[1:], strict=True)]
-        case t.Map(key):
-            entries: Iterable[tuple[t.Value, t.Value]] = zip(t.values(key), value, strict=True)
-            if t.is_partial(of):
-                entries = ((k, entry[1]) for k, entry in entries if entry[0])
-            content = _find_content_type(of)
-            return _build_map(of, [[encode(key, k), encode(content, v)] for k, v in entries])
+            return [encode(item, part) for item, part in zip(items, value[1:], strict=True)]
+        case t.Map():
+            return _encode_map(of, value)
         case t.Record() | t.Message():
-            name, fields = t.cases(of)[value[0]]
-            given = dict(zip((field for field, _ in fields), value[1:], strict=True))
-            data = {field: encode(one, given[field]) for field, one in name_fields(fields).items()}
+            case_number, *parts = value
+            name, fields = t.cases(of)[case_number]
+            given = dict(zip((field for field, _ in fields), parts, strict=True))
+            types = name_fields(fields)
+            data = {field: encode(types[field], given[field]) for field in types}
             return data if isinstance(of, t.Record) else {"name": name, "fields": data}
         case _:
             return show(of, value)
@@ -96,7 +95,7 @@ def normalise(of: t.Type, data: Any, path: str) -> Any:
             return _sort(normalise(t.Seq(element), data, path))
         case t.Seq(element):
             elements = enumerate(expect(data, list, path))
-            return [normalise(element, one, f"{path}[{n}]") for n, one in elements]
+            return [normalise(element, part, f"{path}[{n}]") for n, part in elements]
         case t.Tuple(items):
             if not isinstance(data, list) or len(data) != len(items):
                 raise _report_form(path, f"an array of length {len(items)}", data)
@@ -112,7 +111,7 @@ def normalise(of: t.Type, data: Any, path: str) -> Any:
             content = normalise_fields(cases[name], given.get("fields"), f"{path}.fields")
             return {"name": name, "fields": content}
         case _:
-            return expect_name(data, [show(of, one) for one in t.values(of)], path)
+            return expect_name(data, [show(of, value) for value in t.values(of)], path)
 
 
 def normalise_fields(types: Mapping[str, t.Type], data: Any, path: str) -> dict[str, Any]:
@@ -186,11 +185,11 @@ def _report_form(path: str, form: str, data: Any) -> BadValue:
 
 def _resolve_named_number(of: t.Type, data: Any) -> Any:
     """Return the number of a `_NAMED_NUMBER` if the type is a range, and otherwise its name."""
-    found = _NAMED_NUMBER.fullmatch(data) if isinstance(data, str) else None
-    if found is None:
+    named = _NAMED_NUMBER.fullmatch(data) if isinstance(data, str) else None
+    if named is None:
         return data
     wanted = t.parts(of)[0] if isinstance(of, t.Option) else of
-    return int(found["number"]) if isinstance(wanted, t.Int) else found["name"]
+    return int(named["number"]) if isinstance(wanted, t.Int) else named["name"]
 
 
 def _is_large(of: t.Int) -> bool:
@@ -199,22 +198,32 @@ def _is_large(of: t.Int) -> bool:
 
 def _sort(elements: Iterable[Any]) -> list[Any]:
     """Put integers in their own order, and other values in that of their text."""
-    return sorted(elements, key=lambda one: (one, "") if type(one) is int else (0, json.dumps(one)))
+
+    def rank(element: Any) -> tuple[int, str]:
+        return (element, "") if type(element) is int else (0, json.dumps(element))
+
+    return sorted(elements, key=rank)
 
 
 def _reject_repeats(ordered: list[Any], path: str) -> None:
-    for one, following in pairwise(ordered):
-        if one == following:
-            raise BadValue(f"`{path}` has {quote(one)} twice")
+    for element, following in pairwise(ordered):
+        if element == following:
+            raise BadValue(f"`{path}` has {quote(element)} twice")
 
 
 def _find_content_type(of: t.Map) -> t.Type:
     return t.parts(of.value)[0] if t.is_partial(of) else of.value
 
 
-def _build_map(of: t.Map, pairs: list[list[Any]]) -> Any:
+def _encode_map(of: t.Map, value: t.Value) -> Any:
+    """Return a map as an object if its keys are scalars, and otherwise as an array of pairs."""
+    entries: Iterable[tuple[t.Value, t.Value]] = zip(t.values(of.key), value, strict=True)
+    if t.is_partial(of):  # each entry is an option: whether it is present, and its content
+        entries = ((key, option[1]) for key, option in entries if option[0])
+    content = _find_content_type(of)
+    pairs = [[encode(of.key, key), encode(content, entry)] for key, entry in entries]
     if isinstance(of.key, t.SCALARS):
-        return {_write_key(key): value for key, value in pairs}
+        return {_write_key(key): entry for key, entry in pairs}
     return _sort(pairs)
 
 
@@ -231,7 +240,9 @@ def _read_entries(of: t.Map, data: Any, names: Collection[str], path: str) -> di
 
 
 def _normalise_map(of: t.Map, data: Any, path: str) -> Any:
-    content, keys = _find_content_type(of), [encode(of.key, key) for key in t.values(of.key)]
+    """Return a map in the form of `_encode_map`. Only a partial one may lack keys."""
+    content = _find_content_type(of)
+    keys = [encode(of.key, key) for key in t.values(of.key)]
     if isinstance(of.key, t.SCALARS):
         names = dict.fromkeys(map(_write_key, keys))
         given = _read_entries(of, data, names, path)
@@ -243,9 +254,11 @@ def _normalise_map(of: t.Map, data: Any, path: str) -> Any:
         key_by_name = {_write_key(key): key for key in keys}
         entries = _read_entries(of, data, key_by_name, path)
         data = [[key_by_name[name], value] for name, value in entries.items()]
+
     pairs = _sort(normalise(t.Seq(t.Tuple((of.key, content))), data, path))
-    found = _sort(key for key, _ in pairs)
-    _reject_repeats(found, path)
-    if len(found) < len(keys) and not t.is_partial(of):
-        raise BadValue(f"`{path}` lacks {quote(next(key for key in keys if key not in found))}")
+    given_keys = _sort(key for key, _ in pairs)
+    _reject_repeats(given_keys, path)
+    if len(given_keys) < len(keys) and not t.is_partial(of):
+        missing = next(key for key in keys if key not in given_keys)
+        raise BadValue(f"`{path}` lacks {quote(missing)}")
     return pairs
