@@ -22,42 +22,59 @@ def translate(abstract: Scope, name: str, value: x.Lit, declared: t.Type | None)
     named = [part for part in t.inside(value.type) if isinstance(part, _NAMED)]
     if not named or declared == t.UNKNOWN:
         return value
+
+    failure = f"cannot set the constant `{name}`"
     try:
-        to = declared or retype(
-            value.type, {of: _find_twin(abstract, of, value.span) for of in named}
-        )
-        if t.UNKNOWN in t.inside(to):
-            return POISON
-        bound = {role: abstract.types.get(own(role.name), role) for role in _list_roles(to)}
-        roles = {role: twin for role, twin in bound.items() if twin != role}
-        e, _ = abstract_values.Converter(abstract, roles).convert(value, retype(to, roles))
-        return x.Lit(evaluate(e, World({})), to).at(value.span)
+        to = declared
+        if to is None:
+            twins = {of: _find_twin(abstract, of, value.span) for of in named}
+            to = retype(value.type, twins)
+        return _convert(abstract, value, to)
     except abstract_values.MismatchError as error:
-        code, reason, help = error.code, str(error), error.help
+        abstract.problems.add(error.code, value.span, f"{failure}: {error}", help=error.help)
     except RangeError as error:
-        code, reason, help = "D615", error.reason, ""
-    abstract.problems.add(
-        code, value.span, f"cannot set the constant `{name}`: {reason}", help=help
-    )
+        abstract.problems.add("D615", value.span, f"{failure}: {error.reason}")
     return POISON
 
 
+def _convert(abstract: Scope, value: x.Lit, to: t.Type) -> x.Expr:
+    """Return a literal of an abstract type. Raises `MismatchError` and `RangeError`."""
+    if t.UNKNOWN in t.inside(to):
+        return POISON
+    concrete = {role: abstract.types.get(own(role.name), role) for role in _list_roles(to)}
+    rebound = {role: twin for role, twin in concrete.items() if twin != role}
+    converted = abstract_values.Converter(abstract, rebound).convert(value, retype(to, rebound))
+    return x.Lit(evaluate(converted.value, World({})), to).at(value.span)
+
+
 def _find_twin(abstract: Scope, of: t.Type, span: Span) -> t.Type:
-    """The abstract type that stands for a concrete one, or else has its name."""
-    declared = {name: one.node for name, one in abstract.declared.items()}
-    names = [name for name in declared if of in map(abstract.types.get, (name, own(name)))]
-    if isinstance(of, t.NodeId):
-        names = ["Node"]
-    elif not names and isinstance(of, t.Enum | t.Record):
-        name = of.name.rpartition(".")[2]
-        names = [name] if isinstance(declared.get(name), ast.Enum | ast.Record) else []
+    """Return the abstract type for a concrete one. Raises `MismatchError` if there are several."""
+    names = _list_twin_names(abstract, of)
     twins = {types.lookup(abstract, name, span) or t.UNKNOWN for name in names}
     if len(twins) > 1:
-        reason = f"`{t.show(of)}` stands for {' and '.join(f'`{name}`' for name in names)}"
+        quoted = " and ".join(f"`{name}`" for name in names)
+        reason = f"`{t.show(of)}` stands for {quoted}"
         raise abstract_values.MismatchError("D614", reason, "declare the type of the constant")
     return twins.pop() if twins else of
 
 
+def _list_twin_names(abstract: Scope, of: t.Type) -> list[str]:
+    """Return the abstract names that are bound to a concrete type, or else one that is spelt like it."""
+    if isinstance(of, t.NodeId):
+        return ["Node"]
+    bound = [
+        name
+        for name in abstract.declared
+        if of in (abstract.types.get(name), abstract.types.get(own(name)))
+    ]
+    if not bound and isinstance(of, t.Enum | t.Record):
+        _, _, name = of.name.rpartition(".")
+        namesake = abstract.declared.get(name)
+        if namesake and isinstance(namesake.node, ast.Enum | ast.Record):
+            return [name]
+    return bound
+
+
 def _list_roles(of: t.Type) -> list[t.Role]:
-    parts = (one for part in t.inside(of) for one in abstract_values.list_roles(part))
+    parts = (role for part in t.inside(of) for role in abstract_values.list_roles(part))
     return [part for part in parts if isinstance(part, t.Role)]

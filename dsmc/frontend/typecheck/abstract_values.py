@@ -7,6 +7,7 @@ by their role and their number in it.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from dsmc.frontend.typecheck import sparse_sets
 from dsmc.frontend.typecheck.scope import Scope
@@ -17,107 +18,136 @@ from dsmc.ir.ops import Op
 from dsmc.ir.signatures import UNBOUNDED, join
 from dsmc.ir.total import fits
 
+_COMPREHENSIONS: dict[type, x.Quantifier] = {
+    t.Set: x.Quantifier.SET,
+    t.Bag: x.Quantifier.BAG,
+    t.Seq: x.Quantifier.SEQ,
+    t.Map: x.Quantifier.MAP,
+}
+
+
+class _Case(NamedTuple):
+    """One case of a type, such as a member of an enum."""
+
+    number: int
+    fields: dict[str, t.Type]
+
 
 class MismatchError(Exception):
     """No conversion exists. `code` is that of the diagnostic."""
 
     def __init__(self, code: str, reason: str, help: str = "") -> None:
         super().__init__(reason)
-        self.code, self.help = code, help
+        self.code = code
+        self.help = help
+
+
+class Converted(NamedTuple):
+    """A value in the abstract type, and the condition that the concrete value has one."""
+
+    value: x.Expr
+    exists: x.Expr = x.TRUE
 
 
 class Converter:
     """`roles` has the concrete type for each abstract role that stands for another type."""
 
     def __init__(self, scope: Scope, roles: Mapping[t.Role, t.Type]) -> None:
-        self._scope, self._roles = scope, roles
+        self._scope = scope
+        self._roles = roles
 
-    def convert(self, e: x.Expr, to: t.Type) -> tuple[x.Expr, x.Expr]:
-        """Return the converted value, and the condition that it exists. Raises `MismatchError`."""
-        is_exact = not any(map(self._is_rebound, t.inside(to)))
+    def convert(self, e: x.Expr, to: t.Type) -> Converted:
+        """Convert an expression to an abstract type. Raises `MismatchError`."""
+        keeps_roles = not any(map(self._is_rebound, t.inside(to)))
         match e.type, to:
-            case of, _ if of == to and is_exact:
-                return e, x.TRUE
+            case of, _ if of == to and keeps_roles:
+                return Converted(e)
             case t.Empty(), _:  # there is no such value
-                return x.Lit(t.default(to), to), x.TRUE
-            case of, _ if join(of, to) == to and fits(of, to) and is_exact:
-                return x.Convert(e, to), x.TRUE
+                return Converted(x.Lit(t.default(to), to))
+            case of, _ if join(of, to) == to and fits(of, to) and keeps_roles:
+                return Converted(x.Convert(e, to))
             case t.Int(low, high), t.Int():
                 if high < to.low or to.high < low:
                     raise MismatchError("D615", f"no value of `{low}..{high}` is in `{t.show(to)}`")
                 limits = apply(Op.GE, e, x.number(to.low)), apply(Op.LE, e, x.number(to.high))
-                return x.Convert(e, to), conj(*limits)
+                return Converted(x.Convert(e, to), exists=conj(*limits))
             case t.NodeId(roles), t.Role() if to in roles:
-                return x.Convert(e, to), is_node_of(e, to)
+                return Converted(x.Convert(e, to), exists=is_node_of(e, to))
             case t.NodeId() | t.Role() | t.Symbols() | t.Enum(), t.NodeId(roles):
-                return self._convert_node(e, to, [(self._roles.get(r, r), r) for r in roles])
+                pairs = [(self._roles.get(role, role), role) for role in roles]
+                return self._convert_node(e, to, pairs)
             case t.Map(key), t.Map() if key == to.key or isinstance(to.key, t.NodeId):
                 return self._convert_collection(e, to)
             case (t.Seq(), t.Seq()) | (t.Bag(), t.Bag()):
                 return self._convert_collection(e, to)
-            case of, _ if t.element_of(of) and t.element_of(to):
+            case of, _ if t.element_of(of) and t.element_of(to):  # two sets
                 return self._convert_collection(e, to)
-            case of, _ if _family(of) and _family(of) == _family(to):
+            case of, _ if _find_family(of) and _find_family(of) == _find_family(to):
                 return self._convert_variant(e, to)
-        found, wanted = (of.key if isinstance(of, t.Map) else of for of in (e.type, to))
-        is_bindable = isinstance(wanted, t.Symbols | t.Role) and isinstance(found, t.SCALARS)
-        help = f"if they stand for each other, add `type {t.show(wanted)} = {t.show(found)}`"
-        reason = f"`{t.show(e.type)}` cannot be converted to `{t.show(to)}`"
-        raise MismatchError("D614", reason, help * is_bindable)
+        raise _report_mismatch(e.type, to)
 
-    def _convert_collection(self, e: x.Expr, to: t.Type) -> tuple[x.Expr, x.Expr]:
+    def _convert_collection(self, e: x.Expr, to: t.Type) -> Converted:
+        """Convert a collection by a comprehension over its elements, or a map by one over its keys."""
         domain = x.whole(to.key) if isinstance(to, t.Map) else sparse_sets.unwrap(e)
         each = x.Local(self._scope.fresh("element"), t.parts(domain.type)[0])
         if each.type == t.EMPTY:
-            return x.Lit(t.default(to), to), x.TRUE
+            return Converted(x.Lit(t.default(to), to))
         binders = (x.Binder(each.name, each.type, domain, x.TRUE),)
+
         element: x.Expr = each
         if isinstance(to, t.Map):
-            keys, values = t.parts(e.type)
-            element = apply(Op.GET, e, self._find_key(each, keys), type=values)
+            key_type, value_type = t.parts(e.type)
+            element = apply(Op.GET, e, self._find_key(each, key_type), type=value_type)
         body, exists = self.convert(element, t.element_of(to) or t.parts(to)[-1])
         if exists != x.TRUE:
             exists = x.Fold(x.Quantifier.FORALL, binders, exists, t.BOOL)
+
         if t.is_sparse(to):
             bag = x.Fold(x.Quantifier.BAG, binders, body, t.Bag(body.type))
-            return sparse_sets.from_bag(bag), exists
+            return Converted(sparse_sets.from_bag(bag), exists)
         if isinstance(to, t.Seq | t.Bag) and to.bound is not None:
-            length = apply(
-                Op.LEN if isinstance(to, t.Seq) else Op.BAG_LEN, e, type=t.Int(0, UNBOUNDED)
-            )
+            length_op = Op.LEN if isinstance(to, t.Seq) else Op.BAG_LEN
+            length = apply(length_op, e, type=t.Int(0, UNBOUNDED))
             exists = conj(apply(Op.LE, length, x.number(to.bound)), exists)
-        return x.Fold(x.Quantifier(type(to).__name__.lower()), binders, body, to), exists
+        return Converted(x.Fold(_COMPREHENSIONS[type(to)], binders, body, to), exists)
 
-    def _convert_variant(self, e: x.Expr, to: t.Type) -> tuple[x.Expr, x.Expr]:
-        sources, targets = _list_cases(e.type), _list_cases(to)
+    def _convert_variant(self, e: x.Expr, to: t.Type) -> Converted:
+        """Convert an enum, option, tuple or record by a chain of conditions, one for each case."""
+        sources = _list_cases(e.type)
+        targets = _list_cases(to)
         if extra := [f"`{name}`" for name in sources if name not in targets]:
             raise MismatchError("D615", f"the abstract `{t.show(to)}` has no {' or '.join(extra)}")
+
         held = x.Local(self._scope.fresh("value"), e.type)
-        value: x.Expr | None = None
-        exists: x.Expr | None = None
-        for case, (name, fields) in enumerate(sources.items()):
-            if missing := [f"`{field}`" for field in targets[name] if field not in fields]:
-                raise MismatchError(
-                    "D614", f"`{t.show(e.type)}` has no field {' or '.join(missing)}"
-                )
-            read = {f: x.Field(held, case, n, of) for n, (f, of) in enumerate(fields.items())}
-            parts = [self.convert(read[field], of) for field, of in targets[name].items()]
-            number, args = list(targets).index(name), tuple(part for part, _ in parts)
-            made = x.Lit(number, to) if isinstance(to, t.Enum) else x.Make(to, args, number)
-            all_exist = conj(*(condition for _, condition in parts))
-            is_enum = isinstance(e.type, t.Enum)
-            test = x.equal(held, x.Lit(case, e.type)) if is_enum else x.IsCase(held, case)
-            value = made if value is None else x.Cond(test, made, value, to)
-            exists = (
-                all_exist
-                if exists in (None, all_exist)
-                else x.Cond(test, all_exist, exists, t.BOOL)
-            )
-        assert value is not None
-        assert exists is not None
-        return x.Let(held.name, e, value, to), (
-            exists if exists == x.TRUE else x.Let(held.name, e, exists, t.BOOL)
+        first, *others = (
+            self._convert_case(held, case, to, targets[name]) for name, case in sources.items()
         )
+        value, exists = first
+        for number, case in enumerate(others, 1):
+            is_enum = isinstance(e.type, t.Enum)
+            test = x.equal(held, x.Lit(number, e.type)) if is_enum else x.IsCase(held, number)
+            value = x.Cond(test, case.value, value, to)
+            if case.exists != exists:
+                exists = x.Cond(test, case.exists, exists, t.BOOL)
+
+        if exists != x.TRUE:
+            exists = x.Let(held.name, e, exists, t.BOOL)
+        return Converted(x.Let(held.name, e, value, to), exists)
+
+    def _convert_case(self, e: x.Expr, source: _Case, to: t.Type, target: _Case) -> Converted:
+        """Convert a value of a known case, field by field. Further concrete fields are dropped."""
+        if missing := [f"`{field}`" for field in target.fields if field not in source.fields]:
+            raise MismatchError("D614", f"`{t.show(e.type)}` has no field {' or '.join(missing)}")
+        if isinstance(to, t.Enum):
+            return Converted(x.Lit(target.number, to))
+
+        fields = {
+            name: x.Field(e, source.number, position, of)
+            for position, (name, of) in enumerate(source.fields.items())
+        }
+        parts = [self.convert(fields[name], of) for name, of in target.fields.items()]
+        value = x.Make(to, tuple(part.value for part in parts), target.number)
+        return Converted(value, exists=conj(*(part.exists for part in parts)))
 
     def _is_rebound(self, of: t.Type) -> bool:
         """Is this an abstract `Node` with a role that looks like a concrete one, but stands for another?"""
@@ -125,22 +155,24 @@ class Converter:
         return any(role in self._roles and role in self._scope.roles for role in roles)
 
     def _find_key(self, key: x.Local, to: t.Type) -> x.Expr:
-        """The key of a concrete map for a key of the abstract one."""
+        """Return the key of a concrete map for a key of the abstract one."""
         if not isinstance(key.type, t.NodeId) or (key.type == to and not self._is_rebound(to)):
             return key
         pairs = [(role, self._roles.get(role, role)) for role in key.type.roles]
         for role, twin in pairs:
             if twin not in list_roles(to):
                 raise MismatchError("D615", f"the map has no keys for the role `{role.name}`")
-        return self._convert_node(key, to, pairs)[0]
+        return self._convert_node(key, to, pairs).value
 
     def _convert_node(
         self, e: x.Expr, to: t.Type, pairs: Sequence[tuple[t.Type, t.Type]]
-    ) -> tuple[x.Expr, x.Expr]:
-        """Each spec numbers all its nodes in its own way. `pairs` has the target of each role."""
+    ) -> Converted:
+        """Convert a node, since each spec numbers them differently. `pairs` has the target of each role."""
         held = x.Local(self._scope.fresh("node"), e.type)
-        cases: list[tuple[x.Expr, x.Expr]] = []
-        for source, target in (pair for pair in pairs if pair[0] in list_roles(e.type)):
+        possible_roles = list_roles(e.type)
+        pairs = [(source, target) for source, target in pairs if source in possible_roles]
+        cases: list[tuple[x.Expr, x.Expr]] = []  # a test of the node, and the result if it holds
+        for source, target in pairs:
             if source == target:
                 cases.append((is_node_of(held, source), narrowed(narrowed(held, source), to)))
                 continue
@@ -149,25 +181,37 @@ class Converter:
                 cases.append((test, narrowed(x.Lit(number, target), to)))
         if not cases:
             raise MismatchError("D614", f"no abstract role stands for `{t.show(e.type)}`")
+
+        mapped_roles = [source for source, _ in pairs]
         exists: x.Expr = x.TRUE
-        if {source for source, _ in pairs}.issuperset(list_roles(e.type)):
-            value = cases.pop()[1]
-        else:  # for any other node this is a range error, like a number outside its range
+        if set(mapped_roles).issuperset(possible_roles):
+            _, value = cases.pop()  # the last case needs no test
+        else:
             exists = x.Let(held.name, e, any_of(test for test, _ in cases), t.BOOL)
-            known = next(source for source, _ in pairs if source in list_roles(e.type))
-            value = apply(
-                Op.GET,
-                x.Lit(t.default(t.Map(known, to)), t.Map(known, to)),
-                narrowed(held, known),
-                type=to,
-            )
+            value = _fail_outside_role(held, mapped_roles[0], to)
         for test, node in reversed(cases):
             value = x.Cond(test, node, value, to)
-        return x.Let(held.name, e, value, to), exists
+        return Converted(x.Let(held.name, e, value, to), exists)
 
 
-def _family(of: t.Type) -> object:
-    """Types of one family are converted case by case."""
+def _fail_outside_role(node: x.Expr, role: t.Type, to: t.Type) -> x.Expr:
+    """Return an expression of the type `to` that is a range error for a node of another role."""
+    table = t.Map(role, to)
+    return apply(Op.GET, x.Lit(t.default(table), table), narrowed(node, role), type=to)
+
+
+def _report_mismatch(of: t.Type, to: t.Type) -> MismatchError:
+    """Return the error for two types without a conversion. For maps, the hint is about their keys."""
+    given = of.key if isinstance(of, t.Map) else of
+    wanted = to.key if isinstance(to, t.Map) else to
+    help = ""
+    if isinstance(wanted, t.Symbols | t.Role) and isinstance(given, t.SCALARS):
+        help = f"if they stand for each other, add `type {t.show(wanted)} = {t.show(given)}`"
+    return MismatchError("D614", f"`{t.show(of)}` cannot be converted to `{t.show(to)}`", help)
+
+
+def _find_family(of: t.Type) -> object:
+    """Return a key that two types share if one converts to the other case by case, or else None."""
     match of:
         case t.Enum() | t.Message():
             return "entry" if t.is_entry(of) else t.Enum
@@ -178,14 +222,15 @@ def _family(of: t.Type) -> object:
     return None
 
 
-def _list_cases(of: t.Type) -> dict[str, dict[str, t.Type]]:
-    """The fields of each case. Its name loses the qualifier of an import, unless that is ambiguous."""
+def _list_cases(of: t.Type) -> dict[str, _Case]:
+    """Return the cases of a type by name, without the qualifier of an import unless that is ambiguous."""
     if isinstance(of, t.Record):
-        return {"": dict(of.fields)}
+        return {"": _Case(0, dict(of.fields))}
     assert isinstance(of, (t.Enum, *t.VARIANTS))
-    cases = [(member, ()) for member in of.members] if isinstance(of, t.Enum) else t.cases(of)
-    plain = {name.rpartition(".")[2]: dict(fields) for name, fields in cases}
-    return plain if len(plain) == len(cases) else {name: dict(fields) for name, fields in cases}
+    declared = [(member, ()) for member in of.members] if isinstance(of, t.Enum) else t.cases(of)
+    cases = {name: _Case(number, dict(fields)) for number, (name, fields) in enumerate(declared)}
+    unqualified = {name.rpartition(".")[2]: case for name, case in cases.items()}
+    return unqualified if len(unqualified) == len(cases) else cases
 
 
 def list_roles(of: t.Type) -> tuple[t.Type, ...]:

@@ -43,13 +43,13 @@ class Match(NamedTuple):
 
 
 def limit(scope: Scope, combinations: Iterable[_T], span: Span) -> list[_T]:
-    """Return the combinations of a pattern's alternatives; only the first, reported, if too many."""
-    found = list(islice(combinations, MAX_COMBINATIONS + 1))
-    if len(found) <= MAX_COMBINATIONS:
-        return found
+    """Return the combinations of a pattern's alternatives. If there are too many, report it and keep one."""
+    listed = list(islice(combinations, MAX_COMBINATIONS + 1))
+    if len(listed) <= MAX_COMBINATIONS:
+        return listed
     message = f"the alternatives of this pattern have more than {MAX_COMBINATIONS:,} combinations"
     scope.problems.add("D419", span, message, help="bind a part to a name, and test it with `in`")
-    return found[:1]
+    return listed[:1]
 
 
 def merge(scope: Scope, matches: Sequence[Match]) -> Match:
@@ -64,10 +64,13 @@ def number(name: str, matches: Sequence[Match]) -> tuple[s.Let, list[Match]]:
     position = x.Local(name, t.Int(0, len(matches) - 1))
     literals = [x.Lit(n, position.type) for n in range(len(matches))]
     value: x.Expr = literals[-1]
-    for match, literal in reversed(list(zip(matches[:-1], literals, strict=False))):
-        value = x.Cond(match.condition, literal, value, position.type)
-    pairs = zip(matches, literals, strict=True)
-    return s.Let(name, value), [Match(x.equal(position, n), one.bindings) for one, n in pairs]
+    for index in reversed(range(len(matches) - 1)):
+        value = x.Cond(matches[index].condition, literals[index], value, position.type)
+    numbered = [
+        Match(x.equal(position, literal), match.bindings)
+        for match, literal in zip(matches, literals, strict=True)
+    ]
+    return s.Let(name, value), numbered
 
 
 def join(conditions: Sequence[x.Expr]) -> x.Expr:
@@ -79,11 +82,14 @@ def join(conditions: Sequence[x.Expr]) -> x.Expr:
 
 
 def _merge_name(scope: Scope, name: str, matches: Sequence[Match]) -> Binding:
-    found = [match.bindings[name] for match in matches if name in match.bindings]
-    first, values = found[0].name, [binding.value for binding in found]
-    for binding in found:  # for the language server, the others refer to the first
+    """Bind a name to its value in the first match that fits. All must bind it, with a common type."""
+    bindings = [match.bindings[name] for match in matches if name in match.bindings]
+    first = bindings[0].name
+    values = [binding.value for binding in bindings]
+    for binding in bindings:  # for the language server, the others refer to the first
         scope.compares[binding.name.span] = binding.name.span != first.span
-    if len(found) < len(matches):
+
+    if len(bindings) < len(matches):
         help = _suggest_case(name, values[0].type) or "bind it in each alternative, or write `_`"
         message = f"`{first.span.text}` is bound in only some alternatives"
         scope.problems.add("D327", first.span, message, help=help)
@@ -94,9 +100,11 @@ def _merge_name(scope: Scope, name: str, matches: Sequence[Match]) -> Binding:
         message = f"the alternatives bind `{first.span.text}` to different types: {shown}"
         scope.problems.add("D327", first.span, message, help="write a separate pattern for each")
         return Binding(first, POISON)
+
     *earlier, result = (convert(scope, value, of, first.span) for value in values)
     for match, value in reversed(list(zip(matches, earlier, strict=False))):
-        result = result if value == result else x.Cond(match.condition, value, result, of)
+        if value != result:
+            result = x.Cond(match.condition, value, result, of)
     return Binding(first, result)
 
 

@@ -19,20 +19,21 @@ from dsmc.ir.system import Purpose, Variable
 
 def check_timers(scope: Scope) -> tuple[str, ...]:
     """Return the names of the variables that are timers."""
-    found = []
+    timers = []
     for role, declared in scope.role_members.items():
         for name, member in declared.items():
             if isinstance(member.node, ast.Timer):
-                found.append(f"{role}.{name}")
-                _check_ticks(scope, scope.variables[found[-1]].type, member.node)
+                qualified = f"{role}.{name}"
+                _check_ticks(scope, scope.variables[qualified].type, member.node)
+                timers.append(qualified)
 
     for name, member in scope.declared.items():
         if isinstance(member.node, ast.Timer):
             ticks = _check_ticks(scope, scope.variables[name].type, member.node)
             # A component whose durations are switched off must not bring time into a spec.
             if ticks != t.Int(0, 0):
-                found.append(name)
-    return tuple(found)
+                timers.append(name)
+    return tuple(timers)
 
 
 def _check_ticks(scope: Scope, of: t.Type, timer: ast.Timer) -> t.Type:
@@ -52,10 +53,12 @@ def _check_ticks(scope: Scope, of: t.Type, timer: ast.Timer) -> t.Type:
 
 def find_deadlines(scope: Scope) -> tuple[str, ...]:
     """Return the names of the actions that are deadlines."""
-    every = (
-        (f"{role}.{name}", d) for role, of in scope.role_members.items() for name, d in of.items()
+    return tuple(
+        f"{role}.{name}"
+        for role, declared in scope.role_members.items()
+        for name, member in declared.items()
+        if isinstance(member.node, ast.Deadline)
     )
-    return tuple(name for name, declared in every if isinstance(declared.node, ast.Deadline))
 
 
 def check_delay(scope: Scope, written: ast.Delay | None, *, synchronous: bool) -> int:
@@ -75,20 +78,25 @@ def check_detector(
     scope: Scope, written: list[ast.Detector], chosen: ast.Detector | None
 ) -> Detector:
     """Return the class of failure detector that the model has `chosen`, or else the spec."""
-    first: dict[Source, Span] = {}
-    for span in (one.span for one in written):  # each named import of a file repeats its spans
-        if first.setdefault(span.source, span) != span:
+    first_in_file: dict[Source, Span] = {}
+    for declaration in written:
+        span = declaration.span  # each named import of a file repeats its spans
+        if first_in_file.setdefault(span.source, span) != span:
             scope.problems.add("D202", span, "the detector is declared twice")
-    known, found = {kind.value: kind for kind in Detector}, Detector.UNRELIABLE
-    for one in filter(None, (*written, chosen)):
-        if one.kind not in known:
-            scope.unknown(one.kind, one.span, "detector", known, few=True)
-        found = known.get(one.kind, found)
-    return found
+
+    known = {kind.value: kind for kind in Detector}
+    detector = Detector.UNRELIABLE
+    declarations = [*written, chosen] if chosen else written
+    for declaration in declarations:  # the last one counts
+        if declaration.kind in known:
+            detector = known[declaration.kind]
+        else:
+            scope.unknown(declaration.kind, declaration.span, "detector", known, few=True)
+    return detector
 
 
 def suspects(scope: Scope, observer: x.Expr | None, call: ast.Call, env: Env) -> x.Expr:
-    """`suspects(q)` in a role, and `p.suspects(q)` in a property."""
+    """Check `suspects(q)` in a role, or `p.suspects(q)` in a property."""
     if observer is None or not isinstance(observer.type, t.Role):
         help = "in a property, write `p.suspects(q)`"
         scope.problems.add(
@@ -96,7 +104,7 @@ def suspects(scope: Scope, observer: x.Expr | None, call: ast.Call, env: Env) ->
         )
         return POISON
     word = ast.Ident("suspects").at(call.function.span)
-    args = _arguments(scope, call, env, "suspects(node)")
+    args = _check_arguments(scope, call, env, "suspects", ["node"])
     if not args or not members.may_read(scope, observer, word, env):
         return POISON
     (node,) = args
@@ -105,19 +113,23 @@ def suspects(scope: Scope, observer: x.Expr | None, call: ast.Call, env: Env) ->
             "D301", call.arguments[0].span, f"expected a node, found `{t.show(node.type)}`"
         )
         return POISON
+
+    # The observer has a table for each role, so the role of the node selects one.
+    possible_roles = (node.type,) if isinstance(node.type, t.Role) else scope.roles
     result: x.Expr = x.FALSE
-    for role in (node.type,) if isinstance(node.type, t.Role) else scope.roles:
-        keys = [(observer, observer.type), (convert(scope, node, role, call.span), role)]
-        entry = _look_up(scope, role.name, [*keys], call.span, observer.type)
+    for role in possible_roles:
+        suspect = convert(scope, node, role, call.span)
+        table = _declare_table(scope, role.name, [observer.type, role], call.span, observer.type)
+        entry = read(table, observer, suspect)
         nodes = x.Convert(x.whole(role), t.Set(node.type))
-        is_one = x.Apply(Op.IN, (node, nodes), t.BOOL)
-        result = entry if result == x.FALSE else x.Cond(is_one, entry, result, t.BOOL)
+        has_role = x.Apply(Op.IN, (node, nodes), t.BOOL)
+        result = entry if result == x.FALSE else x.Cond(has_role, entry, result, t.BOOL)
     return result
 
 
 def signed(scope: Scope, call: ast.Call, env: Env) -> x.Expr:
-    """`signed(M(x), nodes)`: has each of the nodes signed that message?"""
-    args = _arguments(scope, call, env, "signed(message, nodes)")
+    """Check `signed(M(x), nodes)`, which is true if each of the nodes has signed that message."""
+    args = _check_arguments(scope, call, env, "signed", ["message", "nodes"])
     if not args:
         return POISON
     message, nodes = args
@@ -127,17 +139,19 @@ def signed(scope: Scope, call: ast.Call, env: Env) -> x.Expr:
         )
         scope.problems.add("D522", call.arguments[0].span, "expected a `signed` message", help=help)
         return POISON
-    kind, span = scope.messages[message.case], call.arguments[1].span
+    kind = scope.messages[message.case]
     if not track_signatures(scope, kind, call.span):
         return POISON
-    many = nodes.type if isinstance(nodes.type, t.Set | t.Bag | t.Seq) else None
-    each = x.Local(scope.fresh("signer"), many.of if many else nodes.type)
-    sender = scope.senders[kind.name]
-    signer = convert(scope, each if many else nodes, sender, span, "the signer")
-    keys = [(signer, sender), *zip(message.args, dict(kind.fields).values(), strict=True)]
-    entry = _look_up(scope, kind.name, keys, call.span)
+
+    collection = nodes.type if isinstance(nodes.type, t.Set | t.Bag | t.Seq) else None
+    each = x.Local(scope.fresh("signer"), collection.of if collection else nodes.type)
+    node = each if collection else nodes
+    signer = convert(scope, node, scope.senders[kind.name], call.arguments[1].span, "the signer")
+    has_signed = read(_declare_signatures(scope, kind, call.span), signer, *message.args)
+    if collection is None:
+        return has_signed
     binder = x.Binder(each.name, each.type, nodes, x.TRUE)
-    return x.Fold(x.Quantifier.FORALL, (binder,), entry, t.BOOL) if many else entry
+    return x.Fold(x.Quantifier.FORALL, (binder,), has_signed, t.BOOL)
 
 
 def track_signatures(scope: Scope, kind: t.MessageKind, span: Span) -> bool:
@@ -147,8 +161,13 @@ def track_signatures(scope: Scope, kind: t.MessageKind, span: Span) -> bool:
         what = f"`{kind.name}` has more than {t.MAX_DENSE} values, too many to track its signatures"
         scope.problems.add("D306", span, what, help="sign a message with smaller fields")
         return False
-    _declare_table(scope, kind.name, [scope.senders[kind.name], *types], span)
+    _declare_signatures(scope, kind, span)
     return True
+
+
+def _declare_signatures(scope: Scope, kind: t.MessageKind, span: Span) -> Variable:
+    field_types = [of for _, of in kind.fields]
+    return _declare_table(scope, kind.name, [scope.senders[kind.name], *field_types], span)
 
 
 def _is_signed(scope: Scope, message: x.Make) -> bool:
@@ -158,32 +177,27 @@ def _is_signed(scope: Scope, message: x.Make) -> bool:
     return isinstance(node, ast.Message) and ast.Ident("signed") in node.options
 
 
-def _arguments(scope: Scope, call: ast.Call, env: Env, usage: str) -> list[x.Expr]:
-    """The arguments of a built-in function that reads the state; none after an error."""
-    args = [expressions.infer(scope, a, env) for a in calls.positional(scope, call.arguments)]
-    if len(args) != usage.count(",") + 1:
-        scope.problems.add("D311", call.span, "wrong number of arguments", help=f"write `{usage}`")
+def _check_arguments(
+    scope: Scope, call: ast.Call, env: Env, function: str, parameters: list[str]
+) -> list[x.Expr]:
+    """Return the arguments of a built-in function that reads the state, or none after an error."""
+    args = [expressions.infer(scope, arg, env) for arg in calls.positional(scope, call.arguments)]
+    if len(args) != len(parameters):
+        help = f"write `{function}({', '.join(parameters)})`"
+        scope.problems.add("D311", call.span, "wrong number of arguments", help=help)
         return []
-    allowed = names.may_read_state(scope, env, usage.partition("(")[0], call.span)
-    return args if allowed and all(a.type != t.UNKNOWN for a in args) else []
-
-
-def _look_up(
-    scope: Scope,
-    subject: str,
-    keys: list[tuple[x.Expr, t.Type]],
-    span: Span,
-    owner: t.Role | None = None,
-) -> x.Expr:
-    """An entry in a table of truth values, which is declared by its first use."""
-    table = _declare_table(scope, subject, [of for _, of in keys], span, owner)
-    return read(table, *(value for value, _ in keys))
+    if not names.may_read_state(scope, env, function, call.span):
+        return []
+    return args if all(arg.type != t.UNKNOWN for arg in args) else []
 
 
 def _declare_table(
     scope: Scope, subject: str, keys: list[t.Type], span: Span, owner: t.Role | None = None
 ) -> Variable:
-    """Declare an owner's suspicions of a role or, without an owner, the signatures of a message."""
+    """Return a table of truth values, and declare it at its first use.
+
+    It has an owner's suspicions of a role or, without an owner, the signatures of a message.
+    """
     of: t.Type = t.BOOL
     for key in reversed(keys):
         of = t.Map(key, of)

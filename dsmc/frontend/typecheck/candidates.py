@@ -44,7 +44,9 @@ def _list_declared(scope: Scope, env: Env) -> list[tuple[str, Declared]]:
 
 
 def _select(scope: Scope, env: Env, *kinds: type) -> list[str]:
-    return [name for name, one in _list_declared(scope, env) if isinstance(one.node, kinds)]
+    return [
+        name for name, declared in _list_declared(scope, env) if isinstance(declared.node, kinds)
+    ]
 
 
 def _list_typed(scope: Scope, env: Env) -> Iterator[tuple[str, Type | None]]:
@@ -53,14 +55,12 @@ def _list_typed(scope: Scope, env: Env) -> Iterator[tuple[str, Type | None]]:
     yield from ((name, value.type) for name, value in env.names.items())
     for name, enums in scope.members.items():
         yield from ((name, scope.types.get(enum)) for enum, _ in enums)
-    for name, one in _list_declared(scope, env):
-        match one.node:
+    for name, declared in _list_declared(scope, env):
+        match declared.node:
             case ast.Const():
                 yield name, scope.constants[name].type if name in scope.constants else None
             case ast.Variable() | ast.Clock() if env.mode is not Mode.CONSTANT:
-                variable = scope.variables.get(f"{one.role}.{name}" if one.role else name)
-                of = variable.type if variable else None
-                yield name, of.value if one.role and isinstance(of, t.Map) else of
+                yield name, _find_variable_type(scope, name, declared)
             case ast.Message():
                 yield name, scope.message_type()
             case ast.Role():
@@ -69,10 +69,24 @@ def _list_typed(scope: Scope, env: Env) -> Iterator[tuple[str, Type | None]]:
                 yield name, t.Set(t.UNKNOWN)
 
 
+def _find_variable_type(scope: Scope, name: str, declared: Declared) -> Type | None:
+    """Return the type of a variable at one node, if it has been checked."""
+    variable = scope.variables.get(f"{declared.role}.{name}" if declared.role else name)
+    if variable is None:
+        return None
+    if declared.role and isinstance(variable.type, t.Map):
+        return variable.type.value
+    return variable.type
+
+
 def _may_fit(of: Type | None, wanted: Type | None) -> bool:
-    """Where a collection or an option is wanted, an element may do as well, so anything may fit."""
+    """Could a value of one type stand where another is wanted?"""
     if of is None or isinstance(of, t.Unknown):
         return True
     if isinstance(wanted, t.Bool | t.Enum | t.Message):
         return of == wanted
-    return all(isinstance(of, kind) for kind in (t.Int, _NODES) if isinstance(wanted, kind))
+    if isinstance(wanted, t.Int):
+        return isinstance(of, t.Int)
+    if isinstance(wanted, _NODES):
+        return isinstance(of, _NODES)
+    return True  # for a collection or an option, an element may do as well

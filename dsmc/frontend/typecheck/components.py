@@ -20,7 +20,8 @@ def check_fault_handlers(
 ) -> Iterator[y.Action]:
     """Yield an action for each `shared on` that a fault may run. Lowering gives it a budget."""
     for node, _ in declared_as(items, ast.FaultHandler):
-        word, instance = node.fault, node.instance
+        word = node.fault
+        instance = node.instance
         kind = "duplicate" if word.text == y.REPEAT else word.text
         if kind not in y.COMPONENT_FAULTS:
             known = (*y.COMPONENT_FAULTS, y.REPEAT)
@@ -30,26 +31,39 @@ def check_fault_handlers(
             scope.problems.add("D405", word.span, "`on repeat` needs a `shared on duplicate`")
         if scope.fault_handlers[word.text, instance] is not node:
             scope.problems.add("D202", word.span, f"`{word.text}` has two handlers")
+
         with scope.unit():
             frame = statements.Frame(Env({}, Mode.CODE), statements.Style.STEP)
             body = statements.block(scope, node.body, frame)
-        if any(fault.name == kind and fault.message in ("", instance) for fault in faults):
+        is_enabled = any(fault.name == kind and fault.message in ("", instance) for fault in faults)
+        if is_enabled:
             construct = y.COMPONENT_FAULTS[kind]
             origin = y.Origin(y.Kind.FAULT, f"{kind} {instance}", construct=construct)
-            name, span = name_component_fault(word.text, instance), node.body.span
-            yield y.Action(name, (), (), x.TRUE, body, y.Fairness.NONE, origin.at(span)).at(span)
+            action = y.Action(
+                name_component_fault(word.text, instance),
+                params=(),
+                names=(),
+                guard=x.TRUE,
+                body=body,
+                fairness=y.Fairness.NONE,
+                origin=origin.at(node.body.span),
+            )
+            yield action.at(node.body.span)
 
 
 def check_assumptions(scope: Scope, items: Items) -> Iterator[tuple[str, str]]:
     """Yield the instance and the text of each `assume "…"` whose condition is true, and of a history."""
     for node, _ in declared_as(items, ast.Assumption):
-        text, when = node.description, node.when or ast.Truth(True)
+        description = node.description
+        when = node.when or ast.Truth(True)
         with scope.unit():
             applies = constants.value_of(scope, expressions.truth(scope, when, CONSTANT, "`when`"))
-            inferred = (expressions.infer(scope, name, CONSTANT) for name in text.values)
-            values = [constants.value_of(scope, e) for e in inferred]
+            inferred = (expressions.infer(scope, name, CONSTANT) for name in description.values)
+            literals = [constants.value_of(scope, e) for e in inferred]
         if applies.value and not scope.problems:
-            yield text.instance, text.text.format(*(show(v.type, v.value) for v in values))
+            shown = [show(literal.type, literal.value) for literal in literals]
+            yield description.instance, description.text.format(*shown)
+
     for history in scope.histories.values():
         if history.is_database:
             # Otherwise "no lost update" might be taken to cover a read and a write without `begin`.

@@ -12,6 +12,7 @@ from typing import Any, TypeAlias
 
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen, Node
+from dsmc.base.plurals import many
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import functions, members
@@ -73,7 +74,8 @@ def find_case(name: str, of: Type) -> int | None:
     qualifier, _, member = name.rpartition(".")
     enum = of.name if isinstance(of, t.Enum | t.Message) else ""
     if name not in names and enum and drop_qualifier(qualifier) == drop_qualifier(enum):
-        names, name = [*map(drop_qualifier, names)], member
+        names = [drop_qualifier(case) for case in names]
+        name = member
     return names.index(name) if name in names else None
 
 
@@ -93,25 +95,25 @@ def check(scope: Scope, found: Constructor, of: Type) -> tuple[int, list[Node]] 
         _report_wrong_case(scope, found, of)
         return None
     fields = [name for name, _ in list_fields(of, number)]
-    given = _order(found, fields)
+    given = _order_arguments(found, fields)
     if given is None:
         _report_wrong_fields(scope, found, fields, of)
         return None
     return number, given
 
 
-def _order(found: Constructor, fields: list[str]) -> list[Node] | None:
+def _order_arguments(constructor: Constructor, fields: list[str]) -> list[Node] | None:
     """Return the arguments in the order of the fields; None unless each field has exactly one."""
-    if not found.arguments:
+    if not constructor.arguments:
         return []
-    given = _name_arguments(found, fields)
-    is_complete = len(found.arguments) == len(fields) and set(given) == set(fields)
+    given = _name_arguments(constructor, fields)
+    is_complete = len(constructor.arguments) == len(fields) and set(given) == set(fields)
     return [given[field] for field in fields] if is_complete else None
 
 
-def _name_arguments(found: Constructor, fields: list[str]) -> dict[str, Node]:
+def _name_arguments(constructor: Constructor, fields: list[str]) -> dict[str, Node]:
     given: dict[str, Node] = {}
-    for field, argument in zip(fields, found.arguments, strict=False):
+    for field, argument in zip(fields, constructor.arguments, strict=False):
         if isinstance(argument, ast.NamedArgument):
             given[argument.name.text] = argument.value
         else:
@@ -119,41 +121,50 @@ def _name_arguments(found: Constructor, fields: list[str]) -> dict[str, Node]:
     return given
 
 
-def _report_wrong_case(scope: Scope, found: Constructor, of: Type) -> None:
-    name, known = found.name, list_case_names(of)
+def _report_wrong_case(scope: Scope, constructor: Constructor, of: Type) -> None:
+    """Report a constructor that is no case of a type."""
     if isinstance(of, t.Unknown):
         return
+    name = constructor.name
+    span = constructor.span
+    known = list_case_names(of)
     if isinstance(of, t.Message) and name not in (TUPLE, "some", "none"):
         what = "message" if of == scope.message_type() else f"variant of `{t.show(of)}`"
-        scope.unknown(name, found.span, what, known)
+        scope.unknown(name, span, what, known)
         return
+
     if name in ("_", "default", "otherwise"):
         help = _DEFAULT_ARM
     elif isinstance(of, t.Option) and find_case(name, of.of) is not None:
-        help = f"write `some({found.span.text})`"
+        help = f"write `some({span.text})`"
     elif isinstance(of, t.Tuple):
         help = f"write a pattern for each component: `({', '.join('_' * len(of.items))})`"
     elif known:
         help = did_you_mean(name, known) or f"its cases are {', '.join(known)}"
     else:
         help = "write a value, `_`, or a name to bind"
-    message = f"`{name or found.span.text}` is not a case of `{t.show(of)}`"
-    scope.problems.add("D313", found.span, message, help=help)
+    message = f"`{name or span.text}` is not a case of `{t.show(of)}`"
+    scope.problems.add("D313", span, message, help=help)
 
 
-def _report_wrong_fields(scope: Scope, found: Constructor, fields: list[str], of: Type) -> None:
-    plural = "s" * (len(fields) != 1)
-    named = (one.name.text for one in found.arguments if isinstance(one, ast.NamedArgument))
-    if found.name == TUPLE:
-        message = f"`{t.show(of)}` has {len(fields)} component{plural}"
+def _report_wrong_fields(
+    scope: Scope, constructor: Constructor, fields: list[str], of: Type
+) -> None:
+    """Report a constructor with an unknown field, or with the wrong number of arguments."""
+    name = constructor.name
+    if name == TUPLE:
+        message = f"`{t.show(of)}` has {many(len(fields), 'component')}"
         help = "use `_` to ignore a component"
     else:
-        unknown = next((name for name in named if name not in fields), None)
-        problem = f"no field `{unknown}`" if unknown else f"{len(fields)} field{plural}"
-        message = f"`{found.name}` has {problem}"
-        full = f"write `{found.name}({', '.join(fields)})`, with `_` for a field to ignore"
-        help = full if fields else f"write `{found.name}`"
-    scope.problems.add("D311", found.span, message, help=help)
+        named = [
+            arg.name.text for arg in constructor.arguments if isinstance(arg, ast.NamedArgument)
+        ]
+        unknown = next((field for field in named if field not in fields), None)
+        problem = f"no field `{unknown}`" if unknown else many(len(fields), "field")
+        message = f"`{name}` has {problem}"
+        full = f"write `{name}({', '.join(fields)})`, with `_` for a field to ignore"
+        help = full if fields else f"write `{name}`"
+    scope.problems.add("D311", constructor.span, message, help=help)
 
 
 # ---------------------------------------------------------------- patterns that are expressions
@@ -167,8 +178,9 @@ def _is_wildcard(name: ast.Ident, _: Type) -> bool:
 def list_leaves(
     scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: IsOpen | None = None
 ) -> Iterator[Leaf]:
-    """Yield the open names and the `|` of a pattern, and the largest values around them, from left to right.
+    """Take a pattern apart as far as needed to reach its open names and its `|`, from left to right.
 
+    The leaves of `M(some(v), (1, 2))` are `v` and `(1, 2)`, if `v` is open: it matches any value.
     After an error, the leaves of the wrong constructor have an unknown type.
     """
 
@@ -177,16 +189,19 @@ def list_leaves(
             return (is_open or _is_wildcard)(part.ident, of)
         if isinstance(part, ast.Alternatives):
             return True
-        found = _read_expression(scope, part, of, env)
-        return found is not None and any(has_open_name(*one) for one in _pair(found, of))
+        constructor = _read_expression(scope, part, of, env)
+        if constructor is None:
+            return False
+        arguments = _pair_with_types(constructor, of)
+        return any(has_open_name(inner, inner_type) for inner, inner_type in arguments)
 
     def visit(part: ast.Expr, of: Type, path: tuple[Selection, ...]) -> Iterator[Leaf]:
-        found = _read_expression(scope, part, of, env)
-        if found is None or not has_open_name(part, of):
+        constructor = _read_expression(scope, part, of, env)
+        if constructor is None or not has_open_name(part, of):
             yield Leaf(part, of, path)
             return
-        case, _ = check(scope, found, of) or (0, None)
-        for index, (inner, inner_type) in enumerate(_pair(found, of)):
+        case, _ = check(scope, constructor, of) or (0, None)  # after an error, any case will do
+        for index, (inner, inner_type) in enumerate(_pair_with_types(constructor, of)):
             yield from visit(inner, inner_type, (*path, Selection(case, index)))
 
     return visit(pattern, of, ())
@@ -196,11 +211,14 @@ def list_arguments(
     scope: Scope, value: ast.Expr, of: Type, env: Env
 ) -> tuple[int, list[ast.Expr | None]] | None:
     """Return the case that a valid expression constructs, and the argument for each field, if given."""
-    found = _read_expression(scope, value, of, env)
-    if found is None or (case := find_case(found.name, of)) is None:
+    constructor = _read_expression(scope, value, of, env)
+    if constructor is None:
+        return None
+    case = find_case(constructor.name, of)
+    if case is None:
         return None
     fields = [name for name, _ in list_fields(of, case)]
-    given: dict[str, Any] = _name_arguments(found, fields)
+    given: dict[str, Any] = _name_arguments(constructor, fields)
     return case, [given.get(field) for field in fields]
 
 
@@ -229,12 +247,16 @@ def _resembles_case(name: str, of: Type) -> bool:
     return bool(did_you_mean(name, with_fields))
 
 
-def _pair(found: Constructor, of: Type) -> list[tuple[ast.Expr, Type]]:
+def _pair_with_types(constructor: Constructor, of: Type) -> list[tuple[ast.Expr, Type]]:
     """Return each argument with the type of its field, which is unknown if they do not fit."""
-    number = find_case(found.name, of)
+    number = find_case(constructor.name, of)
     fields = () if number is None else list_fields(of, number)
-    given: list[Any] | None = _order(found, [name for name, _ in fields])
+    given: list[Any] | None = _order_arguments(constructor, [name for name, _ in fields])
     if given is None:
-        given = [a.value if isinstance(a, ast.NamedArgument) else a for a in found.arguments]
+        given = [
+            arg.value if isinstance(arg, ast.NamedArgument) else arg
+            for arg in constructor.arguments
+        ]
         return [(argument, t.UNKNOWN) for argument in given]
-    return [(argument, of) for argument, (_, of) in zip(given, fields, strict=False)]
+    field_types = [field_type for _, field_type in fields]
+    return list(zip(given, field_types, strict=False))

@@ -37,7 +37,7 @@ def check_record(scope: Scope, call: RecordCall, env: Env) -> s.Block:
     Its client is the connection's thread. Its arguments are the number of reconnects and, for an
     access, the table, the set of keys and any further arguments of the call.
     """
-    written = [one for one in call.arguments if not isinstance(one, ast.NamedArgument)]
+    written = [arg for arg in call.arguments if not isinstance(arg, ast.NamedArgument)]
     connection, *access = (expressions.infer(scope, argument, env) for argument in written)
     if scope.problems:
         return ()  # the types may be unknown

@@ -51,7 +51,8 @@ def _check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
 
 def _reads_unbounded(e: x.Expr) -> bool:
     """Does it use a collection without a bound? The type of its length ends at `UNBOUNDED`."""
-    return any(isinstance(one.type, t.Seq | t.Bag) and one.type.bound is None for one in x.walk(e))
+    types = (part.type for part in x.walk(e))
+    return any(isinstance(of, t.Seq | t.Bag) and of.bound is None for of in types)
 
 
 def _is_negative(e: x.Expr) -> bool:

@@ -21,7 +21,8 @@ from dsmc.ir.system import EventDecl
 from dsmc.ir.types import Type
 
 #: In the text of an `emit`, the words before a result and before a new value.
-_RESULT, _BECOMES = ("→",), (":=",)
+_RESULT = ("→",)
+_BECOMES = (":=",)
 
 
 def declare_event(scope: Scope, node: ast.EventDeclaration) -> None:
@@ -41,7 +42,7 @@ def declare_event(scope: Scope, node: ast.EventDeclaration) -> None:
 
 
 def check_emit(scope: Scope, written: ast.Emit, env: Env) -> s.Block:
-    """The mark of an `emit`. Like an assertion, it may read ghost variables."""
+    """Check an `emit`, and return its mark. Like an assertion, it may read ghost variables."""
     name = written.event.text
     event = scope.events.get(name)
     if event is None:
@@ -56,32 +57,43 @@ def check_emit(scope: Scope, written: ast.Emit, env: Env) -> s.Block:
         return ()
     if env.role not in event.roles:
         scope.events[name] = replace(event, roles=(*event.roles, env.role))
-    fields, seeing = scope.fields[_fields_key(name)], replace(env, ghost=True)
-    values = calls.check_fields(scope, name, fields, written.arguments, seeing, written.span)
+
+    fields = scope.fields[_fields_key(name)]
+    with_ghosts = replace(env, ghost=True)
+    values = calls.check_fields(scope, name, fields, written.arguments, with_ghosts, written.span)
     return () if values is None else (s.Mark(s.EMIT, (env.me, *values), name),)
 
 
 def check_description(scope: Scope, written: ast.Describe, env: Env) -> s.Block:
-    """The mark of an `emit` with a text."""
+    """Check an `emit` with a text, by which a component describes its step, and return its mark."""
     if not written.instance:
-        message, help = "only a component can emit a text", "declare an `event`, and emit that"
+        message = "only a component can emit a text"
+        help = "declare an `event`, and emit that"
         scope.problems.add("D540", written.span, message, help=help)
     word = written.word
     if word and word.text not in s.FAILURE_TYPES:
         scope.unknown(word.text, word.span, "kind of text", s.FAILURE_TYPES, few=True)
-    name = s.FAILURE_TYPES.get(word.text if word else "", written.instance)
-    instance = x.Lit(0, t.Enum(name, (written.instance,)))
+
+    # The first value names the instance. The name of its type shows whether the step is a failure.
+    type_name = s.FAILURE_TYPES.get(word.text if word else "", written.instance)
+    instance = x.Lit(0, t.Enum(type_name, (written.instance,)))
     values = (expressions.infer(scope, name, replace(env, ghost=True)) for name in written.values)
     return (s.Mark(s.DESCRIBE, (instance, *values), written.text, _read_description(written)),)
 
 
 def _read_description(written: ast.Describe) -> Description:
-    """Return the structure of a text. Its short forms omit the middle, then a result or new value."""
+    """Return the structure of a text, with shorter forms for narrow pictures.
+
+    `read {} for update → {}` also has the forms `read {} → {}` and `read {} for update`.
+    """
     words = _split_words(written.text)
     forms = [words]
     if _RESULT in words[3:] and _BECOMES not in words:
-        forms.append(words[:2] + words[words.index(_RESULT) :])
-    forms.append(list(takewhile(lambda word: word not in (_RESULT, _BECOMES), words)))
+        without_middle = words[:2] + words[words.index(_RESULT) :]
+        forms.append(without_middle)
+    without_outcome = list(takewhile(lambda word: word not in (_RESULT, _BECOMES), words))
+    forms.append(without_outcome)
+
     first_word = re.search(r"\w+", written.text)
     verb = first_word[0] if first_word else ""
     return Description(
@@ -102,12 +114,12 @@ def _find_sense(written: ast.Describe, verb: str) -> Sense:
 
 
 def _split_words(text: str) -> list[Template]:
-    """Return the words of a text that has `{}` for each value."""
+    """Split a text at its spaces, and number its `{}`: `put k{}` gives `[("put",), ("k", 0)]`."""
     words: list[list[str | int]] = [[]]
     numbers = count()
     for literal, field, _, _ in Formatter().parse(text):
-        for n, piece in enumerate(literal.split(" ")):
-            if n:
+        for index, piece in enumerate(literal.split(" ")):
+            if index > 0:  # a space precedes the piece
                 words.append([])
             if piece:
                 words[-1].append(piece)

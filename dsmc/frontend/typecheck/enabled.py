@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, field_patterns, names, roles
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
@@ -20,53 +21,66 @@ _USAGE = "write `enabled(name)`, `enabled(p.name)` or `enabled(p.name(1, _))`"
 
 
 def check_enabled(scope: Scope, call: ast.Call, env: Env) -> x.Expr:
-    """`enabled(name)`, `enabled(Role.name)` or `enabled(p.name)`, with or without arguments."""
+    """Check `enabled(name)`, `enabled(Role.name)` or `enabled(p.name)`, with or without arguments."""
     if env.mode is Mode.CODE:
         help = "repeat the action's guard, or share it as a `fun`"
         scope.problems.add("D604", call.span, "only properties can use `enabled`", help=help)
         return POISON
     if not names.may_read_state(scope, env, "enabled", call.span):
         return POISON
-    asked = call.arguments[0] if len(call.arguments) == 1 else None
-    target = asked.function if isinstance(asked, ast.Call) else asked
-    arguments = asked.arguments if isinstance(asked, ast.Call) else ()
+
+    operand = call.arguments[0] if len(call.arguments) == 1 else None
+    target = operand.function if isinstance(operand, ast.Call) else operand
+    arguments = operand.arguments if isinstance(operand, ast.Call) else ()
     match target:
         case ast.Name(ident):
-            is_own = env.role is not None and _find(scope, env.role, ident) is not None
+            is_own = env.role is not None and _find_action(scope, env.role, ident) is not None
             nodes = env.me if is_own else None
         case ast.Member(of, ident):
             nodes = expressions.infer(scope, of, env)
         case _:
             scope.problems.add("D605", call.span, "`enabled` takes one action", help=_USAGE)
             return POISON
-    owners: list[t.Role | None] = [None, *scope.roles]
-    if nodes is not None:
-        role = nodes.type.of if isinstance(nodes.type, t.Set) else nodes.type
-        if not isinstance(role, t.Role):
-            if not poisoned(nodes):
-                message = f"expected nodes of one role, found `{t.show(nodes.type)}`"
-                scope.problems.add("D605", target.span, message, help=_USAGE)
-            return POISON
-        owners = [role]
-    elif _find(scope, None, ident):
-        owners = [None]
-    parts = [
-        _ask(scope, owner, action, nodes, arguments, env).at(call.span)
-        for owner in owners
-        if (action := _find(scope, owner, ident))
-    ]
-    if not parts:
+
+    owners = _list_owners(scope, nodes, ident, target.span)
+    if not owners:
+        return POISON
+    tests = []
+    for owner in owners:
+        if action := _find_action(scope, owner, ident):
+            tests.append(_build_test(scope, owner, action, nodes, arguments, env).at(call.span))
+    if not tests:
         _report_unknown(scope, owners, ident)
-    return POISON if not parts or any(map(poisoned, parts)) else disj(*parts)
+        return POISON
+    return POISON if any(map(poisoned, tests)) else disj(*tests)
+
+
+def _list_owners(
+    scope: Scope, nodes: x.Expr | None, name: ast.Ident, span: Span
+) -> list[t.Role | None]:
+    """Return the roles in which to look for an action, or none after an error. None is the top level."""
+    if nodes is None:
+        return [None] if _find_action(scope, None, name) else [None, *scope.roles]
+    role = nodes.type.of if isinstance(nodes.type, t.Set) else nodes.type
+    if isinstance(role, t.Role):
+        return [role]
+    if not poisoned(nodes):
+        message = f"expected nodes of one role, found `{t.show(nodes.type)}`"
+        scope.problems.add("D605", span, message, help=_USAGE)
+    return []
 
 
 def _list_actions(scope: Scope, role: t.Role | None) -> Iterator[ast.Action | ast.Timeout]:
     table = scope.role_members.get(role.name, {}) if role else scope.declared
-    return (d.node for d in table.values() if isinstance(d.node, ast.Action | ast.Timeout))
+    nodes = (declared.node for declared in table.values())
+    return (node for node in nodes if isinstance(node, ast.Action | ast.Timeout))
 
 
-def _find(scope: Scope, role: t.Role | None, name: ast.Ident) -> ast.Action | ast.Timeout | None:
-    return next((a for a in _list_actions(scope, role) if a.name.text == name.text), None)
+def _find_action(
+    scope: Scope, role: t.Role | None, name: ast.Ident
+) -> ast.Action | ast.Timeout | None:
+    actions = _list_actions(scope, role)
+    return next((action for action in actions if action.name.text == name.text), None)
 
 
 def _report_unknown(scope: Scope, owners: list[t.Role | None], name: ast.Ident) -> None:
@@ -74,11 +88,11 @@ def _report_unknown(scope: Scope, owners: list[t.Role | None], name: ast.Ident) 
         message = f"`{name.text}` is a message, and `enabled` takes an action or a timeout"
         scope.problems.add("D605", name.span, message, help=f"write `{name.text} in network`")
     else:
-        known = [a.name.text for owner in owners for a in _list_actions(scope, owner)]
+        known = [action.name.text for owner in owners for action in _list_actions(scope, owner)]
         scope.unknown(name.text, name.span, "action", dict.fromkeys(known), few=True)
 
 
-def _ask(
+def _build_test(
     scope: Scope,
     role: t.Role | None,
     action: ast.Action | ast.Timeout,
@@ -86,7 +100,10 @@ def _ask(
     arguments: calls.Arguments,
     env: Env,
 ) -> x.Expr:
-    """Is there a choice of the node and the parameters that matches `nodes` and `arguments`?"""
+    """Return the test that an action is enabled for one of the `nodes` and with matching `arguments`.
+
+    It is `exists choice in PLACEHOLDER: …`, where a choice is a tuple of the node and the parameters.
+    """
     with scope.unit():
         inside = roles.role_env(role) if role else Env({}, Mode.CODE)
         params, _ = roles.parameters(scope, action.binders, inside)
@@ -102,6 +119,7 @@ def _ask(
     ]
     if nodes is not None:
         tests.insert(0, apply(Op.EQ if nodes.type == role else Op.IN, parts[SELF], nodes))
+
     name = f"{role.name}.{action.name.text}" if role else action.name.text
     choices = x.Global(ENABLED + name, t.Bag(choice.type))
     binder = x.Binder(choice.name, choice.type, choices, x.conjunction(tests))

@@ -56,18 +56,25 @@ class Coverage:
 
     def list_missing(self) -> list[str]:
         """Return a pattern of values that are not matched, for each case of the type that has some."""
-        missing, of = [], self._type
-        for number, name in enumerate(list_case_names(of)):
-            whole = Shape(number, (None,) * len(list_fields(of, number)))
-            if found := _find_uncovered(self._list_overlapping(whole), (whole,), (of,)):
-                missing.append(name if name and found[0] == whole else _show(found[0], of))
+        missing = []
+        for number, name in enumerate(list_case_names(self._type)):
+            whole_case = Shape(number, (None,) * len(list_fields(self._type, number)))
+            rows = self._list_overlapping(whole_case)
+            if uncovered := _find_uncovered(rows, (whole_case,), (self._type,)):
+                (example,) = uncovered
+                missing.append(
+                    name if name and example == whole_case else _show(example, self._type)
+                )
         return missing
 
     def _list_overlapping(self, shape: Shape | None) -> list[_Row]:
         """Return a row for each pattern that has a value in common with a shape."""
-        selected, rows = (1 << len(self._shapes)) - 1, list[_Row]()
+        selected = (1 << len(self._shapes)) - 1  # all patterns
         for place, case in _list_named_cases(shape):
+            # Keep those that name the same case at this place, or none.
             selected &= self._naming[place, case] | ~self._naming_any[place]
+
+        rows: list[_Row] = []
         while selected:
             number = selected.bit_length() - 1
             rows.append((self._shapes[number],))
@@ -91,25 +98,35 @@ def _find_uncovered(rows: list[_Row], wanted: _Row, types: tuple[Type, ...]) -> 
     """Return values that fit `wanted` and none of the rows, or None if there are none."""
     if not rows:
         return wanted
-    if not all(map(any, rows)):  # a row matches everything
+    if any(not any(row) for row in rows):  # a row of wildcards matches everything
         return None
-    first, cases = wanted[0], range(len(_list_names(types[0])))
-    named: dict[int | None, list[_Row]] = {}
+
+    rows_by_case: dict[int, list[_Row]] = {}
+    wildcard_rows = []
     for row in rows:
-        named.setdefault(row[0].case if row[0] else None, []).append(row)
-    wildcards = named.pop(None, [])
-    unnamed = next((number for number in cases if number not in named), None)
-    if first is None and (unnamed is not None or not cases):
-        rest = _find_uncovered([row[1:] for row in wildcards], wanted[1:], types[1:])
-        example = Shape(unnamed) if named and unnamed is not None else None
+        if row[0] is None:
+            wildcard_rows.append(row)
+        else:
+            rows_by_case.setdefault(row[0].case, []).append(row)
+
+    first = wanted[0]
+    all_cases = range(len(_list_names(types[0])))
+    unnamed = next((case for case in all_cases if case not in rows_by_case), None)
+    if first is None and (unnamed is not None or not all_cases):
+        # Some value in the first column fits only the wildcards, so their other columns decide.
+        rest = _find_uncovered([row[1:] for row in wildcard_rows], wanted[1:], types[1:])
+        example = Shape(unnamed) if rows_by_case and unnamed is not None else None
         return None if rest is None else (example, *rest)
-    for number in [first.case] if first else cases:
-        fields = tuple(of for _, of in list_fields(types[0], number))
-        count = len(fields)
-        fitting = [_expand(row, count) for row in (*named.get(number, ()), *wildcards)]
-        found = _find_uncovered(fitting, _expand(wanted, count), (*fields, *types[1:]))
-        if found is not None:
-            return Shape(number, found[:count]), *found[count:]
+
+    # Try each case, with a column for each of its fields in place of the first column.
+    wanted_cases = [first.case] if first else all_cases
+    for case in wanted_cases:
+        field_types = tuple(of for _, of in list_fields(types[0], case))
+        count = len(field_types)
+        fitting = [_expand(row, count) for row in (*rows_by_case.get(case, ()), *wildcard_rows)]
+        uncovered = _find_uncovered(fitting, _expand(wanted, count), (*field_types, *types[1:]))
+        if uncovered is not None:
+            return Shape(case, uncovered[:count]), *uncovered[count:]
     return None
 
 
@@ -120,9 +137,11 @@ def _expand(row: _Row, count: int) -> _Row:
 
 
 def _show(shape: Shape | None, of: Type) -> str:
+    """Return a shape as the text of a pattern."""
     if shape is None:
         return "_"
-    name, declared = _list_names(of)[shape.case], list_fields(of, shape.case)
+    name = _list_names(of)[shape.case]
+    declared = list_fields(of, shape.case)
     pairs = zip(_expand((shape,), len(declared)), declared, strict=True)
     fields = ", ".join(_show(field, field_type) for field, (_, field_type) in pairs)
     return f"{name}({fields})" if fields else name

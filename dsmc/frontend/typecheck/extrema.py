@@ -20,36 +20,41 @@ def is_ordered(of: t.Type) -> bool:
 
 
 def select(scope: Scope, word: str, args: list[x.Expr], span: Span) -> x.Expr | None:
-    """`max(a, b)` or `min(a, b)`; None if the two cannot be compared."""
+    """Return `max(a, b)` or `min(a, b)`, or None if the two cannot be compared."""
     of = join_all([arg.type for arg in args])
     if of is None or not is_ordered(of):
         return None
 
     def choose(a: x.Expr, b: x.Expr) -> x.Expr:
-        first = operators.apply(scope, (Form.INFIX, ">=" if word == "max" else "<="), [a, b], span)
-        return x.Cond(first, convert(scope, a, of, span), convert(scope, b, of, span), of)
+        comparison = ">=" if word == "max" else "<="
+        takes_first = operators.apply(scope, (Form.INFIX, comparison), [a, b], span)
+        return x.Cond(takes_first, convert(scope, a, of, span), convert(scope, b, of, span), of)
 
     return share(scope, choose, *args)
 
 
 def fold(scope: Scope, word: str, binders: tuple[x.Binder, ...], body: x.Expr) -> x.Expr:
-    """Find one component at a time, among the ties so far. No order of iteration is involved, so
-    symmetry is preserved.
-    """
-    lets: list[tuple[str, x.Expr]] = []
-    ties = [binders[-1].where]
+    """Return the `min` or `max` of a tuple over some binders, by finding one component at a time.
 
-    def find(part: x.Expr) -> x.Expr:
+    `max((a, b) for p in S)` becomes `let m = max(a for p in S): (m, max(b for p in S if a == m))`.
+    No order of iteration is involved, so symmetry is preserved.
+    """
+    *outer, innermost = binders
+    lets: list[tuple[str, x.Expr]] = []
+    ties = [innermost.where]  # the conditions for being best in all components so far
+
+    def find_best(part: x.Expr) -> x.Expr:
         of = part.type
         if isinstance(of, t.Tuple):
-            return x.Make(of, tuple(find(x.Field(part, 0, *item)) for item in enumerate(of.items)))
+            components = [x.Field(part, 0, index, item) for index, item in enumerate(of.items)]
+            return x.Make(of, tuple(map(find_best, components)))
         best = x.Local(scope.fresh(word), of)
-        among = (*binders[:-1], replace(binders[-1], where=x.conjunction(ties)))
-        lets.append((best.name, x.Fold(x.Quantifier(word), among, part, of)))
+        among_ties = (*outer, replace(innermost, where=x.conjunction(ties)))
+        lets.append((best.name, x.Fold(x.Quantifier(word), among_ties, part, of)))
         ties.append(x.equal(part, best))
         return best
 
-    result = find(body)
+    result = find_best(body)
     for name, value in reversed(lets):
         result = x.Let(name, value, result, result.type)
     return result

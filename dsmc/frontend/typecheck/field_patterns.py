@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import product
+from itertools import chain, product
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, Node, replace
@@ -39,7 +39,9 @@ class FieldChecker:
     """
 
     def __init__(self, scope: Scope, env: Env, code: Sequence[Node | None]) -> None:
-        self._scope, self._outer, self._code = scope, env, code
+        self._scope = scope
+        self._outer = env
+        self._code = code
         #: The environment with the names of the pattern.
         self.env = env
         #: The values of these names, from left to right.
@@ -52,6 +54,7 @@ class FieldChecker:
         #: If the alternatives compare values that can change, this binds the number of the one that fits.
         #: The names from alternatives then depend on it.
         self.selection: s.Let | None = None
+        #: The hidden local and the pattern of each part with alternatives.
         self._choices: list[tuple[x.Local, ast.Expr]] = []
 
     def check(self, arguments: Sequence[ast.Expr | None], kind: t.MessageKind) -> None:
@@ -59,7 +62,10 @@ class FieldChecker:
         self.fields = [Part()] * len(kind.fields)
         written: list[ast.Ident] = []
         for index, argument in enumerate(arguments):
-            for leaf in self._list_leaves(argument, kind.fields[index][1]) if argument else ():
+            if argument is None:
+                continue
+            _, field_type = kind.fields[index]
+            for leaf in self._list_leaves(argument, field_type):
                 if isinstance(leaf.written, ast.Name | ast.Alternatives):
                     written += list_pattern_names(leaf.written)
                 for path, part in self._check_leaf(leaf).items():
@@ -69,8 +75,10 @@ class FieldChecker:
                         self.fields[index] = part
         if self._choices:
             self._check_choices()
-        new = self.env.names.keys() - self._outer.names.keys()
-        self.bound = [self.env.names[n] for n in dict.fromkeys(i.text for i in written) if n in new]
+
+        new_names = self.env.names.keys() - self._outer.names.keys()
+        in_order = dict.fromkeys(ident.text for ident in written)
+        self.bound = [self.env.names[name] for name in in_order if name in new_names]
 
     def _is_open(self, name: ast.Ident, of: Type) -> bool:
         return patterns.is_open(self._scope, name, of, self._outer)
@@ -82,6 +90,7 @@ class FieldChecker:
         return patterns.is_compared(self._scope, name, of, env, patterns.Place.FIELD, self._code)
 
     def _check_leaf(self, leaf: constructors.Leaf) -> dict[_Path, Part]:
+        """Decide whether a leaf ignores, compares or binds its part. A value may compare several parts."""
         scope = self._scope
         match leaf.written:
             case ast.Name(ast.Ident("_")):
@@ -98,17 +107,20 @@ class FieldChecker:
             case _:
                 compared = _list_compared(scope, leaf, self._outer)
                 return {path: Part(equal=value) for path, value in compared}
-        return {leaf.path: Part((local.name, local.type))}
+        return {leaf.path: Part(name=(local.name, local.type))}
 
     def _check_choices(self) -> None:
-        """All parts with alternatives are matched together, because they may repeat each other's names."""
+        """Match all parts with alternatives as one tuple, because they may repeat each other's names."""
         parts, written = zip(*self._choices, strict=True)
         whole = x.Make(t.Tuple(tuple(part.type for part in parts)), parts)
         pattern = ast.TupleValue(written).at(written[0].span)
-        plain = expand(self._scope, pattern, whole.type, self.env, self._is_open)
-        matches = [self._match(one, parts) for one in plain]
-        self.tests = (alternatives.join([match.condition for match in matches]),)
-        if any(match.bindings for match in matches) and self._can_change(self.tests[0]):
+        combinations = expand(self._scope, pattern, whole.type, self.env, self._is_open)
+        matches = [self._match(leaves, parts) for leaves in combinations]
+        fits_any = alternatives.join([match.condition for match in matches])
+        self.tests = (fits_any,)
+
+        if any(match.bindings for match in matches) and self._can_change(fits_any):
+            # The names must keep their values, so the code remembers which combination has fitted.
             self.selection, matches = alternatives.number(self._scope.fresh(own("fits")), matches)
         merged = alternatives.merge(self._scope, matches)
         for name, binding in merged.bindings.items():
@@ -117,23 +129,22 @@ class FieldChecker:
 
     def _can_change(self, e: x.Expr) -> bool:
         mutable = (self._outer.names.get(name, x.TRUE) for name in self._outer.mutable)
-        return reads_state(e) or any(x.free_names(e) & x.free_names(one) for one in mutable)
+        return reads_state(e) or any(x.free_names(e) & x.free_names(local) for local in mutable)
 
     def _match(
         self, leaves: Sequence[constructors.Leaf], parts: Sequence[x.Expr]
     ) -> alternatives.Match:
         """Match the parts with one combination of their alternatives. A path begins with its part."""
-        scope, env = self._scope, self.env
-        bindings: dict[str, alternatives.Binding] = {}
-        places: list[tuple[x.Expr, _Path]] = []
-        tests: list[x.Expr] = []
+        env = self.env
         if _has_wrong_constructor(leaves):
-            names = (name for leaf in leaves for name in list_pattern_names(leaf.written))
-            unknown = (name for name in names if name.text != "_" and name.text not in env.names)
-            bindings = {name.text: alternatives.Binding(name, POISON) for name in unknown}
-            return alternatives.Match(POISON, bindings)
+            return _poison_names(leaves, env)
+
+        bindings: dict[str, alternatives.Binding] = {}
+        places: list[tuple[x.Expr, _Path]] = []  # the value must have the cases that lead to these
+        tests: list[x.Expr] = []
         for leaf in leaves:
-            part, path = parts[leaf.path[0].index], leaf.path[1:]
+            part = parts[leaf.path[0].index]
+            path = leaf.path[1:]
             places.append((part, path))
             match leaf.written:
                 case ast.Name(ast.Ident("_")):
@@ -142,11 +153,21 @@ class FieldChecker:
                     bindings[ident.text] = alternatives.Binding(ident, select_part(part, path))
                     env = env.bind(ident.text, bindings[ident.text].value)
                 case _:
+                    # Only a plain name can refer to one that this pattern binds.
                     visible = env if isinstance(leaf.written, ast.Name) else self._outer
-                    for inner, value in _list_compared(scope, replace(leaf, path=path), visible):
+                    compared = _list_compared(self._scope, replace(leaf, path=path), visible)
+                    for inner, value in compared:
                         places.append((part, inner))
                         tests.append(compare(select_part(part, inner), value))
         return alternatives.Match(x.conjunction([has_cases(places), *tests]), bindings)
+
+
+def _poison_names(leaves: Sequence[constructors.Leaf], env: Env) -> alternatives.Match:
+    """Bind the new names of a wrong pattern, so that their uses cause no further errors."""
+    names = (name for leaf in leaves for name in list_pattern_names(leaf.written))
+    new = (name for name in names if name.text != "_" and name.text not in env.names)
+    bindings = {name.text: alternatives.Binding(name, POISON) for name in new}
+    return alternatives.Match(POISON, bindings)
 
 
 def expand(
@@ -165,7 +186,7 @@ def expand(
         return alternatives.limit(scope, options, leaf.written.span)
 
     leaves = constructors.list_leaves(scope, pattern, of, env, is_open)
-    combinations = (sum(some, ()) for some in product(*map(list_options, leaves)))
+    combinations = (tuple(chain(*options)) for options in product(*map(list_options, leaves)))
     return alternatives.limit(scope, combinations, pattern.span)
 
 
@@ -181,13 +202,15 @@ def check_test(
     for leaves in expand(scope, pattern, value.type, env):
         if _has_wrong_constructor(leaves):
             return POISON
-        given = (leaf for leaf in leaves if not leaf.is_wildcard)
-        compared = [one for leaf in given for one in _list_compared(scope, leaf, env, what)]
-        paths = (*(leaf.path for leaf in leaves), *(path for path, _ in compared))
-        tests = (compare(select_part(value, path), other) for path, other in compared)
-        matches.append(
-            alternatives.Match(x.conjunction([has_cases((value, p) for p in paths), *tests]), {})
-        )
+        paths = [leaf.path for leaf in leaves]
+        tests = []
+        for leaf in leaves:
+            if not leaf.is_wildcard:
+                for path, expected in _list_compared(scope, leaf, env, what):
+                    paths.append(path)
+                    tests.append(compare(select_part(value, path), expected))
+        has_parts = has_cases((value, path) for path in paths)
+        matches.append(alternatives.Match(x.conjunction([has_parts, *tests]), bindings={}))
     return alternatives.merge(scope, matches).condition
 
 
@@ -200,15 +223,16 @@ def _list_compared(
     if it may have one.
     """
     value = _check_compared(scope, leaf.written, env, leaf.type, what)
-    is_risky = not poisoned(value) and any(map(_is_narrowing, x.walk(value)))
-    found = constructors.list_arguments(scope, leaf.written, leaf.type, env) if is_risky else None
-    if found is None:
+    constructed = None
+    if not poisoned(value) and any(map(_is_narrowing, x.walk(value))):
+        constructed = constructors.list_arguments(scope, leaf.written, leaf.type, env)
+    if constructed is None:
         yield leaf.path, value
         return
-    case, arguments = found
-    for index, (argument, of) in enumerate(
-        zip(arguments, t.field_types(leaf.type, case), strict=True)
-    ):
+
+    case, arguments = constructed
+    field_types = t.field_types(leaf.type, case)
+    for index, (argument, of) in enumerate(zip(arguments, field_types, strict=True)):
         path = (*leaf.path, Selection(case, index))
         if argument is None:  # the field has its default
             assert isinstance(value, x.Make)
@@ -224,12 +248,16 @@ def _is_narrowing(e: x.Expr) -> bool:
 def _check_compared(
     scope: Scope, written: ast.Expr, env: Env, of: Type, what: str = "the field"
 ) -> x.Expr:
-    """What a field must be equal to. A value of a wider type that does not fit equals no field."""
+    """Return the value that a field of the type `of` must equal.
+
+    A value of a wider type is not narrowed, so one that does not fit equals no field and is no error.
+    """
     patterns.check_numbers(scope, written, of)
     value = expressions.infer(scope, written, env, of)
     if not isinstance(written, ast.Number | ast.Negative):
         if isinstance(value.type, t.Int) and isinstance(of, t.Int):
             return value
-        if (common := join(value.type, of)) not in (None, of):
+        common = join(value.type, of)
+        if common is not None and common != of:
             return convert(scope, value, common, written.span)
     return expressions.check(scope, written, env, of, what)

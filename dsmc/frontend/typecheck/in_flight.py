@@ -25,7 +25,7 @@ _ENDS = ("from", "to")
 
 
 def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.Expr:
-    """`network`, or `network(from: p, to: q)`. A standard component may read it in a guard."""
+    """Check `network`, or `network(from: p, to: q)`. A standard component may read it in a guard."""
     if env.mode is Mode.CODE and not is_prelude(span.source):
         help = "a node learns of a message only by receiving it"
         scope.problems.add("D604", span, "only properties can read `network`", help=help)
@@ -34,7 +34,10 @@ def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.
         return POISON
     if any(types.lookup(scope, name, span) == t.UNKNOWN for name in ("message", "Node")):
         return POISON
-    node, message = scope.node_type(), scope.message_type()
+
+    node = scope.node_type()
+    message = scope.message_type()
+    # An envelope has the sender, the receiver and the message.
     envelope = x.Local(scope.fresh("envelope"), t.Tuple((node, node, message)))
     conditions: list[x.Expr] = []
     for argument in arguments:
@@ -44,24 +47,29 @@ def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.
         end = x.Field(envelope, 0, _ENDS.index(argument.name.text), node)
         nodes = convert(scope, messages.check_nodes(scope, argument.value, env), t.Set(node), span)
         conditions.append(x.Apply(Op.IN, (end, nodes), t.BOOL))
-    every = x.Global(NETWORK, t.Bag(envelope.type))
-    binder = x.Binder(envelope.name, envelope.type, every, x.conjunction(conditions))
-    found = x.Fold(x.Quantifier.BAG, (binder,), x.Field(envelope, 0, 2, message), t.Bag(message))
-    return POISON if poisoned(found) else found
+
+    envelopes = x.Global(NETWORK, t.Bag(envelope.type))
+    binder = x.Binder(envelope.name, envelope.type, envelopes, x.conjunction(conditions))
+    content = x.Field(envelope, 0, 2, message)
+    selected = x.Fold(x.Quantifier.BAG, (binder,), content, t.Bag(message))
+    return POISON if poisoned(selected) else selected
 
 
 def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
-    """`Vote(_, true) in network`; None if the expression has another form."""
+    """Turn `Vote(_, true) in network` into an `exists`. Return None if the expression has another form."""
     name, arguments = _split_call(e.left)
+    container, _ = _split_call(e.right)
     case = next((i for i, kind in enumerate(scope.messages) if kind.name == name), None)
-    if case is None or name in env.names or _split_call(e.right)[0] != "network":
+    if case is None or name in env.names or container != "network":
         return None
     if names.is_taken(scope, "network", env) or functions.candidates(scope, "network", env):
-        return None
+        return None  # the spec has its own `network`
     bag = expressions.infer(scope, e.right, env)
     if not isinstance(bag.type, t.Bag):
         return POISON if poisoned(bag) else None
-    message, kind = x.Local(scope.fresh("message"), bag.type.of), scope.messages[case]
+
+    message = x.Local(scope.fresh("message"), bag.type.of)
+    kind = scope.messages[case]
     given = messages.order_arguments(scope, ast.Pattern(name, arguments).at(e.left.span), kind)
     tests: list[x.Expr] = [x.IsCase(message, case)]
     for index, (written, (_, of)) in enumerate(zip(given, kind.fields, strict=True)):
@@ -73,5 +81,10 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
 
 
 def _split_call(e: ast.Expr) -> tuple[str, calls.Arguments]:
-    head, arguments = (e.function, e.arguments) if isinstance(e, ast.Call) else (e, ())
-    return head.ident.text if isinstance(head, ast.Name) else "", arguments
+    """Return the name and the arguments of `f(…)` or `f`. The name is empty for any other expression."""
+    match e:
+        case ast.Call(ast.Name(ident), arguments):
+            return ident.text, arguments
+        case ast.Name(ident):
+            return ident.text, ()
+    return "", ()

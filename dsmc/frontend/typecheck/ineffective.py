@@ -10,7 +10,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.hosts import list_arguments
-from dsmc.frontend.typecheck.expansion.namespaces import Project
+from dsmc.frontend.typecheck.expansion.namespaces import Namespace, Project
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
@@ -37,7 +37,8 @@ def find_ineffective(
     for item in items:
         match item:
             case ast.Variable("volatile" | "buffered" as storage, name):
-                reason, help = "no crash affects a shared variable", "declare it in a role"
+                reason = "no crash affects a shared variable"
+                help = "declare it in a role"
                 yield report_ineffective(f"`{storage}`", name.span, reason, help)
             case ast.Role(members=members):
                 yield from _check_counts(members)
@@ -45,6 +46,7 @@ def find_ineffective(
 
 
 def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterator[Diagnostic]:
+    """Warn of a type on a line that only sets a constant, as in a model or a `use`."""
     given: list[Node] = list(instance.typed)
     for node in (node for parsed in files for node in inside(parsed.file)):
         if isinstance(node, ast.Use | ast.ImportFile | ast.Refines):
@@ -56,16 +58,20 @@ def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterato
 
 
 def _check_replaced(spec: Parsed, instance: Instance) -> Iterator[Diagnostic]:
-    """A file with models is checked only through them, so at least one must keep each declaration."""
+    """Warn of the faults, network or detector of a file if each of its models replaces them."""
     items = spec.file.items
     models = [item for item in items if isinstance(item, ast.Model) and item.spec is None]
+    if not models:
+        return
     for kind, given, what in (
         (ast.Faults, instance.faults, "`faults` block"),
         (ast.Network, instance.network, "network"),
         (ast.Detector, instance.detector, "detector"),
     ):
-        replacing = [m for m in models if any(isinstance(line, kind) for line in m.items)]
-        if given is None or not models or len(replacing) < len(models):
+        is_always_replaced = all(
+            any(isinstance(line, kind) for line in model.items) for model in models
+        )
+        if given is None or not is_always_replaced:
             continue
         reason = "every model in this file replaces it with its own"
         help = f"to check it, add a model that has no {what}: `model as_declared {{}}`"
@@ -76,90 +82,122 @@ def _check_replaced(spec: Parsed, instance: Instance) -> Iterator[Diagnostic]:
 
 
 def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Iterator[Diagnostic]:
+    """Warn of useless options of messages, and of a network that no message uses."""
     messages = [node for node in nodes if isinstance(node, ast.Message)]
-    collected = {n.pattern.message for n in nodes if isinstance(n, ast.QuorumHandler | ast.Collect)}
+    quorums = [node for node in nodes if isinstance(node, ast.QuorumHandler | ast.Collect)]
+    collected = {quorum.pattern.message for quorum in quorums}
     for message in messages:
-        *overridden, last = list_networks(message) or [message.name]
-        for option in (option for option in overridden if option != last):
-            reason = f"`{last.text}` replaces it"
-            yield report_ineffective(f"`{option.text}`", option.span, reason)
-        for option in message.options if message.name.text not in collected else ():
-            if option.text == "counted":
+        networks = list_networks(message)
+        for option in networks:
+            if option != networks[-1]:
+                reason = f"`{networks[-1].text}` replaces it"
+                yield report_ineffective(f"`{option.text}`", option.span, reason)
+        for option in message.options:
+            if option.text == "counted" and message.name.text not in collected:
                 reason = f"no quorum collects `{message.name.span.text}`"
                 help = "each message runs one plain handler; a quorum is `on 2 of M { … }`"
                 yield report_ineffective("`counted`", option.span, reason, help)
-    if network and all(list_networks(m) and (m.delay or not network.delay) for m in messages):
+
+    if network and not any(_depends_on(message, network) for message in messages):
         reason = "every message has a network of its own" if messages else "there is no message"
         yield report_ineffective("this network", network.span, reason)
 
 
+def _depends_on(message: ast.Message, network: ast.Network) -> bool:
+    inherits_delay = network.delay is not None and message.delay is None
+    return inherits_delay or not list_networks(message)
+
+
 def _check_declarations(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
+    """Warn of a useless `final` or detector, a repeated parameter, and further groups in a partition."""
     checks_deadlock = any(isinstance(node, ast.NoDeadlock | ast.Process) for node in nodes)
     for node in nodes:
         match node:
             case ast.Final() if not checks_deadlock:
-                reason, help = "this spec is not checked for deadlock", "add `no deadlock`"
-                yield report_ineffective("`final`", node.span, reason, help)
+                reason = "this spec is not checked for deadlock"
+                yield report_ineffective("`final`", node.span, reason, help="add `no deadlock`")
             case ast.Detector() if ast.Ident("suspects") not in nodes:
                 yield report_ineffective("this detector", node.span, "nothing calls `suspects`")
             case ast.Procedure(_, parameters):
                 names = [parameter.name for parameter in parameters]
-                for name in (
-                    n for i, n in enumerate(names) if n in names[i + 1 :] and n.text != "_"
-                ):
-                    reason = "a later parameter has this name, and the two are not compared"
-                    yield report_ineffective("this name", name.span, reason)
+                for position, name in enumerate(names):
+                    if name.text != "_" and name in names[position + 1 :]:
+                        reason = "a later parameter has this name, and the two are not compared"
+                        yield report_ineffective("this name", name.span, reason)
             case ast.FaultClause(parts):
-                for groups in [part for part in parts if isinstance(part, ast.Groups)][1:]:
-                    reason, help = "only the first counts", "write one line for each partition"
+                partitions = [part for part in parts if isinstance(part, ast.Groups)]
+                for groups in partitions[1:]:
+                    reason = "only the first counts"
+                    help = "write one line for each partition"
                     yield report_ineffective("this list of groups", groups.span, reason, help)
 
 
 def _check_instances(files: tuple[Parsed, ...]) -> Iterator[Diagnostic]:
-    """Only the roles that have an instance run its code."""
-    if not any(isinstance(item, ast.Component) for one in files for item in one.file.items):
+    """Warn of the code of instances that no role runs."""
+    if not any(isinstance(item, ast.Component) for parsed in files for item in parsed.file.items):
         return
     for space, items in Project(files, Problems()).items.items():
-        uses = {
-            role.name.text: {m.name.text: m for m in role.members if isinstance(m, ast.Use)}
-            for role in items
-            if isinstance(role, ast.Role)
-        }
-        for name, use in (pair for own in uses.values() for pair in own.items()):
-            inner = space.find_namespace(name)
-            if not (inner and (component := inner.component)):
-                continue
-            sides = [member.role for member in component.members if isinstance(member, ast.Side)]
-            for side, role in zip(
-                component.type_parameters, list_arguments(use, space), strict=False
-            ):
-                if side in sides and role in uses and name not in uses[role]:
-                    what, reason = f"the code of `{name}` for `{role}`", f"`{role}` does not use it"
-                    help = "add the same line to that role, or move it outside the roles"
-                    yield report_ineffective(what, use.span, reason, help)
-        for item in () if uses else items:
+        roles = [item for item in items if isinstance(item, ast.Role)]
+        if roles:
+            yield from _check_sides(roles, space)
+            continue
+        for item in items:
             if isinstance(item, ast.Use):
                 yield report_ineffective("this instance", item.span, "there is no role to run it")
 
 
+def _check_sides(roles: Sequence[ast.Role], space: Namespace) -> Iterator[Diagnostic]:
+    """Warn of a role that is passed to an instance, but lacks the `use` that would give it the code."""
+    uses_by_role = {
+        role.name.text: {use.name.text: use for use in role.members if isinstance(use, ast.Use)}
+        for role in roles
+    }
+    for uses in uses_by_role.values():
+        for name, use in uses.items():
+            for role in _list_roles_with_code(use, space):
+                if role in uses_by_role and name not in uses_by_role[role]:
+                    what = f"the code of `{name}` for `{role}`"
+                    help = "add the same line to that role, or move it outside the roles"
+                    yield report_ineffective(what, use.span, f"`{role}` does not use it", help)
+
+
+def _list_roles_with_code(use: ast.Use, space: Namespace) -> list[str]:
+    """Return the type arguments of an instance for which its component has a `role` block."""
+    inner = space.find_namespace(use.name.text)
+    if inner is None or inner.component is None:
+        return []
+    sides = [member.role for member in inner.component.members if isinstance(member, ast.Side)]
+    pairs = zip(inner.component.type_parameters, list_arguments(use, space), strict=False)
+    return [argument for parameter, argument in pairs if parameter in sides]
+
+
 def _check_punctuality(members: Sequence[Node]) -> Iterator[Diagnostic]:
-    """Only a thread can be punctual, and `not punctual` overrules `punctual`."""
-    threads = [member.punctuality for member in members if isinstance(member, ast.Process)]
-    for declared in (own for own in threads if not all(one.is_punctual for one in own)):
-        for one in (one for one in declared if one.is_punctual):
-            reason = "other code of the same thread is declared `not punctual`"
-            yield report_ineffective("`punctual`", one.span, reason, "remove one of the two")
-    applied = {one.span for declared in threads for one in declared}
-    for one in (one for member in members for one in getattr(member, "punctuality", ())):
-        if one.span not in applied:
-            what = "`punctual`" if one.is_punctual else "`not punctual`"
-            reason = "this code is one step, so no time passes inside it"
+    """Warn of a `punctual` that `not punctual` overrules, and of either on code without a thread."""
+    threads = [member for member in members if isinstance(member, ast.Process)]
+    for thread in threads:
+        is_overruled = not all(modifier.is_punctual for modifier in thread.punctuality)
+        for modifier in thread.punctuality:
+            if is_overruled and modifier.is_punctual:
+                reason = "other code of the same thread is declared `not punctual`"
+                yield report_ineffective(
+                    "`punctual`", modifier.span, reason, "remove one of the two"
+                )
+
+    applied = {modifier.span for thread in threads for modifier in thread.punctuality}
+    written = [modifier for member in members for modifier in getattr(member, "punctuality", ())]
+    reason = "this code is one step, so no time passes inside it"
+    for modifier in written:
+        if modifier.span in applied:
+            continue
+        if modifier.is_punctual:
             help = "to bound when it begins, use a `deadline` or a message with `delay at most`"
-            yield report_ineffective(what, one.span, reason, help if one.is_punctual else "")
+            yield report_ineffective("`punctual`", modifier.span, reason, help)
+        else:
+            yield report_ineffective("`not punctual`", modifier.span, reason)
 
 
 def _check_counts(members: Sequence[Node]) -> Iterator[Diagnostic]:
-    """The count on a callback's handler replaces those of the handlers that call it."""
+    """Warn of a thread count that the count of a callback replaces, or that no task takes."""
     tasks = [member for member in members if isinstance(member, Task)]
     for task in tasks:
         own = getattr(task.trigger, "threads", None)

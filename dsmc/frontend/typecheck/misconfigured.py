@@ -18,16 +18,25 @@ from dsmc.ir.system import Purpose, Start
 
 def declare(scope: Scope, faults: ast.Faults | None) -> None:
     """Find a type for all values of each misconfigured constant, before any code is checked."""
-    for clause in faults.clauses if faults else ():
+    if faults is None:
+        return
+    for clause in faults.clauses:
         parts = clause.parts if isinstance(clause, ast.FaultClause) else ()
         words = [part.text for part in parts if isinstance(part, ast.Word)]
         domains = [part.domain for part in parts if isinstance(part, ast.Within)]
-        for name in words[1:] if words[:1] == [MISCONFIGURE] and domains else ():
+        if words[:1] != [MISCONFIGURE] or not domains:
+            continue
+        for name in words[1:]:
             if name in scope.declared and isinstance(scope.declared[name].node, ast.Const):
-                of = scope.misconfigured.get(name) or constants.constant(scope, name).type
-                values = binding.domain(scope, domains[0], CONSTANT, t.Set(of)).type
-                both = join(of, values.of) if isinstance(values, t.Set | t.Bag | t.Seq) else None
-                scope.misconfigured[name] = both or of
+                _widen_type(scope, name, domains[0])
+
+
+def _widen_type(scope: Scope, constant: str, domain: ast.Expr) -> None:
+    """Let the type of a misconfigured constant include the values of a domain, if it can."""
+    of = scope.misconfigured.get(constant) or constants.constant(scope, constant).type
+    values = binding.domain(scope, domain, CONSTANT, t.Set(of)).type
+    widened = join(of, values.of) if isinstance(values, t.Set | t.Bag | t.Seq) else None
+    scope.misconfigured[constant] = widened or of
 
 
 def check_values(scope: Scope, name: str, written: ast.Expr) -> x.Expr:
@@ -40,12 +49,17 @@ def check_values(scope: Scope, name: str, written: ast.Expr) -> x.Expr:
 
 
 def read(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
-    """The value of a constant here. Properties, assertions and ghosts see the declared value."""
-    value, of = constants.constant(scope, ident.text), scope.misconfigured.get(ident.text)
+    """Return the value of a constant, or the node's own setting if it can be misconfigured.
+
+    Properties, assertions and ghosts always see the declared value.
+    """
+    value = constants.constant(scope, ident.text)
+    of = scope.misconfigured.get(ident.text)
     scope.constant_uses[ident.span, ident.text] = None
     is_code = env.mode in (Mode.CODE, Mode.FUNCTION) and not env.ghost
     if of is None or env.role is None or env.me is None or not is_code or value == POISON:
         return value
+
     name = f"{env.role.name}.{CONFIGURED}.{ident.text}"
     start = Start(convert(scope, value, of, ident.span))
     table = internal(name, t.Map(env.role, of), None, Purpose.SETTING, ident.text)
@@ -54,23 +68,31 @@ def read(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
 
 
 def find_readers(scope: Scope, word: ast.Word) -> list[t.Role]:
-    """The roles whose code reads a constant. Reports uses that the fault would silently miss."""
-    functions = [f for named in scope.functions_named.values() for f in named]
-    declared = (d.node for d in scope.declared.values())
-    users = [(f.name, f.body) for f in functions]
-    users += [(c.name, c.value) for c in declared if isinstance(c, ast.Const) and c.value]
-    for name, value in users:
-        if ast.Name(ast.Ident(word.text)) in traffic.inside(value) and not any(
-            f.name is name and ast.Ident(word.text) in f.type_parameters for f in functions
-        ):
-            message = (
-                f"`{name.text}` uses `{word.text}` outside a role, where it cannot be misconfigured"
-            )
-            help = f"make `{name.text}` a function of the role"
-            scope.problems.add("D405", word.span, message, help=help)
-            return []
-    found = [r for r in scope.roles if f"{r.name}.{CONFIGURED}.{word.text}" in scope.variables]
-    if not found:
+    """Return the roles whose code reads a constant. Report uses that the fault would silently miss."""
+    constant = word.text
+    if user := _find_top_level_user(scope, constant):
+        message = f"`{user}` uses `{constant}` outside a role, where it cannot be misconfigured"
+        scope.problems.add("D405", word.span, message, help=f"make `{user}` a function of the role")
+        return []
+
+    readers = [
+        role for role in scope.roles if f"{role.name}.{CONFIGURED}.{constant}" in scope.variables
+    ]
+    if not readers:
         help = "to change a size or a type, set the constant in a model"
-        scope.problems.add("D405", word.span, f"no code of a role reads `{word.text}`", help=help)
-    return found
+        scope.problems.add("D405", word.span, f"no code of a role reads `{constant}`", help=help)
+    return readers
+
+
+def _find_top_level_user(scope: Scope, constant: str) -> str:
+    """Return the name of a top-level function or constant that uses a constant, or nothing."""
+    use = ast.Name(ast.Ident(constant))
+    for overloads in scope.functions_named.values():
+        for function in overloads:
+            if use in traffic.inside(function.body) and use.ident not in function.type_parameters:
+                return function.name.text
+    for declared in scope.declared.values():
+        node = declared.node
+        if isinstance(node, ast.Const) and node.value and use in traffic.inside(node.value):
+            return node.name.text
+    return ""

@@ -26,7 +26,7 @@ _CONTENTS = (
 
 
 def check_block(scope: Scope, written: ast.OnCommit, frame: Frame) -> s.Block:
-    """Return an `Atomic` that begins with the mark `ON_COMMIT`."""
+    """Check an `on commit` block, and return it as an `Atomic` that begins with the mark `ON_COMMIT`."""
     head = Span(written.span.source, written.span.start, written.body.span.start)
     if frame.atomic:
         message = "`on commit` is not allowed in `atomic`, which takes effect at once"
@@ -35,7 +35,8 @@ def check_block(scope: Scope, written: ast.OnCommit, frame: Frame) -> s.Block:
     if frame.style is not statements.Style.PROCESS:
         _refuse_without_transaction(scope, head, "this code runs as one step")
         return ()
-    if refused := [p for p in traffic.inside(written.body) if isinstance(p, _WAITING | _MISPLACED)]:
+    parts = traffic.inside(written.body)
+    if refused := [part for part in parts if isinstance(part, _WAITING | _MISPLACED)]:
         for part in refused:
             _refuse_part(scope, part, waits=isinstance(part, _WAITING))
         return ()

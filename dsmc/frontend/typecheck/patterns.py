@@ -62,10 +62,13 @@ def check_tuple_names(scope: Scope, let: ast.Let, env: Env, code: Iterable[Node]
     They always bind. `env` has these names, and `code` is their scope.
     """
     bound = list_pattern_names(let)
-    for name in bound if len(bound) > 1 else ():
+    if len(bound) < 2:
+        return
+    for name in bound:
         of = env.names[name.text].type
         doubt = _find_doubt(scope, name, of, Place.PARAMETER)
-        if doubt and (_list_members(of).get(name.text) or name.text not in list_free_names(code)):
+        is_value_of_type = _list_members(of).get(name.text)
+        if doubt and (is_value_of_type or name.text not in list_free_names(code)):
             _warn_of_doubt(scope, name, doubt)
 
 
@@ -83,12 +86,15 @@ def is_open(scope: Scope, name: ast.Ident, of: Type, env: Env) -> bool:
 
 
 def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place) -> bool:
-    text, declared = name.text, scope.declared.get(name.text)
+    """Does a name in a pattern refer to an existing value? The rule depends on its place."""
+    text = name.text
+    declared = scope.declared.get(text)
     node = declared.node if declared else None
     is_own = text in env.names or (env.role and variables.of_role(scope, env.role, text))
     is_visible = is_own or node is None or can_see(name.span.source, node.span.source)
     is_taken = bool(is_visible) and names.is_taken(scope, text, env)
     members = _list_members(of)
+
     match place:
         case Place.ARM if is_taken:  # any other name is reported, because it shadows
             is_constant = isinstance(node, ast.Const) and not (is_own or _is_foreign(scope, name))
@@ -127,10 +133,10 @@ def _list_members(of: Type) -> dict[str, bool]:
 def _is_foreign(scope: Scope, name: ast.Ident) -> bool:
     """Is the name in the user's code and only the library declares it, or the other way round?"""
     owners = [name.text, *(enum_name for enum_name, _ in scope.members.get(name.text, ()))]
-    nodes: list[Node] = [scope.declared[one].node for one in owners if one in scope.declared]
+    nodes: list[Node] = [scope.declared[owner].node for owner in owners if owner in scope.declared]
     nodes += scope.functions_named.get(name.text, ())
-    sides = {is_library(node.span.source) for node in nodes}
-    return sides == {not is_library(name.span.source)}
+    is_in_library = is_library(name.span.source)
+    return bool(nodes) and all(is_library(node.span.source) != is_in_library for node in nodes)
 
 
 def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
@@ -146,7 +152,8 @@ def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
     if place is Place.ARM and is_capitalised(name.text):
         return "it is capitalised like a constant"
     if place is Place.ARM and members and name.text in scope.members:
-        return f"it is a member of `{scope.members[name.text][0][0]}`"
+        enum_name, _ = scope.members[name.text][0]
+        return f"it is a member of `{enum_name}`"
     if len(name.text) > 1 and (near := did_you_mean(name.text, members)):  # not `n` for `no`
         return f"it resembles a case of `{t.show(of)}`; {near}"
     return ""
@@ -160,9 +167,11 @@ def check_quorum_names(
     An arm that uses the new value may mean to bind it, and released specs do, so it gets only a warning.
     """
     parts = (part for code in filter(None, (quorum.when, quorum.body)) for part in inside(code))
-    for arm in (part for part in parts if isinstance(part, ast.Arm | ast.StatementArm)):
+    arms = [part for part in parts if isinstance(part, ast.Arm | ast.StatementArm)]
+    for arm in arms:
         code = arm.value if isinstance(arm, ast.Arm) else arm.body
-        for name in (one for one in list_pattern_names(arm.pattern) if one.text in free):
+        shadowing = [name for name in list_pattern_names(arm.pattern) if name.text in free]
+        for name in shadowing:
             message = f"`{name.span.text}` shadows a field of the quorum, and matches every value"
             help = "choose another name, and compare the two with `if` where they must be equal"
             if name.text in list_free_names([code]):
@@ -229,37 +238,38 @@ def list_free_names(code: Iterable[Node | None]) -> set[str]:
 
     They include the names in its message patterns, which compare with an outer name.
     """
-    found: set[str] = set()
+    free: set[str] = set()
     for node in filter(None, code):
-        found |= _list_free(node)
-    return found
+        free |= _list_free(node)
+    return free
 
 
 def _list_free(node: Node) -> set[str]:
+    """Return the names of values that a node uses without declaring them."""
     match node:
         case ast.Name(ident) | ast.Sender(ast.Ident() as ident, None):
             return {ident.text}
         case ast.Call(ast.Name(), arguments):
             return list_free_names(arguments)
-        case ast.Call(ast.Member(of, ast.Ident("at")), (ast.Name(),)):
+        case ast.Call(ast.Member(of, ast.Ident("at")), (ast.Name(),)):  # the argument is a label
             return _list_free(of)
         case ast.Fold(ast.Name(), value, each):
             return list_free_names((value, each)) - _list_declared(each)
         case ast.Block() | ast.ValueWithLocals():
-            found: set[str] = set()
-            for part in reversed(children(node)):
-                found = (found - _list_declared(part)) | _list_free(part)
-            return found
+            free: set[str] = set()
+            for part in reversed(children(node)):  # a declaration covers only what follows it
+                free = (free - _list_declared(part)) | _list_free(part)
+            return free
         case ast.Pick(name, domain, where):
             return _list_free(domain) | (list_free_names((where,)) - {name.text})
         case ast.ForStatement(name, domain, where, body):
             return _list_free(domain) | (list_free_names((where, body)) - {name.text})
         case ast.Collect(bound=ast.Ident() as bound):
             return list_free_names(children(node)) - {bound.text} - _list_declared(node.sender)
-    found = list_free_names(children(node))
+    free = list_free_names(children(node))
     for part in children(node):
-        found -= _list_declared(part)
-    return found
+        free -= _list_declared(part)
+    return free
 
 
 def _list_declared(node: Node | None) -> set[str]:

@@ -30,7 +30,8 @@ def negate(scope: Scope, e: ast.Negative, power: ast.Binary, env: Env) -> x.Expr
     """Return `-(a ** n)`. Warn if it lacks the parentheses and may differ from `(-a) ** n`."""
     base, exponent = _infer_operands(scope, power, env)
     is_odd = isinstance(exponent, x.Lit) and isinstance(exponent.value, int) and exponent.value % 2
-    if e.span.end == power.span.end and not is_odd:
+    has_parentheses = e.span.end != power.span.end
+    if not (has_parentheses or is_odd):
         message = f"`{e.span.text}` means `-({power.span.text})`"
         help = "put parentheses around the power, or around the base with its sign"
         scope.ambiguities.append(Diagnostic("D833", message, e.span, help=help))
@@ -39,7 +40,9 @@ def negate(scope: Scope, e: ast.Negative, power: ast.Binary, env: Env) -> x.Expr
 
 
 def _infer_operands(scope: Scope, e: ast.Binary, env: Env) -> tuple[x.Expr, x.Expr]:
-    left, right = (expressions.infer(scope, side, env) for side in (e.left, e.right))
+    """Check that both operands are numbers, and return them with their constants evaluated."""
+    left = expressions.infer(scope, e.left, env)
+    right = expressions.infer(scope, e.right, env)
     if poisoned(left) or poisoned(right):
         return POISON, POISON
     if not (isinstance(left.type, t.Int) and isinstance(right.type, t.Int)):
@@ -62,6 +65,7 @@ def _fold(scope: Scope, e: x.Expr, env: Env) -> x.Expr:
 
 
 def _expand(scope: Scope, e: ast.Binary, left: x.Expr, right: x.Expr) -> x.Expr:
+    """Return `left ** right`, or a shift as `left * 2 ** right` or `left div 2 ** right`."""
     if not (isinstance(left.type, t.Int) and isinstance(right.type, t.Int)):
         return POISON
     is_signed = isinstance(e.right, ast.Negative) and isinstance(e.right.value, ast.Number)
@@ -72,7 +76,9 @@ def _expand(scope: Scope, e: ast.Binary, left: x.Expr, right: x.Expr) -> x.Expr:
         return POISON
     if e.op == "**":
         return _raise(scope, e, left, right, e.span)
-    if e.op == ">>" and right.type.high > (bits := _find_magnitude(left).bit_length()):
+
+    bits = _find_magnitude(left).bit_length()
+    if e.op == ">>" and right.type.high > bits:
         # Every larger count shifts out all bits too.
         capped = operators.apply(scope, (Form.FUNCTION, "min"), [right, x.number(bits)], NOWHERE)
         right = x.number(bits) if isinstance(right, x.Lit) else capped
@@ -85,14 +91,17 @@ def _raise(scope: Scope, e: ast.Binary, base: x.Expr, exponent: x.Expr, span: Sp
     """Return a power. A negative exponent is a range error."""
     assert isinstance(exponent.type, t.Int)
     exponents = t.Int(max(0, exponent.type.low), max(0, exponent.type.high))
-    if exponents.high > (most := _find_largest_exponent(_find_magnitude(base))):
+    most = _find_largest_exponent(_find_magnitude(base))
+    if exponents.high > most:
         message = f"the {_name_right_operand(e)} of `{e.op}` can exceed {most}"
         label = f"its type is `{t.show(exponent.type)}`"
         help = f"narrow its type, or cap it: `min({e.right.span.text}, {most})`"
         if isinstance(exponent, x.Lit):
-            label, help = "", f"numbers are limited to ±2^{MAX_RESULT_BITS}"
+            label = ""
+            help = f"numbers are limited to ±2^{MAX_RESULT_BITS}"
         scope.problems.add("D325", e.right.span, message, label=label, help=help)
         return POISON
+
     if exponents != exponent.type:
         exponent = x.Convert(exponent, exponents).at(e.right.span)
     counts = range(exponents.low, exponents.high + 1)
@@ -103,10 +112,12 @@ def _raise(scope: Scope, e: ast.Binary, base: x.Expr, exponent: x.Expr, span: Sp
 
 def _raise_by_squaring(scope: Scope, base: x.Expr, exponent: x.Expr, counts: range) -> x.Expr:
     """Bind `base ** 1`, `** 2`, `** 4` and so on to locals, and multiply some for each of the `counts`."""
-    squares: list[tuple[x.Local, x.Expr]] = []
-    for _ in range(max(1, counts[-1].bit_length())):
-        value = _multiply(squares[-1][0], squares[-1][0]) if squares else base
-        squares.append((x.Local(scope.fresh("base"), value.type), value))
+    square = x.Local(scope.fresh("base"), base.type)
+    squares = [(square, base)]  # each local with its value
+    for _ in range(1, counts[-1].bit_length()):
+        value = _multiply(square, square)
+        square = x.Local(scope.fresh("base"), value.type)
+        squares.append((square, value))
 
     def build_power(n: int) -> x.Expr:
         factors: list[x.Expr] = [local for bit, (local, _) in enumerate(squares) if n >> bit & 1]
@@ -130,7 +141,8 @@ def _look_up(powers: list[x.Expr], exponent: x.Expr) -> x.Expr:
         return powers[0]
     of = join_all([power.type for power in powers])
     assert of is not None
-    table, values = t.Map(exponent.type, of), [p.value for p in powers if isinstance(p, x.Lit)]
+    table = t.Map(exponent.type, of)
+    values = [power.value for power in powers if isinstance(power, x.Lit)]
     is_constant = len(values) == len(powers)
     entries = x.Lit(tuple(values), table) if is_constant else x.Make(table, tuple(powers))
     return x.Apply(Op.GET, (entries, exponent), of)
@@ -143,8 +155,11 @@ def _find_magnitude(e: x.Expr) -> int:
 
 def _find_largest_exponent(base: int) -> int:
     """Return the last exponent whose power is within the limit of arithmetic. 0 and 1 count as 2."""
-    power, exponent = 1, 0
-    while (power := power * max(2, base)) <= 1 << MAX_RESULT_BITS:
+    factor = max(2, base)
+    exponent = 0
+    next_power = factor
+    while next_power <= 1 << MAX_RESULT_BITS:
+        next_power *= factor
         exponent += 1
     return exponent
 

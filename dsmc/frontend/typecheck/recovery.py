@@ -61,6 +61,7 @@ def _suggest_rows(history: History, usage: str) -> str:
 
 
 def _check_map(scope: Scope, history: History, written: ast.Expr, env: Env, help: str) -> x.Expr:
+    """Check that some rows are a map with the history's keys, and convert their values to its type."""
     if isinstance(written, ast.Conditional):
         return _check_branches(scope, history, written, env, help)
     key_type, value_type = history.get_row_types()
@@ -72,8 +73,7 @@ def _check_map(scope: Scope, history: History, written: ast.Expr, env: Env, help
         message = f"expected a map with the keys of `{history.name}`, found `{t.show(rows.type)}`"
         scope.problems.add("D617", written.span, message, help=help)
         return POISON
-    found = _get_value_type(rows.type)
-    wanted = _allow_option(found, value_type)
+    wanted = _allow_option(_get_value_type(rows.type), value_type)
     if wanted != value_type:
         scope.told_of_none.add(history.name)
     make_type = t.partial_map if _is_partial(rows) else t.Map
@@ -122,8 +122,9 @@ def _is_within(keys: t.Type, all_keys: t.Type) -> bool:
     return keys == all_keys or (isinstance(keys, t.Int) and join(keys, all_keys) == all_keys)
 
 
-def _allow_option(found: t.Type, value_type: t.Type) -> t.Type:
-    if isinstance(found, t.Option) and not isinstance(value_type, t.Option):
+def _allow_option(given: t.Type, value_type: t.Type) -> t.Type:
+    """Return the type of the values, made optional if the `given` type is."""
+    if isinstance(given, t.Option) and not isinstance(value_type, t.Option):
         return t.Option(value_type)
     return value_type
 
@@ -141,8 +142,8 @@ def _guess_type(scope: Scope, history: History, written: ast.Expr, env: Env) -> 
             _, env = binding.bind(scope, each.binders, each.condition, env)
         case _:
             return t.partial_map(key_type, value_type)
-    found = expressions.infer(scope, entry.value, env, value_type).type
-    return t.partial_map(key_type, _allow_option(found, value_type))
+    given = expressions.infer(scope, entry.value, env, value_type).type
+    return t.partial_map(key_type, _allow_option(given, value_type))
 
 
 def _convert(scope: Scope, rows: x.Expr, wanted: t.Map, written: ast.Expr) -> x.Expr:
@@ -153,6 +154,7 @@ def _convert(scope: Scope, rows: x.Expr, wanted: t.Map, written: ast.Expr) -> x.
 
 
 def _convert_entries(scope: Scope, rows: x.Expr, wanted: t.Map, written: ast.Expr) -> x.Expr:
+    """Return a map comprehension that converts each row to the wanted type. Absent rows stay absent."""
     key_type, slot_type = t.parts(rows.type)
     key = x.Local(scope.fresh("key"), key_type)
     slot = x.Apply(Op.GET, (rows, key), slot_type)
@@ -160,15 +162,15 @@ def _convert_entries(scope: Scope, rows: x.Expr, wanted: t.Map, written: ast.Exp
 
     value_type = _get_value_type(wanted)
     if isinstance(value_type, t.Option) and value.type == value_type.of:
-        value = x.Make(value_type, (value,), 1)
+        value = x.Make(value_type, (value,), partial_maps.PRESENT)
     value = convert(scope, value, value_type, written.span, "a recovered value")
     if poisoned(value):
         return POISON
 
     if t.is_entry(wanted.value):
-        value = x.Make(wanted.value, (value,), 1)
+        value = x.Make(wanted.value, (value,), partial_maps.PRESENT)
     if _is_partial(rows):
-        absent = x.Lit((0,), wanted.value)
-        value = x.Cond(x.IsCase(slot, 1), value, absent, wanted.value)
+        absent = x.Lit(partial_maps.ABSENT, wanted.value)
+        value = x.Cond(x.IsCase(slot, partial_maps.PRESENT), value, absent, wanted.value)
     every_key = x.Binder(key.name, key_type, x.whole(key_type), x.TRUE)
     return x.Fold(x.Quantifier.MAP, (every_key,), value, wanted).at(written.span)

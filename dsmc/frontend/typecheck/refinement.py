@@ -42,12 +42,14 @@ def check_refinements(
     specs: dict[object, _AbstractSpec] = {}
     for node, parsed in declared:
         homes = parsed.files if isinstance(parsed, Expanded) else (parsed,)
-        home = next(one for one in homes if one.source is node.span.source)
+        home = next(file for file in homes if file.source is node.span.source)
         files = dict(home.refined).get(node.path.text)
         if files is None or any(isinstance(item, ast.Broken) for item in node.items):
             continue  # already reported
+
         given = tuple(item.name for item in node.items if isinstance(item, ast.Const))
-        if (key := (files[-1].source.name, given)) not in specs:
+        key = (files[-1].source.name, given)
+        if key not in specs:
             specs[key] = _AbstractSpec(files, given)
         with scope.unit():
             checked = _Refines(scope, node, specs[key]).check(parsed.doc(node))
@@ -69,8 +71,13 @@ class _AbstractSpec:
 
 
 class _Refines:
+    """Checks one `refines` block. `_scope` is that of the concrete spec, and `_abstract` the other one."""
+
     def __init__(self, scope: Scope, node: ast.Refines, spec: _AbstractSpec) -> None:
-        self._scope, self._node, self._instances = scope, node, spec.instances
+        self._scope = scope
+        self._node = node
+        self._instances = spec.instances
+        self._earlier_errors = len(scope.problems)
         self._abstract, self._items = program.scope_of(spec.files, Instance(), Problems())
         self._abstract.problems.extend(spec.errors)
         #: In a file that is imported under a name, this qualifies the concrete names.
@@ -78,62 +85,82 @@ class _Refines:
         #: The concrete type for each role of the abstract spec that has one.
         self._roles: dict[t.Role, t.Type] = {}
 
+    @property
+    def _has_failed(self) -> bool:
+        return len(self._scope.problems) > self._earlier_errors
+
     def check(self, doc: str) -> tuple[y.Transition, Abstraction] | None:
-        errors = len(self._scope.problems)
+        """Return the placeholder of the property and its abstraction, or None after an error."""
         abstract = None if self._abstract.problems else self._instantiate()
         self._scope.problems.extend(self._abstract.problems.sorted())
-        if abstract is None or len(self._scope.problems) > errors:
+        if abstract is None or self._has_failed:
             return None
         mapped = self._map_variables(abstract)
-        if len(self._scope.problems) > errors or None in mapped.values():
+        if self._has_failed or None in mapped.values():
             return None
         if not mapped:
             message = f"no variable of `{self._node.path.text}` is mapped, so any spec refines it"
             help = "name a spec that declares variables, and map at least one of them"
             self._scope.problems.add("D610", self._node.path.span, message, help=help)
             return None
-        values, conditions = zip(*filter(None, mapped.values()), strict=True)
+
+        mappings = [mapping for mapping in mapped.values() if mapping]
+        values = [mapping.value for mapping in mappings]
+        all_exist = conj(*(mapping.exists for mapping in mappings))
         name = self._node.name
-        prop = y.Transition(name.text, _observe(conj(*conditions), *values), doc).at(name.span)
-        state = (x.Global(v.name, v.type) for v in abstract.variables if v.name in mapped)
+        placeholder = y.Transition(name.text, _observe(all_exist, *values), doc).at(name.span)
+        return placeholder, self._build_abstraction(abstract, tuple(mapped))
+
+    def _build_abstraction(self, abstract: Program, mapped: tuple[str, ...]) -> Abstraction:
+        """Replace the properties of the abstract program by one that reads its `mapped` variables."""
+        state = [
+            x.Global(variable.name, variable.type)
+            for variable in abstract.variables
+            if variable.name in mapped
+        ]
         abstract = replace(abstract, properties=(y.Transition("", _observe(*state)),), promises=())
         if not any(isinstance(item, ast.SpecName) for item, _ in self._items):
             abstract = replace(abstract, name=PurePath(self._node.path.text).stem)
-        return prop, Abstraction(name.text, abstract, tuple(mapped), tuple(self._roles.items()))
+        return Abstraction(self._node.name.text, abstract, mapped, tuple(self._roles.items()))
 
-    def _select(
+    def _index_lines(
         self, entries: Iterable[tuple[str, Node]], what: str, known: list[str]
     ) -> dict[str, Node]:
         """Index some lines of the block by the abstract name that each of them sets."""
-        found: dict[str, Node] = {}
-        for name, item in entries:
+        lines: dict[str, Node] = {}
+        for name, line in entries:
             if name not in known:
                 what_of = f"{what} of `{self._node.path.text}`:"
-                self._scope.unknown(name, item.span, what_of, known, few=True)
-            elif name in found:
-                notes = (Note(found[name].span, "first mentioned here"),)
-                message, help = f"`{name}` is mentioned twice", "remove one of them"
-                self._scope.problems.add("D613", item.span, message, help=help, notes=notes)
+                self._scope.unknown(name, line.span, what_of, known, few=True)
+            elif name in lines:
+                notes = (Note(lines[name].span, "first mentioned here"),)
+                message = f"`{name}` is mentioned twice"
+                help = "remove one of them"
+                self._scope.problems.add("D613", line.span, message, help=help, notes=notes)
             else:
-                found[name] = item
-        return found
+                lines[name] = line
+        return lines
 
     def _list_declared(self, *kinds: type[Node]) -> list[str]:
-        return [n for n, d in self._abstract.declared.items() if isinstance(d.node, kinds)]
+        declarations = self._abstract.declared.items()
+        return [name for name, declared in declarations if isinstance(declared.node, kinds)]
 
     # ------------------------------------------------------------ constants and types
 
     def _instantiate(self) -> Program | None:
         """Check the abstract spec with the concrete constants and types, ignoring its own `refines`."""
-        errors = len(self._scope.problems)
         self._bind_constants()
-        if len(self._scope.problems) == errors:
+        if not self._has_failed:
             self._bind_types()
-        if len(self._scope.problems) > errors:
+        if self._has_failed:
             return None
+
+        # Blocks with the same constants and types share one checked program.
         key = tuple(self._abstract.overrides.items()), tuple(self._abstract.types.items())
         if key not in self._instances or self._abstract.problems:
-            items = [pair for pair in self._items if not isinstance(pair[0], ast.Refines)]
+            items = [
+                (item, file) for item, file in self._items if not isinstance(item, ast.Refines)
+            ]
             checked = program.check_items(self._abstract, items, Instance())
             if self._abstract.problems:
                 return None
@@ -142,11 +169,14 @@ class _Refines:
         return checked
 
     def _bind_constants(self) -> None:
-        scope, known = self._scope, self._list_declared(ast.Const)
-        lines = [item for item in self._node.items if isinstance(item, ast.Const)]
-        given = self._select(((c.name.text, c) for c in lines), "constant", known)
+        """Set each abstract constant from its line in the block, or from a concrete one of its name."""
+        scope = self._scope
+        known = self._list_declared(ast.Const)
+        lines = [(item.name.text, item) for item in self._node.items if isinstance(item, ast.Const)]
+        given = self._index_lines(lines, "constant", known)
         for name in known:
-            line, declared = given.get(name), self._abstract.declared[name].node
+            line = given.get(name)
+            declared = self._abstract.declared[name].node
             if isinstance(line, ast.Const) and line.value is not None:
                 self._abstract.overrides[name] = self._evaluate(line.value)
             elif twin := scope.constants.get(self._prefix + name):
@@ -157,7 +187,7 @@ class _Refines:
                 scope.problems.add("D612", self._node.name.span, message, help=help)
 
     def _evaluate(self, written: ast.Expr) -> ast.Expr | x.Lit:
-        """A member of an abstract enum is left for the abstract spec to resolve."""
+        """Evaluate a `const` line. A member of an abstract enum is left for the abstract spec to resolve."""
         name = written.ident.text if isinstance(written, ast.Name) else ""
         if name in self._abstract.members and name not in self._scope.constants:
             return written
@@ -165,11 +195,15 @@ class _Refines:
         return _export(constants.value_of(self._scope, e), written.span)
 
     def _bind_types(self) -> None:
+        """Replace each abstract type by that in its line of the block, or by a concrete one of its name."""
         known = self._list_declared(ast.Symbols, ast.Role, ast.TypeAlias_)
-        lines = [item for item in self._node.items if isinstance(item, ast.TypeAlias_)]
-        given = self._select(((line.name.text, line) for line in lines), "replaceable type", known)
+        lines = [
+            (item.name.text, item) for item in self._node.items if isinstance(item, ast.TypeAlias_)
+        ]
+        given = self._index_lines(lines, "replaceable type", known)
         for name in known:
-            line, declared = given.get(name), self._abstract.declared[name].node
+            line = given.get(name)
+            declared = self._abstract.declared[name].node
             twin = self._scope.types.get(self._prefix + name)
             if isinstance(line, ast.TypeAlias_):
                 self._bind_type(declared, name, types.resolve(self._scope, line.type), line)
@@ -177,53 +211,74 @@ class _Refines:
                 self._bind_type(declared, name, twin, None)
 
     def _bind_type(self, declared: Node, name: str, to: t.Type, line: Node | None) -> None:
-        """Other code may depend on the constant that gives a size, so the sizes must agree."""
-        span = (line or self._node.name).span
         if to != t.UNKNOWN and isinstance(declared, ast.Symbols | ast.Role):
-            count = declared.count
-            size = 1 if count is None else constants.count(self._abstract, count, name, 1)
-            is_literal = isinstance(count, ast.Number | None)
-            is_resizable = is_literal and isinstance(declared, ast.Symbols)
-            if size != t.size(to) and not (line and is_resizable and t.size(to)):
-                message = (
-                    f"`{name}` has {size} value{'s' * (size != 1)} in `{self._node.path.text}`,"
-                    f" but `{t.show(to)}` has {t.size(to) or 'infinitely many'} here"
-                )
-                help = f"add `type {name} = {name}` to resize it" if is_resizable else ""
-                if count is not None and not is_literal:
-                    help = f"its size is `{count.span.text}`: set that with a `const` line"
-                self._scope.problems.add("D616", span, message, help=help)
-            elif isinstance(declared, ast.Role) and not isinstance(to, t.Role | t.Symbols | t.Enum):
-                message = f"the role `{name}` can stand only for a role, symbols or an enum"
-                self._scope.problems.add("D616", span, message)
+            self._check_replacement(declared, name, to, line)
         self._abstract.types[own(name) if isinstance(declared, ast.Role) else name] = to
+
+    def _check_replacement(
+        self, declared: ast.Symbols | ast.Role, name: str, to: t.Type, line: Node | None
+    ) -> None:
+        """Report a concrete type that cannot replace abstract symbols or an abstract role.
+
+        Other code may depend on the constant that gives a size, so the sizes must agree. Only an explicit
+        `line` can resize symbols, and only if their count is a literal.
+        """
+        span = (line or self._node.name).span
+        count = declared.count
+        size = 1 if count is None else constants.count(self._abstract, count, name, 1)
+        is_literal = isinstance(count, ast.Number | None)
+        is_resizable = is_literal and isinstance(declared, ast.Symbols)
+        is_resized = line and is_resizable and t.size(to)
+
+        if size != t.size(to) and not is_resized:
+            noun = "value" if size == 1 else "values"
+            message = (
+                f"`{name}` has {size} {noun} in `{self._node.path.text}`,"
+                f" but `{t.show(to)}` has {t.size(to) or 'infinitely many'} here"
+            )
+            help = f"add `type {name} = {name}` to resize it" if is_resizable else ""
+            if count is not None and not is_literal:
+                help = f"its size is `{count.span.text}`: set that with a `const` line"
+            self._scope.problems.add("D616", span, message, help=help)
+        elif isinstance(declared, ast.Role) and not isinstance(to, t.Role | t.Symbols | t.Enum):
+            message = f"the role `{name}` can stand only for a role, symbols or an enum"
+            self._scope.problems.add("D616", span, message)
 
     # ------------------------------------------------------------ variables
 
-    def _map_variables(self, abstract: Program) -> dict[str, tuple[x.Expr, x.Expr] | None]:
-        """Return the value of each variable that is not hidden, and the condition that it has its type."""
+    def _map_variables(self, abstract: Program) -> dict[str, abstract_values.Converted | None]:
+        """Return the value of each abstract variable that is not hidden, or None if it has an error."""
         bound = {role: self._abstract.types.get(own(role.name), role) for role in abstract.roles}
         self._roles = {role: to for role, to in bound.items() if to != role}
-        declared = [v for v in abstract.variables if v.storage not in _ALWAYS_HIDDEN]
-        entries: list[tuple[ast.Dotted, Node]] = []
+
+        declared = [
+            variable for variable in abstract.variables if variable.storage not in _ALWAYS_HIDDEN
+        ]
+        known = [variable.name for variable in declared]
+        given = self._index_lines(self._list_mentioned_variables(), "variable", known)
+        scope = self._extend_scope()
+        mapped = {}
+        for variable in declared:
+            line = given.get(variable.name)
+            if line is None or isinstance(line, ast.Mapped):  # otherwise `hide` names it
+                mapped[variable.name] = self._map_variable(scope, variable, line)
+        return mapped
+
+    def _list_mentioned_variables(self) -> Iterator[tuple[str, Node]]:
+        """Yield each variable that the block names, with its mapping or with its name in `hide`."""
         for item in self._node.items:
             if isinstance(item, ast.Mapped):
-                entries.append((item.variable, item))
+                yield _join_name(item.variable), item
             elif isinstance(item, ast.Hide):
-                entries += ((name, name) for name in item.variables)
-        named = ((".".join(part.text for part in name.items), item) for name, item in entries)
-        given = self._select(named, "variable", [v.name for v in declared])
-        scope = self._extend_scope()
-        return {
-            v.name: self._map_variable(scope, v, line)
-            for v in declared
-            if isinstance(line := given.get(v.name), ast.Mapped | None)
-        }
+                for name in item.variables:
+                    yield _join_name(name), name
 
     def _map_variable(
         self, scope: Scope, variable: y.Variable, line: ast.Mapped | None
-    ) -> tuple[x.Expr, x.Expr] | None:
-        name, to = variable.name, retype(variable.type, self._roles)
+    ) -> abstract_values.Converted | None:
+        """Return the value of an abstract variable: that of its line, or of its concrete namesake."""
+        name = variable.name
+        to = retype(variable.type, self._roles)
         span = line.value.span if line else self._node.name.span
         notes = (Note(variable.span, f"the abstract variable has type `{t.show(to)}`"),)
         help = f"map it with `{name} = …`, or write `hide {name}`"
@@ -235,22 +290,22 @@ class _Refines:
             message = f"the variable `{name}` of `{self._node.path.text}` is not mapped"
             scope.problems.add("D612", span, message, help=help, notes=notes)
             return None
+        if poisoned(e) or t.UNKNOWN in t.inside(e.type):
+            return None
+
         try:
-            return (
-                None
-                if poisoned(e) or t.UNKNOWN in t.inside(e.type)
-                else abstract_values.Converter(scope, self._roles).convert(e, to)
-            )
+            return abstract_values.Converter(scope, self._roles).convert(e, to)
         except abstract_values.MismatchError as error:
             if line:
                 help = "compute a value of the abstract type, for example with `match` or `if`"
-            message, help = f"cannot map `{name}`: {error}", error.help or help
+            message = f"cannot map `{name}`: {error}"
+            help = error.help or help
             label = f"this is `{t.show(e.type)}`" if line else f"here it is `{t.show(e.type)}`"
             scope.problems.add(error.code, span, message, label=label, help=help, notes=notes)
             return None
 
     def _find_twin(self, variable: y.Variable) -> y.Variable | None:
-        """The concrete variable of the same name."""
+        """Return the concrete variable that has the name of an abstract one, if there is any."""
         if variable.owner is None:
             name = self._prefix + variable.name
             declared = self._scope.declared.get(name)
@@ -261,35 +316,48 @@ class _Refines:
         return variables.of_role(self._scope, role, name) if isinstance(role, t.Role) else None
 
     def _extend_scope(self) -> Scope:
-        """The concrete scope, with the abstract enums, records and symbols that it does not declare."""
-        scope, abstract = copy.copy(self._scope), self._abstract
-        scope.declared, scope.types = dict(scope.declared), dict(scope.types)
+        """Return a copy of the concrete scope that also has the abstract types, for the mappings."""
+        scope = copy.copy(self._scope)
+        scope.declared = dict(scope.declared)
+        scope.types = dict(scope.types)
         scope.members = dict(scope.members)
-        scope.fields = {
-            name: replace(of, types={f: retype(u, self._roles) for f, u in of.types.items()})
-            for name, of in abstract.fields.items()
-        } | scope.fields
-        for name in self._list_declared(
-            ast.Enum, ast.Record, ast.Symbols, ast.Role, ast.TypeAlias_
-        ):
-            of, key = retype(abstract.types.get(name), self._roles), name
-            if of is None or of == scope.types.get(name):
-                continue
-            if name not in scope.declared:
-                scope.declared[name] = abstract.declared[name]
-            elif isinstance(of, t.Enum):  # its members are needed all the same
-                key = own(name)
-            else:
-                continue
-            scope.types[key] = of
-            for member, enums in abstract.members.items():
-                added = [(key, number) for enum, number in enums if enum == name]
-                scope.members[member] = [*scope.members.get(member, ()), *added]
+
+        abstract_fields = {}
+        for name, fields in self._abstract.fields.items():
+            retyped = {field: retype(of, self._roles) for field, of in fields.types.items()}
+            abstract_fields[name] = replace(fields, types=retyped)
+        scope.fields = abstract_fields | scope.fields
+
+        kinds = (ast.Enum, ast.Record, ast.Symbols, ast.Role, ast.TypeAlias_)
+        for name in self._list_declared(*kinds):
+            self._import_type(scope, name)
         return scope
+
+    def _import_type(self, scope: Scope, name: str) -> None:
+        """Add an abstract type and its members to a scope, whose own declarations take precedence."""
+        of = retype(self._abstract.types.get(name), self._roles)
+        if of is None or of == scope.types.get(name):
+            return
+        if name not in scope.declared:
+            scope.declared[name] = self._abstract.declared[name]
+            new_name = name
+        elif isinstance(of, t.Enum):  # its members are needed all the same
+            new_name = own(name)
+        else:
+            return
+
+        scope.types[new_name] = of
+        for member, enums in self._abstract.members.items():
+            added = [(new_name, number) for enum, number in enums if enum == name]
+            scope.members[member] = [*scope.members.get(member, ()), *added]
+
+
+def _join_name(name: ast.Dotted) -> str:
+    return ".".join(part.text for part in name.items)
 
 
 def _export(constant: x.Lit, span: Span) -> ast.Expr | x.Lit:
-    """A concrete constant as the value of an abstract one. Enum members match by name."""
+    """Return a concrete constant as the value of an abstract one. Enum members match by name."""
     if isinstance(constant.type, t.Enum):
         member = constant.type.members[constant.value].rpartition(".")[2]
         return ast.Name(ast.Ident(member).at(span)).at(span)

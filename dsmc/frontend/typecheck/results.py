@@ -67,29 +67,31 @@ class CallHoister:
         self.calls: list[s.Statement] = []
 
     def rewrite(self, node: Any) -> Any:
-        """The node with a name in place of each call inside it."""
+        """Return the node with a name in place of each call that it is sure to evaluate."""
         if isinstance(node, ast.CallStatement):
             return replace(node, call=self.rewrite(node.call))
         kind: type = type(node)
         fields = _get_eager_fields(kind)
         if isinstance(node, ast.Binary) and node.op in ("and", "or", "implies"):
-            fields = ("left",)
-        before = self.frame
+            fields = ("left",)  # the right operand may be skipped
+        earlier_frame = self.frame
         changed = {field: self._hoist(getattr(node, field)) for field in fields}
-        return replace(node, **changed) if self.frame is not before else node
+        has_hoisted = self.frame is not earlier_frame
+        return replace(node, **changed) if has_hoisted else node
 
     def call(self, node: ast.Expr, name: str) -> x.Local:
-        """Add a call whose result is stored under a name."""
-        scope, call = self._scope, self.rewrite(node)
+        """Add a call to `calls`, after those in its arguments. Return the local that has its result."""
+        scope = self._scope
+        call = self.rewrite(node)
         callee = find_callee(scope, call, self.frame.env)
         assert callee is not None
         assert callee.result is not None
+
         unique = scope.fresh(name)
         if (callee.is_hidden or callee.is_callback) and name == callee.name.text:
-            unique = own(unique)
+            unique = own(unique)  # the user has not named this result, so it stays internal
         result = x.Local(unique, types.resolve(scope, callee.result))
-        made = procedures.call(scope, callee.name, call.arguments, self.frame, node.span)
-        for statement in made:
+        for statement in procedures.call(scope, callee.name, call.arguments, self.frame, node.span):
             assert isinstance(statement, s.CallProc)
             self.calls.append(replace(statement, result=result.name).at(node.span))
         return result
@@ -108,6 +110,7 @@ class CallHoister:
         return is_local and (called.is_atomic or called.is_hidden)
 
     def _hoist(self, part: Any) -> Any:
+        """Like `rewrite`, for a part that may itself be a call, or a tuple of parts."""
         if isinstance(part, tuple):
             return tuple(map(self._hoist, part))
         callee = find_callee(self._scope, part, self.frame.env)
@@ -120,7 +123,7 @@ class CallHoister:
 
 
 def check_return(scope: Scope, written: ast.ReturnStatement, frame: Frame) -> s.Block:
-    """The statement that stores the returned value, if there is one."""
+    """Check a `return`, and return the statement that stores its value, if it has one."""
     result = frame.result
     if written.value is not None and result is not None:
         value = expressions.check(scope, written.value, frame.env, result.type, "the result")
@@ -140,8 +143,8 @@ def may_fall_through(node: Node | None) -> bool:
             return False
         case ast.Block(items):
             return all(map(may_fall_through, items))
-        case ast.IfStatement(_, one, other):
-            return may_fall_through(one) or may_fall_through(other)
+        case ast.IfStatement(_, then, orelse):
+            return may_fall_through(then) or may_fall_through(orelse)
         case ast.Interruptible(body):
             return may_fall_through(body)
         case ast.TryStatement():

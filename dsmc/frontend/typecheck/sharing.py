@@ -18,9 +18,11 @@ def share(scope: Scope, expand: Callable[..., x.Expr], *operands: x.Expr) -> x.E
     bound: dict[str, x.Expr] = {}
 
     def bind(operand: x.Expr) -> x.Expr:
-        if next(islice(x.walk(operand), _MAX_COPIED, None), None) is None:
+        first_nodes = list(islice(x.walk(operand), _MAX_COPIED + 1))
+        if len(first_nodes) <= _MAX_COPIED:
             return operand
-        bound[name := scope.fresh("operand")] = operand
+        name = scope.fresh("operand")
+        bound[name] = operand
         return x.Local(name, operand.type).at(operand.span)
 
     result = expand(*map(bind, operands))

@@ -36,8 +36,9 @@ def join_sets(types: Sequence[t.Type]) -> t.Type | None:
 
 
 def convert(scope: Scope, e: x.Expr, to: t.Type, span: Span) -> x.Expr:
-    """A set as another type of set, where at least one of the two is sparse."""
-    source, target = t.element_of(e.type), t.element_of(to)
+    """Convert a set to another type of set, where at least one of the two is sparse."""
+    source = t.element_of(e.type)
+    target = t.element_of(to)
     assert source is not None
     assert target is not None
     if source == t.EMPTY:
@@ -59,19 +60,19 @@ def update(of: x.Expr, element: x.Expr, *, adds: bool) -> x.Expr:
 
 
 def apply(scope: Scope, symbol: str, args: Sequence[x.Expr]) -> x.Expr | None:
-    """A set operator, with at least one sparse operand; None if it does not apply."""
+    """Apply a set operator, with at least one sparse operand. Return None if it does not apply."""
     common = join_sets([arg.type for arg in args])
     if common is None:
         return None
     sets = tuple(conversion.convert(scope, arg, common, arg.span) for arg in args)
     bags = tuple(map(unwrap, sets))
-    of = bags[0].type
-    element = x.Local(scope.fresh("element"), t.parts(of)[0])
-    shared = x.Apply(Op.BAG_HAS, (element, bags[-1]), t.BOOL)
+    bag_type = bags[0].type
+    element = x.Local(scope.fresh("element"), t.parts(bag_type)[0])
+    is_in_right = x.Apply(Op.BAG_HAS, (element, bags[-1]), t.BOOL)
 
-    def keep(where: x.Expr, among: x.Expr = sets[0]) -> x.Expr:
+    def filter_set(among: x.Expr, where: x.Expr) -> x.Expr:
         binder = x.Binder(element.name, element.type, unwrap(among), where)
-        return _wrap(x.Fold(x.Quantifier.BAG, (binder,), element, of))
+        return _wrap(x.Fold(x.Quantifier.BAG, (binder,), element, bag_type))
 
     match symbol:
         case "len" | "count":
@@ -79,11 +80,11 @@ def apply(scope: Scope, symbol: str, args: Sequence[x.Expr]) -> x.Expr | None:
         case "==" | "!=":
             return x.Apply(Op.EQ if symbol == "==" else Op.NE, sets, t.BOOL)
         case "subset":
-            return share(scope, lambda left: x.equal(left, keep(shared, left)), sets[0])
+            return share(scope, lambda left: x.equal(left, filter_set(left, is_in_right)), sets[0])
         case "intersect":
-            return keep(shared)
+            return filter_set(sets[0], is_in_right)
         case "minus":
-            return keep(x.negation(shared))
+            return filter_set(sets[0], x.negation(is_in_right))
         case "union":
             return from_bag(x.merge_bags(bags, element, scope.fresh("operand")))
     return None

@@ -16,40 +16,49 @@ from dsmc.ir.stmt import Transact
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
 
-_PARAMETERS = {"begin": 2, "commit": 1, "abort": 1, "detach": 0, "expect": 0}
-
 
 def check_call(scope: Scope, call: TransactionCall, frame: Frame) -> s.Block:
     """Return the statement's mark. That of `begin` is the body of a `Try`, whose handler is the undo."""
-    kind, arguments = call.kind, [a for a in call.arguments if not isinstance(a, ast.NamedArgument)]
-    undo = arguments[1].ident if arguments[1:] and isinstance(arguments[1], ast.Name) else None
-    has_undo = undo is not None and procedures.find(scope, undo.text, frame.env) is not None
-    fits = _PARAMETERS.get(kind) == len(arguments) == len(call.arguments)
-    if not fits or has_undo != (kind == "begin"):
+    key: ast.Expr | ast.NamedArgument | None = None
+    undo: ast.Ident | None = None
+    match call.kind, call.arguments:
+        case "begin", (key, ast.Name(undo)):
+            is_valid = procedures.find(scope, undo.text, frame.env) is not None
+        case "commit" | "abort", (key,):
+            is_valid = True
+        case "detach" | "expect", ():
+            is_valid = True
+        case _:
+            is_valid = False
+    if not is_valid or isinstance(key, ast.NamedArgument):
         help = (
             "write `begin(key, procedure)`, `commit(key)`, `abort(key)`, `detach()` or `expect()`"
         )
         scope.problems.add("D542", call.span, "this is no statement of `transaction`", help=help)
         return ()
-    if (kind == "begin" or frame.thread is not None) and not frame.atomic:
-        message = f"`transaction.{kind}` is allowed only inside `atomic`"
-        scope.problems.add("D542", call.span, message + ", in a thread" * (kind == "begin"))
+    if (call.kind == "begin" or frame.thread is not None) and not frame.atomic:
+        message = f"`transaction.{call.kind}` is allowed only inside `atomic`"
+        if call.kind == "begin":
+            message += ", in a thread"
+        scope.problems.add("D542", call.span, message)
         return ()
-    keys = tuple(_check_key(scope, call.instance, key, frame) for key in arguments[:1])
-    mark = s.Mark(Transact[kind.upper()], keys, call.instance).at(call.span)
+
+    keys = () if key is None else (_check_key(scope, call.instance, key, frame),)
+    mark = s.Mark(Transact[call.kind.upper()], keys, call.instance).at(call.span)
     if undo is None:
         return (mark,)
     rollback = s.Atomic(procedures.call(scope, undo, (), frame, call.span)).at(call.span)
     return (s.Try((mark,), (rollback,)),)
 
 
-def _check_key(scope: Scope, instance: str, key: ast.Expr, frame: Frame) -> x.Expr:
-    """All keys of an instance have one small type."""
-    found = expressions.infer(scope, key, frame.env)
-    expected = scope.transaction_keys.setdefault(instance, found.type)
-    if t.UNKNOWN not in (found.type, expected) and (
-        found.type != expected or not isinstance(t.set_of(expected), t.Set)
-    ):
+def _check_key(scope: Scope, instance: str, written: ast.Expr, frame: Frame) -> x.Expr:
+    """Check the key of a transaction. All keys of an instance must have one small type."""
+    key = expressions.infer(scope, written, frame.env)
+    expected = scope.transaction_keys.setdefault(instance, key.type)
+    if t.UNKNOWN in (key.type, expected):
+        return key
+    is_small = isinstance(t.set_of(expected), t.Set)
+    if key.type != expected or not is_small:
         message = f"the keys of all transactions need one type, of at most {t.MAX_DENSE} values"
-        scope.problems.add("D542", key.span, message, label=f"this is a `{t.show(found.type)}`")
-    return found
+        scope.problems.add("D542", written.span, message, label=f"this is a `{t.show(key.type)}`")
+    return key

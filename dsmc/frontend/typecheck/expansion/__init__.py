@@ -51,7 +51,8 @@ class Expanded(Parsed):
 
     def doc(self, node: Node) -> str:
         """Return the doc comment of a declaration in any of the files."""
-        return next((p.doc(node) for p in self.files if p.source is node.span.source), "")
+        docs = (parsed.doc(node) for parsed in self.files if parsed.source is node.span.source)
+        return next(docs, "")
 
 
 class _Spec(Frozen):
@@ -79,14 +80,14 @@ def expand(
     """Return the expanded files and instance, and the errors in the use of imports and components."""
     written = [item for parsed in files for item in parsed.file.items]
     if not any(map(_needs_expansion, written)) and not list_overridden(written):
-        made = iter(make_threads(written, instance))
-        parts = (replace(one.file, items=tuple(islice(made, len(one.file.items)))) for one in files)
-        changed = tuple(replace(one, file=p) for one, p in zip(files, parts, strict=True))
-        return changed, instance, ()
-    common = _expand_common(_recall(files))
-    project, items = copy(common.project), list(common.items)
-    problems = project.problems = Problems()
-    problems.extend(common.project.problems.sorted())
+        return _replace_items(files, make_threads(written, instance)), instance, ()
+
+    # The common part is cached, so this instance's errors go to a copy of its project.
+    common = _expand_common(_intern(files))
+    project = copy(common.project)
+    project.problems = Problems()
+    project.problems.extend(common.project.problems.sorted())
+
     root = Renamer(project, project.root)
     instance = replace(
         instance,
@@ -95,23 +96,37 @@ def expand(
         network=root.rewrite(instance.network),
         explore=root.rewrite(instance.explore),
     )
-    items, instance = restore_thread_counts(items, instance)
+    items, instance = restore_thread_counts(list(common.items), instance)
+    threaded = make_threads(drop_unset_delays(items, instance), instance)
     expanded = Expanded(
-        ast.File(tuple(make_threads(drop_unset_delays(items, instance), instance))),
+        ast.File(tuple(threaded)),
         files[-1].source,
         {},
-        tuple(problem for parsed in files for problem in parsed.problems),
-        frozenset(name for parsed in files for name in parsed.broken_names),
+        problems=tuple(problem for parsed in files for problem in parsed.problems),
+        broken_names=frozenset(name for parsed in files for name in parsed.broken_names),
         files=files,
         uses=common.uses,
         closed=common.closed,
         internals=common.project.internals,
     )
-    return (expanded,), instance, problems.sorted()
+    return (expanded,), instance, project.problems.sorted()
 
 
-def _recall(files: tuple[Parsed, ...]) -> _Spec:
-    """Return the same record for the same files as lately. Each model has its own copies of `Parsed`."""
+def _replace_items(files: tuple[Parsed, ...], items: Iterable[Any]) -> tuple[Parsed, ...]:
+    """Return the files with new declarations, of which there is one for each old one."""
+    remaining = iter(items)
+    changed = []
+    for parsed in files:
+        own = tuple(islice(remaining, len(parsed.file.items)))
+        changed.append(replace(parsed, file=replace(parsed.file, items=own)))
+    return tuple(changed)
+
+
+def _intern(files: tuple[Parsed, ...]) -> _Spec:
+    """Return the `_Spec` that a recent call returned for the same syntax trees, or else a new one.
+
+    Each model has its own copies of `Parsed`, but they should share one cached expansion.
+    """
     spec = _Spec(files)  # also if it is known: the budget must not depend on earlier calls
     key = [(id(parsed.file), parsed.source, parsed.imports) for parsed in files]
     for known in tuple(_latest):
@@ -123,19 +138,21 @@ def _recall(files: tuple[Parsed, ...]) -> _Spec:
 
 @cache_on_node
 def _expand_common(spec: _Spec) -> _Common:
+    """Expand the imports and components of a spec, which do not depend on its model."""
     project = Project(spec.files, Problems())
     roles = RoleExpander(project)
     items = _name_properties(_expand_items(project, roles, project.root))
     uses = tuple(
-        ComponentUse(of.component, use, of.prefix, of.member_prefix)
-        for of, use in roles.uses.items()
-        if of.component
+        ComponentUse(space.component, use, space.prefix, space.member_prefix)
+        for space, use in roles.uses.items()
+        if space.component
     )
-    closed = frozenset(use.name.span for of, use in roles.uses.items() if _is_closed(of))
+    closed = frozenset(use.name.span for space, use in roles.uses.items() if _is_closed(space))
     return _Common(project, tuple(items), uses, closed)
 
 
 def _is_closed(instance: Namespace) -> bool:
+    """Is it an instance of a standard component that cannot call the user's code?"""
     if instance.component is None or not is_prelude(instance.component.span.source):
         return False
     return not instance.list_names(kinds(ast.Callback | ast.Use))
@@ -156,10 +173,13 @@ def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[D
                 yield Note(name.span, f"the component is used here, as `{name.text}`")
 
     # A syntax error concerns no instance, and would be reported twice if it had other notes here.
-    of_syntax = {error for parsed in files for error in parsed.problems}
-    return tuple(
-        e if e in of_syntax else replace(e, notes=(*e.notes, *list_notes(e.span))) for e in errors
-    )
+    syntax_errors = {error for parsed in files for error in parsed.problems}
+    annotated = []
+    for error in errors:
+        if error not in syntax_errors:
+            error = replace(error, notes=(*error.notes, *list_notes(error.span)))
+        annotated.append(error)
+    return tuple(annotated)
 
 
 def list_instances(
@@ -200,60 +220,76 @@ def _needs_expansion(item: ast.Declaration) -> bool:
 
 
 def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> list[Any]:
+    """Return the declarations of a namespace and of its named imports, with qualified names."""
     items = project.items[space]
-    members = tuple(m for item in items if isinstance(item, ast.Role) for m in item.members)
-    common = assign_instances(items, space)
-    found: list[Any] = []
+    uses_by_role = assign_instances(items, space)
+    expanded: list[Any] = []
     for item in items:
         is_restored = space.overridden and is_library(item.span.source)
         renamer = Renamer(project, space, space.restore_overridden() if is_restored else None)
         match item:
             case ast.ImportFile(_, name, constants) if name:
                 inner = space.find_namespace(name.text)
-                if inner in project.items and any(e.node is item for e in space.entries[name.text]):
+                if inner in project.items and _is_entered(item, name.text, space):
                     imported = _expand_items(project, roles, inner)
-                    found += set_constants(project, constants, renamer, inner, imported)
+                    expanded += set_constants(project, constants, renamer, inner, imported)
             case ast.ImportFile() | ast.Component() | ast.Model() | ast.Use():
                 pass
             case ast.SpecName() | ast.Network() if space.prefix:
                 pass
             case ast.Role():
-                found += roles.expand(item, renamer, tuple(common[item.name.text]))
+                expanded += roles.expand(item, renamer, tuple(uses_by_role[item.name.text]))
             case ast.Procedure():  # it sees the members of the role that calls it
-                own = (
-                    m
-                    for m in members
-                    if isinstance(m, PER_NODE) and m.name and m.name.text not in space.entries
-                )
-                found.append(renamer.enter(tuple(own)).rewrite(item))
+                expanded.append(renamer.enter(_list_role_members(items, space)).rewrite(item))
             case _:
-                found.append(renamer.rewrite(item))
-    for text in space.list_names(kinds(ast.Function)) if space.prefix else ():
-        # An imported function may overload one of the prelude.
-        overloaded = (e.node for e in space.list_visible(text) if e.home is not space)
-        for node in (node for node in overloaded if isinstance(node, ast.Function)):
-            found.append(replace(node, name=replace(node.name, text=space.prefix + text)))
-    is_spec = space.prefix and has_code(items)
-    return assign_network(found, find_network(project, space) or (UNORDERED if is_spec else None))
+                expanded.append(renamer.rewrite(item))
+
+    is_import = bool(space.prefix)
+    if is_import:
+        expanded += _copy_overloaded(space)
+    default_network = UNORDERED if is_import and has_code(items) else None
+    return assign_network(expanded, find_network(project, space) or default_network)
+
+
+def _is_entered(item: Node, name: str, space: Namespace) -> bool:
+    """Does a name stand for this declaration, and not only for an earlier one?"""
+    return any(entry.node is item for entry in space.entries[name])
+
+
+def _list_role_members(items: Iterable[Node], space: Namespace) -> tuple[ast.RoleMember, ...]:
+    """Return the members of all roles, except those whose names the namespace declares too."""
+    members = (member for item in items if isinstance(item, ast.Role) for member in item.members)
+    return tuple(
+        member
+        for member in members
+        if isinstance(member, PER_NODE) and member.name and member.name.text not in space.entries
+    )
+
+
+def _copy_overloaded(space: Namespace) -> Iterator[ast.Function]:
+    """Yield the functions of the prelude that an import overloads, under the import's prefix."""
+    for text in space.list_names(kinds(ast.Function)):
+        for entry in space.list_visible(text):
+            if entry.home is not space and isinstance(entry.node, ast.Function):
+                name = replace(entry.node.name, text=space.prefix + text)
+                yield replace(entry.node, name=name)
 
 
 def _name_properties(items: list[Any]) -> list[Any]:
-    """A property of an instance in several roles is named after each of them."""
-    roles = [item for item in items if isinstance(item, ast.Role)]
-    counts = Counter(
-        (m.name.text, m.span) for r in roles for m in r.members if isinstance(m, ast.Formula)
-    )
+    """Put the role before the name of each property that an instance brings into several roles."""
+    members = (member for item in items if isinstance(item, ast.Role) for member in item.members)
+    properties = (member for member in members if isinstance(member, ast.Formula))
+    copies = Counter((prop.name.text, prop.span) for prop in properties)
 
     def rename(role: ast.Role, member: ast.RoleMember) -> ast.RoleMember:
-        if not isinstance(member, ast.Formula) or counts[member.name.text, member.span] == 1:
+        if not isinstance(member, ast.Formula) or copies[member.name.text, member.span] == 1:
             return member
-        return replace(
-            member, name=replace(member.name, text=f"{role.name.text}.{member.name.text}")
-        )
+        name = replace(member.name, text=f"{role.name.text}.{member.name.text}")
+        return replace(member, name=name)
 
-    return [
-        replace(item, members=tuple(rename(item, m) for m in item.members))
-        if isinstance(item, ast.Role)
-        else item
-        for item in items
-    ]
+    renamed = []
+    for item in items:
+        if isinstance(item, ast.Role):
+            item = replace(item, members=tuple(rename(item, member) for member in item.members))
+        renamed.append(item)
+    return renamed

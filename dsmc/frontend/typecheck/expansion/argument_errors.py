@@ -75,8 +75,8 @@ def move_to_uses(
     errors = []
     blames: list[_Blame] = []
     for error in problems.sorted():
-        if found := _blame(error, problems.declarations[error], uses):
-            blames += found
+        if causes := _blame(error, problems.declarations[error], uses):
+            blames += causes
         else:
             errors.append(error)
 
@@ -122,6 +122,7 @@ def _blame(error: Diagnostic, declarations: set[str], uses: Sequence[ComponentUs
     if not around or not (is_standard or error.code in _OF_ARGUMENTS):
         return []
     owners = [use for use in around if any(map(use.declares, declarations))]
+    # Each instance in which the error arose is to blame. If none is known, any of them may be.
     groups = [[owner] for owner in owners] or [around]
 
     blames = []
@@ -151,14 +152,14 @@ def _list_arguments(instance: ComponentUse, place: Span) -> frozenset[str]:
     unvisited = {definition.name.text: definition.span for definition in definitions}
     names = [node for node in inside(component) if isinstance(node, ast.Ident)]
 
-    found = set()
+    arguments = set()
     places = [place]
     while places:
         place = places.pop()
         mentioned = {name.text for name in names if place.contains(name.span)}
-        found |= mentioned & given
+        arguments |= mentioned & given
         places += [unvisited.pop(name) for name in mentioned - given if name in unvisited]
-    return frozenset(found)
+    return frozenset(arguments)
 
 
 def _explain_wrong_type(blame: _Blame, constants: Mapping[str, Lit]) -> _Blame:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from itertools import chain, count
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from dsmc.base.diagnostics import Note, did_you_mean
@@ -35,7 +34,7 @@ def set_constants(
         name = const.name
         entry = inner.find(name.text, kinds(ast.Const))
         if entry is None or not entry.name.startswith(inner.prefix):
-            message = f"`{inner.prefix[:-1]}` has no constant `{name.text}`"
+            message = f"`{inner.name}` has no constant `{name.text}`"
             help = did_you_mean(name.text, inner.list_names(kinds(ast.Const)))
             project.report_missing(name.text, name.span, message, help)
         elif entry.name in values:
@@ -44,24 +43,32 @@ def set_constants(
             project.problems.add("D401", name.span, f"`{name.text}` is given no value")
         else:
             values[entry.name] = user.rewrite(const.value)
-    return [
-        replace(item, value=values.get(item.name.text, item.value))
-        if isinstance(item, ast.Const)
-        else item
-        for item in items
-    ]
+
+    changed = []
+    for item in items:
+        if isinstance(item, ast.Const):
+            item = replace(item, value=values.get(item.name.text, item.value))
+        changed.append(item)
+    return changed
 
 
 class RoleExpander:
-    """Expands the roles of a spec."""
+    """Expands the roles of a spec.
+
+    In its methods, `inner` is the namespace of an instance, and `user` renames the code around its `use`.
+    """
 
     def __init__(self, project: Project) -> None:
-        self._project, self._problems = project, project.problems
+        self._project = project
+        self._problems = project.problems
         #: The first `use` of each instance, with expanded arguments.
         self.uses: dict[Namespace, ast.Use] = {}
-        #: The role that is being expanded, its own members, and the global declarations of its instances.
-        self._host, self._own = "", Namespace()
-        self._shared: list[Any] = []
+        #: The name of the role that is being expanded, and its own members.
+        self._host = ""
+        self._host_members = Namespace()
+        #: The global declarations of the instances that this role is the first to use.
+        self._globals: list[Any] = []
+        #: Its instances that are declared outside the roles.
         self._common: tuple[ast.Use, ...] = ()
 
     def expand(
@@ -73,15 +80,18 @@ class RoleExpander:
         """
         self._common = common
         entry = outer.scope.find(role.name.text, lambda node: node is role)
-        self._host, self._shared = entry.name if entry else role.name.text, []
-        self._own = Namespace().enclose(role.members)
+        self._host = entry.name if entry else role.name.text
+        self._host_members = Namespace().enclose(role.members)
+        self._globals = []
+
         for hook in _list_starts(role.members)[1:]:
             self._problems.add("D202", hook.span, "a role can have only one `on start`")
         members = list(self._expand_members((*common, *role.members), outer.enter(role.members)))
-        return [*self._shared, outer.rewrite_fields(role, members=_merge_starts(members))]
+        return [*self._globals, outer.rewrite_fields(role, members=_merge_starts(members))]
 
     def _expand_members(self, members: tuple[Node, ...], user: Renamer) -> Iterator[Any]:
-        handlers: dict[str, ast.Handler] = {}
+        """Yield the members of a role or component, with those of an instance in place of each `use`."""
+        handlers: dict[str, ast.Handler] = {}  # those of callbacks, until an instance takes them
         code = []
         for member in members:
             if isinstance(member, ast.Handler) and user.scope.find(
@@ -92,19 +102,22 @@ class RoleExpander:
                     self._problems.add("D214", member.pattern.span, f"`{name}` has two handlers")
             else:
                 code.append(member)
-        used = set(user.scope.list_names(kinds(PER_NODE)))
+
+        taken_names = set(user.scope.list_names(kinds(PER_NODE)))
         for member in code:
             if not isinstance(member, ast.Use):
                 yield user.rewrite_member(member)
-            elif member.name.text in used:
+            elif member.name.text in taken_names:
                 self._problems.add(
                     "D202", member.name.span, f"`{member.name.text}` is declared twice"
                 )
             else:
-                used.add(member.name.text)
+                taken_names.add(member.name.text)
                 yield from self._instantiate(member, user, handlers)
-        for name, handler in handlers.items() if not self._problems else ():
-            self._report_uncalled(name, handler, user)
+
+        if not self._problems:
+            for name, handler in handlers.items():
+                self._report_uncalled(name, handler, user)
 
     def _report_uncalled(self, name: str, handler: ast.Handler, user: Renamer) -> None:
         """Report the handler of a callback that this role does not get."""
@@ -146,46 +159,52 @@ class RoleExpander:
         inner = user.space.find_namespace(use.name.text)
         if inner is None or inner.component is None or not self._declare_once(use, user, inner):
             return
-        own = Renamer(self._project, inner, host=self._own)
-        members = self._select_members(use, inner.component, inner)
-        code = list(self._expand_members(tuple(m for m in members if not _CALLBACKS(m)), own))
-        if _HANDLED in inner.component.span.text:  # most need no search
-            names = (m.name.text for m in members if isinstance(m, ast.Callback))
+        component = inner.component
+        is_hidden = bool(_list_hidden(component))
+        renamer = Renamer(self._project, inner, host=self._host_members)
+        members = self._select_members(use, component, inner)
+        own_spans = {member.span for member in members}  # as opposed to those of nested instances
+        callbacks = [member for member in members if isinstance(member, ast.Callback)]
+        others = tuple(member for member in members if not isinstance(member, ast.Callback))
+
+        code = list(self._expand_members(others, renamer))
+        if _HANDLED in component.span.text:  # most components need no search
+            names = [callback.name.text for callback in callbacks]
             answers = {name: f"{use.name.text}.{name}" in handlers for name in names}
             code = [_answer_handled(member, answers) for member in code]
-        mine, is_hidden = {member.span for member in members}, bool(_list_hidden(inner.component))
-        code = [_hide(m, inner.component) if m.span in mine else m for m in code]
-        buffered = [m.name for m in code if isinstance(m, ast.Variable) and m.storage == "buffered"]
-        source = inner.component.span.text  # most have no `sync`, and need not be searched
-        places: dict[str, Span] = {}
-        for callback in (member for member in members if isinstance(member, ast.Callback)):
+        code = [_hide(member, component) if member.span in own_spans else member for member in code]
+        buffered = _list_buffered(code)
+
+        callback_places: dict[str, Span] = {}
+        for callback in callbacks:
             handler = handlers.pop(f"{use.name.text}.{callback.name.text}", None)
-            defined = self._define(
-                self._restrict_sync(own.rewrite(callback), buffered), handler, use, user
+            expanded = self._restrict_sync(renamer.rewrite(callback), buffered)
+            procedure = self._define_callback(expanded, handler, use, user)
+            callback_places[procedure.name.text] = (
+                handler.pattern.span if handler else use.name.span
             )
-            places[defined.name.text] = (handler.pattern if handler else use.name).span
-            yield replace(defined, is_callback=is_hidden)
-        suffixes = chain([""], (f".{number}" for number in count(2)))
-        for member in code:
-            if is_hidden and member.span in mine and isinstance(member, _STEPS):
-                called = (span for name, span in places.items() if calls(member, {name}))
-                member = _relocate_step(member, next(called, self.uses[inner].name.span))
-            if isinstance(member, ast.Process) and member.name is None:
-                text = inner.member_prefix[:-1] + next(suffixes)
-                member = replace(member, name=ast.Ident(text).at(use.name.span))
-            yield self._restrict_sync(member, buffered) if "sync" in source else member
+            yield replace(procedure, is_callback=is_hidden)
+
+        may_have_sync = "sync" in component.span.text
+        for member in _name_processes(code, inner, use.name.span):
+            if is_hidden and member.span in own_spans and isinstance(member, _STEPS):
+                member = _relocate_step(member, callback_places, default=self.uses[inner].name.span)
+            yield self._restrict_sync(member, buffered) if may_have_sync else member
 
     def _declare_once(self, use: ast.Use, user: Renamer, inner: Namespace) -> bool:
-        """Add the global declarations at the first `use`. Return False after an error."""
+        """Check a `use`, and add the global declarations if it is the first. Return False after an error."""
         component = inner.component
         assert component is not None
-        found = user.space.find(use.component.text, kinds(ast.Component))
         constants = sorted(use.constants, key=lambda const: const.name.text)
-        types = user.rewrite(use.arguments)
-        expanded = replace(use, arguments=types, constants=tuple(constants))
+        expanded = replace(use, arguments=user.rewrite(use.arguments), constants=tuple(constants))
         first = self.uses.setdefault(inner, expanded)
-        is_same = (first.arguments, first.constants) == (expanded.arguments, expanded.constants)
-        if found is None or found.node is not component or not is_same:
+
+        named = user.space.find(use.component.text, kinds(ast.Component))
+        has_same_component = named is not None and named.node is component
+        has_same_arguments = (
+            first.arguments == expanded.arguments and first.constants == expanded.constants
+        )
+        if not (has_same_component and has_same_arguments):
             self._problems.add(
                 "D215",
                 use.name.span,
@@ -194,36 +213,49 @@ class RoleExpander:
                 notes=(Note(first.name.span, "first used here"),),
             )
             return False
-        parameters = component.type_parameters
+
+        parameters = [parameter.text for parameter in component.type_parameters]
         if len(parameters) != len(use.arguments):
-            wanted = f"<{', '.join(p.text for p in parameters)}>" if parameters else ""
+            wanted = f"<{', '.join(parameters)}>" if parameters else ""
             message = f"`{use.component.text}` has the wrong number of type arguments"
             help = f"it is declared as `{component.name.text}{wanted}`"
             self._problems.add("D216", use.component.span, message, help=help)
             return False
+
         if first is expanded:
-            own = Renamer(self._project, inner)
-            arguments = zip(own.rewrite(parameters), types, strict=True)
-            self._shared += [ast.TypeAlias_(name, (), of).at(name.span) for name, of in arguments]
-            shared = [own.rewrite(m) for m in component.members if isinstance(m, SHARED)]
-            for member in inner.shared:
-                made = _hide(own.rewrite(member), component)
-                if isinstance(made, ast.FaultHandler) and _list_hidden(component):
-                    made = replace(made, body=_relocate(made.body, use.name.span))
-                shared.append(made)
-            shared = [
-                replace(m, instance=inner.prefix[:-1]) if isinstance(m, _OWNED) else m
-                for m in shared
-            ]
+            declarations = self._expand_globals(expanded, component, inner)
             self._check_hidden(inner, component)
-            joint = {e.name for of in inner.entries.values() for e in of if e.home is not inner}
-            shared = [m for m in shared if not (isinstance(m, _JOINT) and m.name.text in joint)]
-            shared = assign_network(shared, find_network(self._project, inner))
-            shared = mark_thread_counts(shared, component, inner.prefix[:-1])
-            self._shared += set_constants(self._project, use.constants, user, inner, shared)
+            self._globals += set_constants(self._project, use.constants, user, inner, declarations)
         return True
 
+    def _expand_globals(
+        self, use: ast.Use, component: ast.Component, inner: Namespace
+    ) -> list[Any]:
+        """Return what an instance declares once for all roles, starting with its type parameters."""
+        renamer = Renamer(self._project, inner)
+        arguments = zip(renamer.rewrite(component.type_parameters), use.arguments, strict=True)
+        items: list[Any] = [ast.TypeAlias_(name, (), of).at(name.span) for name, of in arguments]
+        items += [renamer.rewrite(item) for item in component.members if isinstance(item, SHARED)]
+        for member in inner.shared:
+            item = _hide(renamer.rewrite(member), component)
+            if isinstance(item, ast.FaultHandler) and _list_hidden(component):
+                item = replace(item, body=_relocate(item.body, use.name.span))
+            items.append(item)
+
+        # The first instance of a group declares its joint members.
+        entries = (entry for namesakes in inner.entries.values() for entry in namesakes)
+        joint = {entry.name for entry in entries if entry.home is not inner}
+        own = []
+        for item in items:
+            if isinstance(item, _JOINT) and item.name.text in joint:
+                continue
+            own.append(replace(item, instance=inner.name) if isinstance(item, _OWNED) else item)
+
+        own = assign_network(own, find_network(self._project, inner))
+        return mark_thread_counts(own, component, inner.name)
+
     def _check_hidden(self, inner: Namespace, component: ast.Component) -> None:
+        """Report the names in a `hide` line that are no variables of the component."""
         known = inner.list_names(kinds(ast.Variable))
         for name in _list_hidden(component):
             if name.span.text not in known:
@@ -234,7 +266,7 @@ class RoleExpander:
     def _select_members(
         self, use: ast.Use, component: ast.Component, inner: Namespace
     ) -> list[Any]:
-        """Return the members for this role."""
+        """Return the members that each node of this role gets: the common ones and its `role` blocks."""
         members: list[Any] = []
         for member in component.members:
             if not isinstance(member, ast.Side):
@@ -245,7 +277,8 @@ class RoleExpander:
                 self._problems.add("D217", member.role.span, message)
             elif self._resolve_type(inner.prefix + member.role.text) in (self._host, "Node"):
                 members += member.members
-        sides = [f"`{m.role.text}`" for m in component.members if isinstance(m, ast.Side)]
+
+        sides = [f"`{side.role.text}`" for side in component.members if isinstance(side, ast.Side)]
         if sides and not members and not self._problems and use not in self._common:
             message = f"`{use.name.text}` has no code for the role `{self._host}`"
             help = f"pass the role as {' or '.join(sides)}"
@@ -254,95 +287,142 @@ class RoleExpander:
 
     def _resolve_type(self, name: str) -> str:
         """Follow type parameters and aliases to the name of a role."""
-        aliases = {
-            inner.prefix + parameter.text: argument
-            for inner, use in self.uses.items()
-            if inner.component
-            for parameter, argument in zip(
-                inner.component.type_parameters, use.arguments, strict=False
-            )
-        }
+        aliases: dict[str, Node] = {}
+        for inner, use in self.uses.items():
+            parameters = inner.component.type_parameters if inner.component else ()
+            for parameter, argument in zip(parameters, use.arguments, strict=False):
+                aliases[inner.prefix + parameter.text] = argument
         for space, items in self._project.items.items():
             declared = (item for item in items if isinstance(item, ast.TypeAlias_))
             for alias in map(Renamer(self._project, space).rewrite, declared):
                 aliases[alias.name.text] = alias.type
-        while isinstance(of := aliases.pop(name, None), ast.TypeName | ast.Name):
-            name = of.name.text if isinstance(of, ast.TypeName) else of.ident.text
-        return name
 
-    def _define(
+        while True:
+            match aliases.pop(name, None):  # removing each alias ends a cycle
+                case ast.TypeName(target) | ast.Name(target):
+                    name = target.text
+                case _:
+                    return name
+
+    def _define_callback(
         self, callback: ast.Callback, handler: ast.Handler | None, use: ast.Use, user: Renamer
     ) -> ast.Procedure:
         """Return the procedure for an expanded callback: its handler, or else its default."""
-        name, parameters = callback.name, callback.parameters
-        form = f"on {use.name.text}.{name.span.text}({', '.join(p.name.span.text for p in parameters)})"
-        default = ast.Procedure(name, parameters, callback.body or ast.Block(()), callback.result)
-        if handler is None:
-            if callback.body is None:
-                message = f"`{use.name.text}` needs a handler for its callback `{name.span.text}`"
-                notes = (Note(name.span, "declared here"),)
-                help = self._suggest_role(callback, use, user.space) or f"add `{form} {{ … }}`"
-                self._problems.add("D214", use.name.span, message, help=help, notes=notes)
-            return default.at(callback.span)
-        arguments = handler.pattern.arguments or (ast.Name(ast.Ident("_")),) * len(parameters)
-        parts = [part for part in map(_read_names, arguments) if part]
-        if not len(parts) == len(arguments) == len(parameters) or handler.sender or handler.when:
+        name = callback.name
+        parameters = ", ".join(parameter.name.span.text for parameter in callback.parameters)
+        form = f"on {use.name.text}.{name.span.text}({parameters})"
+        if handler is not None:
+            patterns = _read_parameters(handler, len(callback.parameters))
+            if patterns is not None:
+                return _convert_handler(handler, patterns, callback, user)
             message = "a callback's handler must take every call: it needs a name or `_` for each"
             message += " parameter, and cannot have `from` or `when`"
             help = f"write `{form}`, and test the values with `if` or `match`"
             self._problems.add("D214", handler.pattern.span, message, help=help)
-            return default.at(callback.span)
-        renamed, lets = [], []
-        for parameter, part in zip(parameters, user.rewrite(tuple(parts)), strict=True):
-            if isinstance(part, ast.TuplePattern):
-                whole = ast.Ident(ir_names.own(parameter.name.span.text)).at(part.span)
-                lets.append(ast.Let(part.items, ast.Name(whole).at(part.span)).at(part.span))
-                part = whole
-            renamed.append(replace(parameter, name=part))
-        name = ast.Ident(name.text).at(handler.pattern.span)
-        body, threads = user.rewrite((handler.body, handler.threads))
-        body = replace(body, items=(*lets, *body.items))
-        made = ast.Procedure(name, tuple(renamed), body, callback.result, threads=threads)
-        return replace(made, is_handler=True, punctuality=handler.punctuality).at(handler.span)
+        elif callback.body is None:
+            message = f"`{use.name.text}` needs a handler for its callback `{name.span.text}`"
+            notes = (Note(name.span, "declared here"),)
+            help = self._suggest_role(callback, use, user.space) or f"add `{form} {{ … }}`"
+            self._problems.add("D214", use.name.span, message, help=help, notes=notes)
+
+        default = callback.body or ast.Block(())
+        return ast.Procedure(name, callback.parameters, default, callback.result).at(callback.span)
 
     def _suggest_role(self, callback: ast.Callback, use: ast.Use, space: Namespace) -> str:
         """Return a hint if only this role gets a callback, but another role handles it."""
-        inner, name = (
-            space.find_namespace(use.name.text),
-            f"{use.name.text}.{callback.name.span.text}",
-        )
+        inner = space.find_namespace(use.name.text)
         assert inner is not None
-        assert inner.component is not None
-        sides = [
-            side.role.text
-            for side in inner.component.members
-            if isinstance(side, ast.Side) and any(m.span == callback.span for m in side.members)
-            if self._resolve_type(inner.prefix + side.role.text) == self._host
-        ]
+        position = self._find_side(inner, callback)
+        if position is None:
+            return ""
+
+        name = f"{use.name.text}.{callback.name.span.text}"
         roles = (item for item in self._project.items.get(space, ()) if isinstance(item, ast.Role))
-        for role in roles if sides else ():
-            if any(isinstance(m, ast.Handler) and m.pattern.message == name for m in role.members):
-                place = [p.text for p in inner.component.type_parameters].index(sides[0]) + 1
+        for role in roles:
+            handlers = (member for member in role.members if isinstance(member, ast.Handler))
+            if any(handler.pattern.message == name for handler in handlers):
                 return (
-                    f"`{role.name.text}` has this handler, so type argument {place} of"
+                    f"`{role.name.text}` has this handler, so type argument {position + 1} of"
                     f" `{use.component.text}` must be `{role.name.text}`, not `{self._host}`"
                 )
         return ""
 
+    def _find_side(self, inner: Namespace, callback: ast.Callback) -> int | None:
+        """Return the index of the type parameter whose `role` block gives this role a callback, if any."""
+        assert inner.component is not None
+        sides = (member for member in inner.component.members if isinstance(member, ast.Side))
+        for side in sides:
+            has_callback = any(member.span == callback.span for member in side.members)
+            if has_callback and self._resolve_type(inner.prefix + side.role.text) == self._host:
+                return inner.component.type_parameters.index(side.role)
+        return None
+
     def _restrict_sync(self, node: Any, buffered: list[ast.Ident]) -> Any:
-        """A bare `sync` in a component covers its own variables and those of its nested instances."""
-        if isinstance(node, tuple):
-            return tuple(self._restrict_sync(part, buffered) for part in node)
-        if isinstance(node, ast.Sync) and node.name is None:
-            if not buffered:
-                self._problems.add("D507", node.span, "the component has no buffered variable")
-            each = tuple(ast.Sync(name).at(node.span) for name in buffered)
-            return each[0] if len(each) == 1 else ast.Atomic(ast.Block(each)).at(node.span)
-        if not isinstance(node, Node):
-            return node
-        return replace(
-            node, **{f: self._restrict_sync(getattr(node, f), buffered) for f in node._fields}
-        )
+        """Replace each bare `sync` in a component by one for each of its own `buffered` variables."""
+        if not (isinstance(node, ast.Sync) and node.name is None):
+            return _map_children(node, lambda child: self._restrict_sync(child, buffered))
+        if not buffered:
+            self._problems.add("D507", node.span, "the component has no buffered variable")
+        syncs = tuple(ast.Sync(name).at(node.span) for name in buffered)
+        return syncs[0] if len(syncs) == 1 else ast.Atomic(ast.Block(syncs)).at(node.span)
+
+
+def _read_parameters(handler: ast.Handler, count: int) -> tuple[Node, ...] | None:
+    """Return the pattern for each of a callback's parameters, or None if the handler may refuse a call."""
+    wildcards = (ast.Name(ast.Ident("_")),) * count
+    arguments = handler.pattern.arguments or wildcards
+    if len(arguments) != count or handler.sender or handler.when:
+        return None
+    patterns = tuple(pattern for pattern in map(_read_names, arguments) if pattern)
+    return patterns if len(patterns) == count else None
+
+
+def _convert_handler(
+    handler: ast.Handler, patterns: tuple[Node, ...], callback: ast.Callback, user: Renamer
+) -> ast.Procedure:
+    """Return the handler of a callback as a procedure. A `let` takes each tuple of names apart."""
+    parameters = []
+    lets = []
+    for parameter, pattern in zip(callback.parameters, user.rewrite(patterns), strict=True):
+        if isinstance(pattern, ast.TuplePattern):
+            whole = ast.Ident(ir_names.own(parameter.name.span.text)).at(pattern.span)
+            lets.append(ast.Let(pattern.items, ast.Name(whole).at(pattern.span)).at(pattern.span))
+            parameters.append(replace(parameter, name=whole))
+        else:
+            parameters.append(replace(parameter, name=pattern))
+
+    body = user.rewrite(handler.body)
+    procedure = ast.Procedure(
+        name=ast.Ident(callback.name.text).at(handler.pattern.span),
+        parameters=tuple(parameters),
+        body=replace(body, items=(*lets, *body.items)),
+        result=callback.result,
+        threads=user.rewrite(handler.threads),
+        is_handler=True,
+        punctuality=handler.punctuality,
+    )
+    return procedure.at(handler.span)
+
+
+def _name_processes(members: list[Any], inner: Namespace, span: Span) -> Iterator[Any]:
+    """Yield the members, with each unnamed process named after its instance: `rb`, `rb.2` and so on."""
+    instance = inner.member_prefix.removesuffix(".")
+    number = 0
+    for member in members:
+        if isinstance(member, ast.Process) and member.name is None:
+            number += 1
+            text = instance if number == 1 else f"{instance}.{number}"
+            member = replace(member, name=ast.Ident(text).at(span))
+        yield member
+
+
+def _map_children(node: Any, change: Callable[[Any], Any]) -> Any:
+    """Apply a function to each field of a node, or to each item of a tuple."""
+    if isinstance(node, tuple):
+        return tuple(change(item) for item in node)
+    if isinstance(node, Node):
+        return replace(node, **{field: change(getattr(node, field)) for field in node._fields})
+    return node
 
 
 def _answer_handled(node: Any, answers: dict[str, bool]) -> Any:
@@ -352,16 +432,17 @@ def _answer_handled(node: Any, answers: dict[str, bool]) -> Any:
             function.span.text == _HANDLED and name.span.text in answers
         ):
             return ast.Truth(answers[name.span.text]).at(node.span)
-        case tuple():
-            return tuple(_answer_handled(part, answers) for part in node)
-        case Node():
-            parts = {f: _answer_handled(getattr(node, f), answers) for f in node._fields}
-            return replace(node, **parts)
-    return node
+    return _map_children(node, lambda child: _answer_handled(child, answers))
+
+
+def _list_buffered(members: Iterable[Node]) -> list[ast.Ident]:
+    variables = (member for member in members if isinstance(member, ast.Variable))
+    return [variable.name for variable in variables if variable.storage == "buffered"]
 
 
 def _list_hidden(component: ast.Component) -> list[ast.Dotted]:
-    return [name for m in component.members if isinstance(m, ast.Hide) for name in m.variables]
+    lines = (member for member in component.members if isinstance(member, ast.Hide))
+    return [name for line in lines for name in line.variables]
 
 
 def _hide(member: Any, component: ast.Component) -> Any:
@@ -372,10 +453,12 @@ def _hide(member: Any, component: ast.Component) -> Any:
     return replace(member, is_hidden=True) if is_hidden else member
 
 
-def _relocate_step(step: Any, span: Span) -> Any:
-    """Like `_relocate`. The thread count keeps its place, so that an error can name its constant."""
-    moved = _relocate(step, span)
+def _relocate_step(step: Any, callback_places: dict[str, Span], default: Span) -> Any:
+    """Move a hidden step to the place of the first callback that it calls, so that traces point there."""
+    called = (span for name, span in callback_places.items() if calls(step, {name}))
+    moved = _relocate(step, next(called, default))
     if isinstance(step, ast.Handler | ast.Timeout):
+        # The thread count keeps its place, so that an error can name its constant.
         return replace(moved, threads=step.threads)
     return moved
 
@@ -386,28 +469,35 @@ def _relocate(node: Any, span: Span) -> Any:
         return tuple(_relocate(part, span) for part in node)
     if not isinstance(node, Node):
         return node
-    return type(node)(*(_relocate(getattr(node, f), span) for f in node._fields)).at(span)
+    fields = [_relocate(getattr(node, field), span) for field in node._fields]
+    return type(node)(*fields).at(span)
 
 
 def _list_starts(members: Iterable[Node]) -> list[ast.Hook]:
-    return [m for m in members if isinstance(m, ast.Hook) and m.event == "start"]
+    return [
+        member for member in members if isinstance(member, ast.Hook) and member.event == "start"
+    ]
 
 
 def _merge_starts(members: list[Any]) -> tuple[Any, ...]:
-    """A node has one `on start`. It runs those of the role and its instances in the order of the text."""
+    """Replace the `on start` hooks of a role and its instances by one, which calls them in order."""
     hooks = _list_starts(members)
     if len(hooks) < 2:
         return tuple(members)
-    procedures, calls = [], []
+
+    procedures = []
+    statements = []
     for number, hook in enumerate(hooks):
         name = ast.Ident(numbered(ON_START, number)).at(hook.span)
         procedure = ast.Procedure(name, (), hook.body, is_hook=True, punctuality=hook.punctuality)
         procedures.append(procedure.at(hook.span))
         call = ast.CallStatement(ast.Call(ast.Name(name), ()).at(hook.span)).at(hook.span)
         guarded = hook.when and ast.IfStatement(hook.when, ast.Block((call,)), None).at(hook.span)
-        calls.append(guarded or call)
-    merged = ast.Hook("start", None, ast.Block(tuple(calls))).at(hooks[-1].span)
-    return (*(m for m in members if m not in hooks), *procedures, merged)
+        statements.append(guarded or call)
+
+    merged = ast.Hook("start", when=None, body=ast.Block(tuple(statements))).at(hooks[-1].span)
+    others = [member for member in members if member not in hooks]
+    return (*others, *procedures, merged)
 
 
 def _read_names(argument: Node) -> ast.Ident | ast.TuplePattern | None:

@@ -42,12 +42,14 @@ def warn_of_interference(files: tuple[Parsed, ...], instance: Instance) -> Itera
 
 
 def _check_networks(files: tuple[Parsed, ...], items: Sequence[Node]) -> Iterator[Diagnostic]:
-    common = (UNORDERED, *_select(items, ast.Network))[-1]
+    """Warn of a `network` line that changes how the messages of another file are delivered."""
+    networks = _select(items, ast.Network)
+    common = networks[-1] if networks else UNORDERED
     for parsed in files:
         declared = _select(parsed.file.items, ast.Network)
         if not declared and not has_code(parsed.file.items):
-            continue
-        own = (UNORDERED, *declared)[-1]
+            continue  # a library expects no particular network
+        own = declared[-1] if declared else UNORDERED
         for message in _select(items, ast.Message, parsed.source):
             used = get_imported_network(message, None) or common
             if used.span.source is parsed.source or used is UNORDERED:
@@ -56,40 +58,51 @@ def _check_networks(files: tuple[Parsed, ...], items: Sequence[Node]) -> Iterato
                 help = (
                     "import with `as NAME` to keep the networks apart, or set `network` in a model"
                 )
-                yield _report(used, "network", f"the messages of {_name(message)}", help)
+                yield _report(used, "network", f"the messages of {_name_file(message)}", help)
 
 
 def _check_detectors(items: Sequence[Node]) -> Iterator[Diagnostic]:
-    for used in _select(items, ast.Detector)[-1:]:
-        for code in (item for item in items if isinstance(item, ast.Role | ast.Procedure)):
-            own = (one.kind for one in _select(items, ast.Detector, code.span.source))
-            is_changed = (Detector.UNRELIABLE.value, *own)[-1] != used.kind
-            if is_changed and ast.Ident("suspects") in inside(code):
-                help = "a system has one detector: choose it in a model"
-                yield _report(used, "detector", f"the nodes of {_name(code)}", help)
+    """Warn of a `detector` line that changes what `suspects` means in another file."""
+    detectors = _select(items, ast.Detector)
+    if not detectors:
+        return
+    used = detectors[-1]
+    for code in (item for item in items if isinstance(item, ast.Role | ast.Procedure)):
+        declared = _select(items, ast.Detector, code.span.source)
+        own_kind = declared[-1].kind if declared else Detector.UNRELIABLE.value
+        if own_kind != used.kind and ast.Ident("suspects") in inside(code):
+            help = "a system has one detector: choose it in a model"
+            yield _report(used, "detector", f"the nodes of {_name_file(code)}", help)
 
 
 def _check_finals(outermost: Source, items: Sequence[Node]) -> Iterator[Diagnostic]:
-    """The `final` of the outermost file speaks for the whole system."""
+    """Warn of an imported `final` that may excuse a deadlock in the code of another file."""
     finals = _select(items, ast.Final)
-    covered = {final.span.source for final in finals}
-    processes = (p for role in _select(items, ast.Role) for p in _select(role.members, ast.Process))
-    if outermost in covered or not (_select(items, ast.NoDeadlock) or any(processes)):
-        return
-    for code in (item for item in items if isinstance(item, ast.Role | ast.Action)):
-        for final in finals if code.span.source not in covered else ():
-            help = "it may hide a deadlock there; add a `final` for that code to the importing file"
-            yield _report(final, "`final`", f"the code of {_name(code)}", help)
+    files_with_final = {final.span.source for final in finals}
+    if outermost in files_with_final:
+        return  # that one is meant for the whole system
+    has_processes = any(_select(role.members, ast.Process) for role in _select(items, ast.Role))
+    if not (has_processes or _select(items, ast.NoDeadlock)):
+        return  # deadlock is not checked
+
+    help = "it may hide a deadlock there; add a `final` for that code to the importing file"
+    for item in items:
+        if isinstance(item, ast.Role | ast.Action) and item.span.source not in files_with_final:
+            for final in finals:
+                yield _report(final, "`final`", f"the code of {_name_file(item)}", help)
 
 
 def _check_faults(files: tuple[Parsed, ...], items: Sequence[Node]) -> Iterator[Diagnostic]:
-    """A fault without a target strikes the whole system, even from a named import."""
+    """Warn of a fault without a target in a named import, since it strikes the whole system."""
+    roles = [role.name.text for role in _select(items, ast.Role)]
     for space, declared in Project(files, Problems()).items.items():
-        others = [r for r in _select(items, ast.Role) if not r.name.text.startswith(space.prefix)]
-        for block in _select(declared, ast.Faults) if others else ():
+        outside = [role for role in roles if not role.startswith(space.prefix)]
+        if not outside:
+            continue
+        for block in _select(declared, ast.Faults):
             for clause in filter(_has_no_target, _select(block.clauses, ast.FaultClause)):
                 help = "give it a target, or declare the faults in a model"
-                yield _report(clause, "fault", f"`{others[0].name.text}`", help)
+                yield _report(clause, "fault", f"`{outside[0]}`", help)
 
 
 def _has_no_target(clause: ast.FaultClause) -> bool:
@@ -105,7 +118,7 @@ def _select(nodes: Sequence[Node], kind: type[_N], source: Source | None = None)
     return [node for node in nodes if isinstance(node, kind) and source in (None, node.span.source)]
 
 
-def _name(node: Node) -> str:
+def _name_file(node: Node) -> str:
     return f"`{PurePath(node.span.source.name).name}`"
 
 

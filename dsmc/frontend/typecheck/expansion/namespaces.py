@@ -26,6 +26,8 @@ def kinds(classes: Any) -> Filter:
 
 
 NAMESPACES = kinds(ast.Use | ast.ImportFile)
+_COMPONENTS = kinds(ast.Component)
+_STEPS = kinds(ast.Action | ast.Timeout)
 #: What a component declares once for all roles that use an instance.
 SHARED = (
     ast.Const | ast.Assume | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Message
@@ -76,6 +78,16 @@ class Namespace:
     renamed: dict[int, Renamed] = field(default_factory=dict)
 
     @property
+    def name(self) -> str:
+        """The qualified name of the import or instance, such as `a.db`."""
+        return self.prefix.removesuffix(".")
+
+    @property
+    def group_name(self) -> str:
+        """The name of the first instance in its `group`."""
+        return self.group[0].name
+
+    @property
     def shared(self) -> list[ast.Variable | ast.Function | ast.FaultHandler]:
         """The members that the component declares once for all nodes."""
         members = self.component.members if self.component else ()
@@ -89,24 +101,25 @@ class Namespace:
         return self.component.name.text == "Database"
 
     def add(self, name: str, node: Node, inner: Namespace | None = None) -> None:
-        """Declare a name."""
+        """Declare a name, and decide its expanded form. Overridden declarations are found last."""
         is_per_node = self.component is not None and isinstance(node, PER_NODE)
         prefix = self.member_prefix if is_per_node and node not in self.shared else self.prefix
-        prefix += "import." * (id(node) in self.overridden)  # a reserved word names no instance
+        if id(node) in self.overridden:
+            prefix += "import."  # a reserved word, so no instance has this name
+
         entries = self.entries.setdefault(name, [])
         # Specs may refer to both a step and a later procedure of a standard component by one name.
-        is_second = isinstance(node, ast.Procedure) and is_prelude(node.span.source)
-        is_second = is_second and any(isinstance(e.node, ast.Action | ast.Timeout) for e in entries)
-        entries.append(
-            Entry(prefix + (numbered(name, 2) if is_second else name), node, self, inner)
-        )
+        is_standard_procedure = isinstance(node, ast.Procedure) and is_prelude(node.span.source)
+        if is_standard_procedure and any(_STEPS(entry.node) for entry in entries):
+            name = numbered(name, 2)
+        entries.append(Entry(prefix + name, node, self, inner))
         entries.sort(key=lambda entry: id(entry.node) in self.overridden)
 
     def restore_overridden(self) -> Namespace:
         """Return the scope of the library's code, which still sees its own declarations."""
         entries = {
-            name: [entry for entry in every if id(entry.node) in self.overridden]
-            for name, every in self.entries.items()
+            name: [entry for entry in namesakes if id(entry.node) in self.overridden]
+            for name, namesakes in self.entries.items()
         }
         return Namespace(outer=self, entries=entries)
 
@@ -121,14 +134,13 @@ class Namespace:
     def find(self, path: str, accepts: Filter) -> Entry | None:
         """Return the innermost declaration of a name, which may be qualified."""
         qualifier, _, name = path.rpartition(".")
+        candidates: Iterable[Entry]
         if qualifier:
             inner = self.find_namespace(qualifier)
-            return (
-                next((e for e in inner.entries.get(name, ()) if accepts(e.node)), None)
-                if inner
-                else None
-            )
-        for entry in self.list_visible(name):
+            candidates = inner.entries.get(name, ()) if inner else ()
+        else:
+            candidates = self.list_visible(name)
+        for entry in candidates:
             if accepts(entry.node):
                 return entry
         return None
@@ -141,18 +153,28 @@ class Namespace:
     def list_visible(self, name: str) -> Iterator[Entry]:
         """Yield the declarations of a name, from the innermost outwards."""
         yield from self.entries.get(name, ())
-        for entry in self.outer.list_visible(name) if self.outer else ():
+        if self.outer is None:
+            return
+        for entry in self.outer.list_visible(name):
             if self.visible is None or entry.node.span.source in self.visible:
                 yield entry
 
     def list_rivals(self, name: str, accepts: Filter) -> list[Entry]:
         """Return the declarations of a name with which a further one would clash."""
         entries = self.entries.get(name, ())
-        return [e for e in entries if accepts(e.node) and id(e.node) not in self.overridden]
+        return [
+            entry
+            for entry in entries
+            if accepts(entry.node) and id(entry.node) not in self.overridden
+        ]
 
     def list_names(self, accepts: Filter) -> list[str]:
         """Return the names declared in this namespace itself."""
-        return [name for name, of in self.entries.items() if any(accepts(e.node) for e in of)]
+        return [
+            name
+            for name, entries in self.entries.items()
+            if any(accepts(entry.node) for entry in entries)
+        ]
 
 
 def flatten_sides(members: Iterable[Node]) -> Iterator[Node]:
@@ -166,33 +188,38 @@ def flatten_sides(members: Iterable[Node]) -> Iterator[Node]:
 
 def list_included(parsed: Parsed, files: Mapping[str, Parsed]) -> list[Parsed]:
     """Return a file and those of the `files` that it imports without a name, also indirectly."""
-    found = [parsed]
-    for one in found:
-        plain = (i for i in one.file.items if isinstance(i, ast.ImportFile) and not i.name)
-        names = dict.fromkeys(one.imports.get(item.path.text, "") for item in plain)
-        known = {other.source.name for other in found}
-        found += [files[name] for name in names if name in files and name not in known]
-    return found
+    included = [parsed]
+    seen = {parsed.source.name}
+    for importer in included:  # the list grows during the loop
+        for item in importer.file.items:
+            if isinstance(item, ast.ImportFile) and not item.name:
+                name = importer.imports.get(item.path.text, "")
+                if name in files and name not in seen:
+                    seen.add(name)
+                    included.append(files[name])
+    return included
 
 
 class Project:
     """The namespaces of a spec. `root` is that of the files that no named import qualifies."""
 
     def __init__(self, files: tuple[Parsed, ...], problems: Problems) -> None:
-        self.problems, self.root = problems, Namespace()
+        self.problems = problems
+        self.root = Namespace()
         self._files = {parsed.source.name: parsed for parsed in files}
         imported = {name for parsed in files for name in parsed.imports.values()}
         outermost = [parsed for parsed in files if parsed.source.name not in imported]
-        included = {
-            one.source for parsed in outermost for one in list_included(parsed, self._files)
-        }
-        self._prelude = frozenset(p.source for p in outermost if is_prelude(p.source))
+        self._prelude = frozenset(
+            parsed.source for parsed in outermost if is_prelude(parsed.source)
+        )
         #: The declarations of the root and of each named import.
         self.items: dict[Namespace, list[ast.Declaration]] = {}
         #: The expanded names of what instances add to their nodes.
         self.node_members: set[str] = set()
         #: The expanded names that only a component's own code should use, with the place of that code.
         self.internals: dict[str, Span] = {}
+
+        included = {source for parsed in outermost for source in self._list_sources(parsed)}
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
 
     def report_missing(self, member: str, span: Span, message: str, help: str) -> None:
@@ -200,34 +227,51 @@ class Project:
         if not any(member in parsed.broken_names for parsed in self._files.values()):
             self.problems.add("D212", span, message, help=help)
 
+    def _list_sources(self, parsed: Parsed) -> set[Source]:
+        """Return the sources of a file and of its unnamed imports."""
+        return {included.source for included in list_included(parsed, self._files)}
+
     def _declare_files(self, space: Namespace, files: list[Parsed]) -> None:
-        items: list[Any] = drop_overridden([item for one in files for item in one.file.items])
-        self.items[space], space.overridden = items, set(map(id, list_overridden(items)))
+        """Fill the namespace that some files share, and those of their imports and instances."""
+        items: list[Any] = drop_overridden([item for parsed in files for item in parsed.file.items])
+        self.items[space] = items
+        space.overridden = set(map(id, list_overridden(items)))
+
         roles = [item for item in items if isinstance(item, ast.Role)]
         members = [member for role in roles for member in role.members]
-        self._declare(space, [*items, *(m for m in members if isinstance(m, ast.Formula))])
+        role_properties = [member for member in members if isinstance(member, ast.Formula)]
+        self._declare(space, [*items, *role_properties])
+
         for item in items:
-            if isinstance(item, ast.ImportFile) and item.name and self._is_free(space, item.name):
+            if (
+                isinstance(item, ast.ImportFile)
+                and item.name
+                and self._check_free(space, item.name)
+            ):
                 self._declare_import(space, item, item.name.text)
         uses = (member for member in (*items, *members) if isinstance(member, ast.Use))
-        for use in sorted(uses, key=lambda use: use.leader is not None):
-            self._declare_instance(space, use, ())
+        leaders_first = sorted(uses, key=lambda use: use.leader is not None)
+        for use in leaders_first:
+            self._declare_instance(space, use, around=())
 
     def _declare(self, space: Namespace, items: list[Node]) -> None:
+        """Add the names of some declarations, of their enum members and of their labels."""
         for item in items:
             name = getattr(item, "name", None)
             if isinstance(name, ast.Ident) and not NAMESPACES(item):
                 if isinstance(item, ast.Component) and space.list_rivals(name.text, _COMPONENTS):
                     self.problems.add("D202", name.span, f"`{name.text}` is declared twice")
                 space.add(name.text, item)
-            for variant in item.members if isinstance(item, ast.Enum) else ():
-                space.add(variant.name.text, variant)
-            for node in () if isinstance(item, ast.Component) else inside(item):
-                if isinstance(node, ast.Labelled):
-                    space.add(node.label, node)
+            if isinstance(item, ast.Enum):
+                for variant in item.members:
+                    space.add(variant.name.text, variant)
+            if not isinstance(item, ast.Component):  # its labels belong to its instances
+                for node in inside(item):
+                    if isinstance(node, ast.Labelled):
+                        space.add(node.label, node)
 
-    def _is_free(self, space: Namespace, name: ast.Ident) -> bool:
-        """Report an import or instance whose name means something else too."""
+    def _check_free(self, space: Namespace, name: ast.Ident) -> bool:
+        """Return whether an import or instance can have a name. Report it if that is taken."""
         for entry in space.list_rivals(name.text, kinds(Node)):
             if not isinstance(entry.node, ast.SpecName | ast.Model | ast.Component | ast.Labelled):
                 place = getattr(entry.node, "name", entry.node).span
@@ -239,58 +283,62 @@ class Project:
         return True
 
     def _declare_import(self, space: Namespace, item: ast.ImportFile, name: str) -> None:
-        inner = Namespace(f"{space.prefix}{name}.", "", self.root, self._prelude)
-        target = self._files.get(self._files[item.span.source.name].imports.get(item.path.text, ""))
-        space.add(name, item, inner if target else None)
-        if target:
-            included = {parsed.source for parsed in list_included(target, self._files)}
-            self._declare_files(inner, [p for p in self._files.values() if p.source in included])
+        """Give a named import its namespace, from which only the prelude is visible outside."""
+        importer = self._files[item.span.source.name]
+        target = self._files.get(importer.imports.get(item.path.text, ""))
+        if target is None:
+            space.add(name, item)
+            return
+        inner = Namespace(f"{space.prefix}{name}.", outer=self.root, visible=self._prelude)
+        space.add(name, item, inner)
+        included = self._list_sources(target)
+        files = [parsed for parsed in self._files.values() if parsed.source in included]
+        self._declare_files(inner, files)
 
     def _declare_instance(self, space: Namespace, use: ast.Use, around: tuple[Node, ...]) -> None:
+        """Give an instance its namespace at its first `use`. `around` has the enclosing components."""
         name = use.name.text
-        if name in space.list_names(kinds(ast.Use)) or not self._is_free(space, use.name):
+        if name in space.list_names(kinds(ast.Use)) or not self._check_free(space, use.name):
             return
-        entry = self._find_component(space, use.component, around)
-        if entry is None:
+        declaration = self._find_component(space, use.component, around)
+        if declaration is None:
             space.add(name, use)
             return
-        component = entry.node
+
+        component = declaration.node
         assert isinstance(component, ast.Component)
-        files = list_included(self._files[component.span.source.name], self._files)
-        visible = self._prelude | {parsed.source for parsed in files}
-        prefixes = f"{space.prefix}{name}.", f"{space.member_prefix}{name}."
-        inner = Namespace(*prefixes, entry.home, visible, component)
+        inner = Namespace(
+            prefix=f"{space.prefix}{name}.",
+            member_prefix=f"{space.member_prefix}{name}.",
+            outer=declaration.home,
+            visible=self._prelude | self._list_sources(self._files[component.span.source.name]),
+            component=component,
+        )
         space.add(name, use, inner)
         for parameter in component.type_parameters:
             inner.add(parameter.text, parameter)
         members = list(flatten_sides(component.members))
         self._declare(inner, members)
+
         for text, entries in inner.entries.items():
             if is_prelude(use.span.source) or not is_public(component, text):
                 self.internals |= {entry.name: component.span for entry in entries}
         self._join(space, use, inner)
-        self.node_members |= {inner.member_prefix + n for n in inner.list_names(kinds(PER_NODE))}
+        for text in inner.list_names(kinds(PER_NODE)):
+            self.node_members.add(inner.member_prefix + text)
+
         for member in members:
             if isinstance(member, ast.Use):
                 self._declare_instance(inner, member, (*around, component))
 
     def _join(self, space: Namespace, use: ast.Use, inner: Namespace) -> None:
         """Add an instance to the group of its leader, whose joint members replace its own."""
-        assert inner.component is not None
-        joint = [n for m in inner.component.members if isinstance(m, ast.Joint) for n in m.names]
-        for name in joint:
-            if not inner.find(name.text, lambda n: isinstance(n, ast.Const) or n in inner.shared):
-                message = f"`{name.text}` is no constant or shared variable of this component"
-                self.problems.add("D543", name.span, message)
+        joint = self._check_joint(inner)
         if use.leader:
-            leader, outside = space.find_namespace(use.leader.text), self.items.get(space, ())
-            if (
-                joint
-                and leader
-                and leader.group
-                and leader.component is inner.component
-                and use in outside
-            ):
+            leader = space.find_namespace(use.leader.text)
+            is_outside_roles = use in self.items.get(space, ())
+            may_join = joint and is_outside_roles
+            if may_join and leader and leader.group and leader.component is inner.component:
                 inner.group = leader.group
                 inner.entries |= {name.text: leader.entries.get(name.text, []) for name in joint}
             else:
@@ -302,12 +350,28 @@ class Project:
                 self.problems.add("D543", use.leader.span, message, label=label, help=help)
         inner.group.append(inner)
 
+    def _check_joint(self, inner: Namespace) -> list[ast.Ident]:
+        """Return the names in a component's `joint` lines, and report those that cannot be joint."""
+
+        def can_be_joint(node: Node) -> bool:
+            return isinstance(node, ast.Const) or node in inner.shared
+
+        assert inner.component is not None
+        lines = (member for member in inner.component.members if isinstance(member, ast.Joint))
+        names = [name for line in lines for name in line.names]
+        for name in names:
+            if not inner.find(name.text, can_be_joint):
+                message = f"`{name.text}` is no constant or shared variable of this component"
+                self.problems.add("D543", name.span, message)
+        return names
+
     def _find_component(
         self, space: Namespace, name: ast.Ident, around: tuple[Node, ...]
     ) -> Entry | None:
+        """Return the component that a `use` names. Report one that is unknown or among those `around`."""
         entry = space.find(name.text, _COMPONENTS)
         if entry is None:
-            known = [n for one in self.items for n in one.list_names(_COMPONENTS)]
+            known = [text for other in self.items for text in other.list_names(_COMPONENTS)]
             help = suggest_import(name.text) or did_you_mean(name.text, known)
             help = help or "declare it, or import the file that does"
             self.problems.add("D210", name.span, f"unknown component `{name.text}`", help=help)
@@ -315,6 +379,3 @@ class Project:
             self.problems.add("D211", name.span, f"the component `{name.text}` contains itself")
             return None
         return entry
-
-
-_COMPONENTS = kinds(ast.Component)

@@ -39,14 +39,15 @@ def find_network(project: Project, space: Namespace) -> ast.Network | None:
 
 def assign_network(items: list[Any], network: ast.Network | None) -> list[Any]:
     """Give a network to the messages that have none yet."""
-    return [
-        ImportedMessage(
-            item.name, item.fields, item.options, item.delay, item.instance, network
-        ).at(item.span)
-        if network and type(item) is ast.Message
-        else item
-        for item in items
-    ]
+    assigned = []
+    for item in items:
+        if network and type(item) is ast.Message:
+            imported = ImportedMessage(
+                item.name, item.fields, item.options, item.delay, item.instance, network
+            )
+            item = imported.at(item.span)
+        assigned.append(item)
+    return assigned
 
 
 def drop_unset_delays(items: list[Any], instance: Instance) -> list[Any]:
@@ -84,5 +85,8 @@ def list_networks(message: ast.Message) -> list[ast.Ident]:
 
 def resolve_network(message: ast.Message, network: ast.Network) -> tuple[str, ast.Delay | None]:
     """Return the kind and the delay bound that a message has on a network, given its own options."""
-    kind = (network.kind, *list_networks(message))[-1].text
-    return kind, None if kind == NetworkKind.SYNCHRONOUS.value else message.delay or network.delay
+    options = list_networks(message)
+    kind = options[-1].text if options else network.kind.text
+    if kind == NetworkKind.SYNCHRONOUS.value:
+        return kind, None
+    return kind, message.delay or network.delay

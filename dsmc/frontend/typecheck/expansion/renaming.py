@@ -19,6 +19,7 @@ from dsmc.frontend.typecheck.expansion.interfaces import describe_operations, is
 from dsmc.frontend.typecheck.expansion.namespaces import (
     NAMESPACES,
     PER_NODE,
+    Entry,
     Filter,
     Namespace,
     Project,
@@ -36,7 +37,8 @@ _STATE = ast.Variable | ast.Clock
 _VALUES = kinds(_TYPES | _STATE | ast.Const | ast.Message | ast.Variant | ast.History | ast.Process)
 _FUNCTIONS = kinds(ast.Function)
 _PROCEDURES = kinds(ast.Procedure | ast.Callback | ast.Function)
-_MESSAGES, _HANDLED = kinds(ast.Message), kinds(ast.Message | ast.Callback)
+_MESSAGES = kinds(ast.Message)
+_HANDLED = kinds(ast.Message | ast.Callback)
 _CONSTRUCTORS = kinds(ast.Message | ast.Variant | ast.Record)
 _STEPS = kinds(ast.Action | ast.Timeout | ast.Role | ast.Message)
 _FAULT_TARGETS = kinds(
@@ -89,6 +91,7 @@ class RenumberCall(ast.Call):
 
 
 def _is_called(node: Node) -> bool:
+    """Can an expression call this declaration?"""
     if isinstance(node, ast.Procedure | ast.Callback):
         return node.result is not None
     return isinstance(node, ast.Function | ast.Message | ast.Record | ast.Variant)
@@ -104,6 +107,26 @@ def _read_path(e: Node) -> str:
     return ""
 
 
+def _suggest_member(inner: Namespace, qualifier: str, member: str, *, is_message: bool) -> str:
+    """Return the hint for `qualifier.member`, where the import or instance lacks that member."""
+    known = inner.list_names(_HANDLED) if is_message else list(inner.entries)
+    if inner.component:
+        known = [name for name in known if is_public(inner.component, name)]
+    if hint := did_you_mean(member, known):
+        return hint.replace("`", f"`{qualifier}.", 1)
+    if inner.component and not is_message:
+        return describe_operations(inner.component, qualifier)
+    return ""
+
+
+def _name_variant(enum: ast.Enum, home: Namespace, name: str) -> str:
+    """Return the expanded name of an enum's member. Other enums may have one with the same name."""
+    for entry in home.entries.get(name, ()):
+        if any(entry.node is member for member in enum.members):
+            return entry.name
+    return home.prefix + name
+
+
 class Renamer:
     """Renames the code of one namespace. `scope` adds the members of the enclosing role.
 
@@ -117,32 +140,37 @@ class Renamer:
         scope: Namespace | None = None,
         host: Namespace | None = None,
     ) -> None:
-        self._project, self.space, self.scope = project, space, scope or space
+        self._project = project
+        self.space = space
+        self.scope = scope or space
         self._host = host or Namespace()
         #: The names that were looked for in the host.
-        self._asked: set[str] = set()
+        self._host_lookups: set[str] = set()
 
     def enter(self, members: tuple[Node, ...]) -> Renamer:
         """Return the renamer for the code of a role or an object."""
         return Renamer(self._project, self.space, self.scope.enclose(members))
 
     def rewrite_member(self, member: Node) -> Any:
-        """Return a member with expanded names. The roles that use an instance share its procedures and
-        functions, unless a role has a name that occurs in them.
+        """Return a member with expanded names.
+
+        The roles that use an instance share its procedures and functions, unless a role has a name that
+        occurs in them.
         """
         if not (self.space.component and isinstance(member, ast.Procedure | ast.Function)):
             return self.rewrite(member)
-        known = self.space.renamed.get(id(member))
-        if known and known.names.isdisjoint(self._host.entries):
-            return known.member
-        self._asked = set()
-        made = self.rewrite(member)
-        if self._asked.isdisjoint(self._host.entries):
-            self.space.renamed[id(member)] = Renamed(made, frozenset(self._asked))
-        return made
+        cached = self.space.renamed.get(id(member))
+        if cached and cached.names.isdisjoint(self._host.entries):
+            return cached.member
+
+        self._host_lookups = set()
+        renamed = self.rewrite(member)
+        if self._host_lookups.isdisjoint(self._host.entries):
+            self.space.renamed[id(member)] = Renamed(renamed, frozenset(self._host_lookups))
+        return renamed
 
     def _is_in_host(self, name: str) -> bool:
-        self._asked.add(name)
+        self._host_lookups.add(name)
         return name in self._host.entries
 
     def rewrite(self, node: Any) -> Any:
@@ -153,18 +181,18 @@ class Renamer:
             case ast.Ident():
                 return self._rename(node, _VALUES)
             case ast.Member():
-                return self._rewrite_member(node, _VALUES)
+                return self._rewrite_dotted(node, _VALUES)
             case ast.Call(ast.Name(ast.Ident("enabled")), (_,)) if not self.scope.find(
                 "enabled", _FUNCTIONS
             ):
                 return self._rewrite_enabled(node)
             case ast.CallStatement(call) if calls := self._call_each(call):
-                block = ast.Block(tuple(ast.CallStatement(one).at(node.span) for one in calls))
+                block = ast.Block(tuple(ast.CallStatement(each).at(node.span) for each in calls))
                 return ast.Atomic(block.at(node.span)).at(node.span)
             case ast.Call() if calls := self._call_each(node):
                 return ast.SeqValue(calls).at(node.span)
             case ast.IfStatement(condition, then, None) if self._is_recording_test(condition):
-                database = self.space.group[0].prefix[:-1]
+                database = self.space.group_name
                 return RecordingBlock(condition, self.rewrite(then), None, database).at(node.span)
             case ast.Object(members=members):
                 return self.enter(members).rewrite_fields(node)
@@ -174,26 +202,34 @@ class Renamer:
         """Return the node with the `given` fields, and the others rewritten."""
         name = getattr(node, "name", None)
         if isinstance(name, ast.Ident) and not isinstance(node, _REFERRING):
+            # The node may declare this name. Otherwise it selects a field, which keeps its name.
             entry = self.scope.find(name.text, lambda declared: declared is node)
             given.setdefault("name", replace(name, text=entry.name) if entry else name)
-        values = [given[f] if f in given else self.rewrite(getattr(node, f)) for f in node._fields]
+        values = [
+            given[field] if field in given else self.rewrite(getattr(node, field))
+            for field in node._fields
+        ]
         return type(node)(*values).at(node.span)
 
     def _rewrite_special(self, node: Node) -> dict[str, Any]:
-        """Return the fields of a node whose names are not those of values."""
+        """Return new values for those fields of a node that `rewrite` would get wrong.
+
+        It takes every name for that of a value. These fields have a keyword, which stays as it is, or the
+        name of something else, such as a message or a label. Some record the enclosing instance.
+        """
         span = node.span
         match node:
-            case ast.Message() | ast.Record() | ast.Variant() | ast.EventDeclaration():
-                kept = {f: getattr(node, f) for f in ("options",) if hasattr(node, f)}
-                fields = tuple(self.rewrite_fields(f, name=f.name) for f in node.fields)
-                return {**kept, "fields": fields}
+            case ast.Message(fields=fields, options=options):
+                return {"fields": self._rewrite_field_types(fields), "options": options}
+            case ast.Record() | ast.Variant() | ast.EventDeclaration():
+                return {"fields": self._rewrite_field_types(node.fields)}
             case ast.AssertStatement() if self.space.component:
-                return {"component": f"{self.space.component.name.text} {self.space.prefix[:-1]}"}
+                return {"component": f"{self.space.component.name.text} {self.space.name}"}
             case ast.Procedure() if self.space.group:
-                return {"instance": self.space.group[0].prefix[:-1]}
+                return {"instance": self.space.group_name}
             case ast.OnCommit(ast.Ident() as name):
                 inner = self.scope.find_namespace(name.text)
-                text = inner.group[0].prefix[:-1] if inner and inner.group else name.text
+                text = inner.group_name if inner and inner.group else name.text
                 return {"instance": replace(name, text=text)}
             case ast.Delay(word):
                 return {"word": word}
@@ -203,34 +239,8 @@ class Renamer:
                 return {"variable": variable}
             case ast.Hide(variables):
                 return {"variables": variables}
-            case ast.CallStatement(ast.Call(callee, given)) if (
-                self.space.is_database and _read_path(callee).startswith(_RECORD)
-            ):
-                method = _read_path(callee).removeprefix(_RECORD)
-                database = self.space.group[0].prefix[:-1]
-                table = self.space.prefix[:-1]
-                record = RecordCall(callee, self.rewrite(given), method, database, table)
-                return {"call": record.at(span)}
-            case ast.CallStatement(
-                ast.Call(ast.Member(ast.Name(ast.Ident("transaction")), kind) as callee, given)
-            ) if self._is_built_in("transaction"):
-                arguments = (
-                    *self.rewrite(given[:1]),
-                    *(self._refer(a, _PROCEDURES) for a in given[1:]),
-                )
-                made = TransactionCall(
-                    callee, arguments, kind.text, self.space.group[0].prefix[:-1]
-                )
-                return {"call": made.at(span)}
-            case ast.CallStatement(ast.Call(ast.Name(ast.Ident("renumber")) as callee, given)) if (
-                is_prelude(span.source)
-            ):
-                return {"call": RenumberCall(callee, self.rewrite(given)).at(span)}
-            case ast.CallStatement(ast.Call(callee) as call) if self.scope.find(
-                _read_path(callee), _PROCEDURES
-            ):
-                function = self._refer(callee, _PROCEDURES)
-                return {"call": self.rewrite_fields(call, function=function)}
+            case ast.CallStatement(ast.Call() as call):
+                return {"call": self._rewrite_statement_call(call, span)}
             case ast.Call(
                 ast.Member(_, ast.Ident("at" | "finished" as word)) as callee, (argument,)
             ):
@@ -255,9 +265,9 @@ class Renamer:
             case ast.Emit(event):
                 return {"event": self._qualify(event, kinds(ast.EventDeclaration))}
             case ast.Describe() if self.space.component:
-                return {"instance": self.space.prefix[:-1], "word": node.word}
+                return {"instance": self.space.name, "word": node.word}
             case ast.FaultHandler(fault):
-                return {"instance": self.space.prefix[:-1], "fault": fault}
+                return {"instance": self.space.name, "fault": fault}
             case ast.Labelled(label):
                 return {"label": self._look_up(label, span, kinds(ast.Labelled))}
             case ast.TakesStep(label=ast.Ident() as label):
@@ -265,7 +275,9 @@ class Renamer:
             case ast.Event(path=path):
                 return {"path": replace(path, items=self._rewrite_path(path, kinds(ast.History)))}
             case ast.TakesFault(path=path):
-                items = self._rewrite_path(path, lambda n: _STEPS(n) or isinstance(n, ast.Use))
+                items = self._rewrite_path(
+                    path, lambda target: _STEPS(target) or isinstance(target, ast.Use)
+                )
                 return {"path": replace(path, items=items)}
             case ast.Path() | ast.Dotted():
                 return {"items": self._rewrite_path(node, _STEPS)}
@@ -275,54 +287,81 @@ class Renamer:
                 return {"items": tuple(map(self._rewrite_group_member, items))}
         return {}
 
+    def _rewrite_field_types(self, fields: tuple[ast.Param, ...]) -> tuple[ast.Param, ...]:
+        return tuple(self.rewrite_fields(field, name=field.name) for field in fields)
+
+    def _rewrite_statement_call(self, call: ast.Call, span: Span) -> Any:
+        """Rewrite a call that is a statement. Those that are built in for components get special nodes."""
+        callee = call.function
+        path = _read_path(callee)
+        qualifier, _, name = path.rpartition(".")
+        if self.space.is_database and path.startswith(_RECORD):
+            record = RecordCall(
+                callee,
+                self.rewrite(call.arguments),
+                method=path.removeprefix(_RECORD),
+                database=self.space.group_name,
+                table=self.space.name,
+            )
+            return record.at(span)
+        if qualifier == "transaction" and self._is_built_in("transaction"):
+            keys = self.rewrite(call.arguments[:1])
+            procedures = [self._refer(argument, _PROCEDURES) for argument in call.arguments[1:]]
+            arguments = (*keys, *procedures)
+            return TransactionCall(callee, arguments, name, self.space.group_name).at(span)
+        if path == "renumber" and is_prelude(span.source):
+            return RenumberCall(callee, self.rewrite(call.arguments)).at(span)
+        if self.scope.find(path, _PROCEDURES):
+            return self.rewrite_fields(call, function=self._refer(callee, _PROCEDURES))
+        return self.rewrite(call)
+
     # ------------------------------------------------------------ names
 
     def _look_up(self, name: str, span: Span, accepts: Filter) -> str:
-        """Return the expanded name, or else the written one."""
-        entry, root = self.scope.find(name, accepts), self._project.root
+        """Return the expanded name, or else the written one. Report one that is hidden or missing."""
+        entry = self.scope.find(name, accepts)
         rival = self._host.find(name, accepts) if self._is_in_host(name) else None
-        if entry is None and "." not in name and is_prelude(span.source):
-            return name  # the type checker gives the library's code the built-in
-        if (
-            entry is None
-            and name in _OPERATORS
-            and self.space is not root
-            and accepts is not _VALUES
-        ):
-            rival = rival or root.find(name, _FUNCTIONS)
-        if rival and (entry is None or entry.name == name):
-            message = f"another `{name}` hides the one that this code means"
-            notes = (Note(getattr(rival.node, "name", rival.node).span, "declared here"),)
-            self._project.problems.add(
-                "D218", span, message, help="rename one of them", notes=notes
-            )
         if entry:
+            if rival and entry.name == name:
+                self._report_hidden(name, span, rival)
             return entry.name
-        qualifier, _, last = name.rpartition(".")
+        if "." not in name and is_prelude(span.source):
+            return name  # the type checker gives the library's code the built-in
+
+        root = self._project.root
+        is_built_in = accepts is not _VALUES and name in _OPERATORS
+        if rival is None and is_built_in and self.space is not root:
+            rival = root.find(name, _FUNCTIONS)
+        if rival:
+            self._report_hidden(name, span, rival)
+
+        qualifier, _, member = name.rpartition(".")
         if inner := self.scope.find_namespace(qualifier):
-            if last in inner.entries:
-                return inner.entries[last][0].name  # the type checker says what is wrong with it
-            known = inner.list_names(_HANDLED) if accepts is _MESSAGES else inner.entries
-            public = (
-                one for one in known if not inner.component or is_public(inner.component, one)
-            )
-            help = did_you_mean(last, public).replace("`", f"`{qualifier}.", 1)
-            if inner.component and accepts is not _MESSAGES:
-                help = help or describe_operations(inner.component, qualifier)
-            self._project.report_missing(last, span, f"`{qualifier}` has no `{last}`", help)
+            if member in inner.entries:
+                return inner.entries[member][0].name  # the type checker says what is wrong with it
+            help = _suggest_member(inner, qualifier, member, is_message=accepts is _MESSAGES)
+            self._project.report_missing(member, span, f"`{qualifier}` has no `{member}`", help)
         return name
+
+    def _report_hidden(self, name: str, span: Span, rival: Entry) -> None:
+        message = f"another `{name}` hides the one that this code means"
+        notes = (Note(getattr(rival.node, "name", rival.node).span, "declared here"),)
+        self._project.problems.add("D218", span, message, help="rename one of them", notes=notes)
 
     def _qualify(self, name: ast.Ident, accepts: Filter) -> ast.Ident:
         return replace(name, text=self._look_up(name.text, name.span, accepts))
 
     def _rename(self, name: ast.Ident, accepts: Filter) -> ast.Ident:
-        text, root = name.text, self._project.root
+        """Expand a plain name. An undeclared one gets a suffix if the importer or role would capture it."""
+        text = name.text
+        root = self._project.root
         if accepts is _VALUES and (entry := self.scope.find(text, NAMESPACES)):
             what = "an import" if isinstance(entry.node, ast.ImportFile) else "a component instance"
             help = f"write `{text}.` before one of its members, and give other things other names"
             self._project.problems.add("D213", name.span, f"`{text}` names {what}", help=help)
         if text == written(THREAD_TYPE) and accepts is _VALUES and self._lacks(text):
             return replace(name, text=THREAD_TYPE)
+
         is_built_in = accepts is not _VALUES and text in _OPERATORS
         is_taken = text in root.entries or self._is_in_host(text)
         if self.space is root or is_built_in or not is_taken or self.scope.find(text, accepts):
@@ -354,7 +393,7 @@ class Renamer:
             message = f"`{name}` is a `{instance.component.name.text}`, which records no history"
             help = "only the standard `Database` does; declare a `history`, and record its events"
             self._project.problems.add("D620", span, message, help=help)
-        return DatabaseName(ast.Ident(instance.group[0].prefix[:-1]).at(span)).at(span)
+        return DatabaseName(ast.Ident(instance.group_name).at(span)).at(span)
 
     def _suggest_database(self, name: str) -> str:
         """Return the help for a misspelt database. The type checker sees only declared histories."""
@@ -373,78 +412,101 @@ class Renamer:
             case ast.Call(ast.Member(ast.Name(ast.Ident("each")), name), given) if (
                 self._is_built_in("each")
             ):
-                own = (
-                    Renamer(self._project, one)._qualify(name, _PROCEDURES)
-                    for one in self.space.group
-                )
-                callees = (ast.Name(one).at(name.span) for one in own)
-                return tuple(ast.Call(one, self.rewrite(given)).at(call.span) for one in callees)
+                calls = []
+                for instance in self.space.group:
+                    qualified = Renamer(self._project, instance)._qualify(name, _PROCEDURES)
+                    callee = ast.Name(qualified).at(name.span)
+                    calls.append(ast.Call(callee, self.rewrite(given)).at(call.span))
+                return tuple(calls)
         return ()
 
     def _refer(self, e: ast.Expr | ast.NamedArgument, accepts: Filter) -> Any:
+        """Rewrite an expression that may name a declaration of the accepted kinds."""
         if isinstance(e, ast.Name):
             return replace(e, ident=self._rename(e.ident, accepts))
-        return self._rewrite_member(e, accepts) if isinstance(e, ast.Member) else self.rewrite(e)
+        return self._rewrite_dotted(e, accepts) if isinstance(e, ast.Member) else self.rewrite(e)
 
-    def _rewrite_member(self, e: ast.Member, accepts: Filter) -> ast.Expr:
-        of, name, qualifier = e.of, e.name, _read_path(e.of)
+    def _rewrite_dotted(self, e: ast.Member, accepts: Filter) -> ast.Expr:
+        """Rewrite `a.b`, where `a` is an import, an instance, an enum, a node or any other value."""
+        name = e.name
+        qualifier = _read_path(e.of)
         if self.scope.find(qualifier, NAMESPACES):
             whole = ast.Ident(f"{qualifier}.{name.text}").at(e.span)
             return ast.Name(self._qualify(whole, accepts)).at(e.span)
-        if (enum := self.scope.find(qualifier, _VALUES)) and isinstance(enum.node, ast.Enum):
-            own = set(map(id, enum.node.members))
-            members = (m for m in enum.home.entries.get(name.text, ()) if id(m.node) in own)
-            text = next((member.name for member in members), enum.home.prefix + name.text)
-            return replace(e, of=self.rewrite(of), name=replace(name, text=text))
-        is_thread = isinstance(of, ast.OwnNode) and name.text == written(THREAD)
+
+        enum = self.scope.find(qualifier, _VALUES)
+        if enum and isinstance(enum.node, ast.Enum):
+            text = _name_variant(enum.node, enum.home, name.text)
+            return replace(e, of=self.rewrite(e.of), name=replace(name, text=text))
+
+        is_thread = isinstance(e.of, ast.OwnNode) and name.text == written(THREAD)
         if is_thread and accepts is _VALUES and self._lacks(name.text):
             return replace(e, name=replace(name, text=THREAD))
-        if found := self._find_node_member(e):
-            of, name = found
-        elif accepts is not _VALUES:
-            is_step = accepts is _STEPS and self.space.component
-            name = self._qualify(name, kinds(ast.Action | ast.Timeout) if is_step else _FUNCTIONS)
-        elif self.space.component and isinstance(of, ast.OwnNode) and self._is_in_host(name.text):
-            name = self._rename(name, _VALUES)
-        elif self.space.component and (variable := self.scope.find(name.text, kinds(_STATE))):
-            is_own = isinstance(of, ast.OwnNode)
-            name = FieldOrVariable(variable.name if is_own else name.text, variable.name).at(
-                name.span
-            )
-        return replace(e, of=self.rewrite(of), name=name)
+
+        if node_member := self._find_node_member(e):
+            node, name = node_member
+            return replace(e, of=self.rewrite(node), name=name)
+        return replace(e, name=self._rename_selector(e, accepts), of=self.rewrite(e.of))
+
+    def _rename_selector(self, e: ast.Member, accepts: Filter) -> ast.Ident:
+        """Expand the `b` of `a.b`, where `a` is a value. It is a step, a method, a variable or a field."""
+        name = e.name
+        if accepts is _STEPS and self.space.component:
+            return self._qualify(name, kinds(ast.Action | ast.Timeout))
+        if accepts is not _VALUES:
+            return self._qualify(name, _FUNCTIONS)
+        if not self.space.component:
+            return name  # only the variables of components get a prefix
+
+        is_of_self = isinstance(e.of, ast.OwnNode)
+        if is_of_self and self._is_in_host(name.text):
+            return self._rename(name, _VALUES)
+        if variable := self.scope.find(name.text, kinds(_STATE)):
+            text = variable.name if is_of_self else name.text
+            return FieldOrVariable(text, variable.name).at(name.span)
+        return name
 
     def _rewrite_enabled(self, call: ast.Call) -> ast.Expr:
-        """In an imported file, an action without a node is one of the imported roles only."""
+        """Rewrite `enabled(act)`. In an import `a`, it may become `enabled(a.P.act) or enabled(a.Q.act)`."""
         (target,) = call.arguments
         action = target.function if isinstance(target, ast.Call) else target
-        choices = [self._refer(action, _STEPS)]
-        name, span = _read_path(action), action.span
-        if self.space.prefix and not self.scope.find(name, _STEPS):
-            items = self._project.items.get(self.space, ())
-            owners = [
-                ast.Name(self.rewrite(role.name)).at(span)
-                for role in items
-                if isinstance(role, ast.Role)
-                and Namespace().enclose(role.members).find(name, _STEPS)
-            ]
-            choices = [
-                ast.Member(of, ast.Ident(name).at(span)).at(span) for of in owners
-            ] or choices
+        plain = self._refer(action, _STEPS)
+        actions = self._list_imported_actions(action) or [plain]
         if isinstance(target, ast.Call):
-            choices = [self.rewrite_fields(target, function=one) for one in choices]
-        calls: list[ast.Expr] = [replace(call, arguments=(one,)) for one in choices]
-        return reduce(lambda left, right: ast.Binary(left, "or", right).at(call.span), calls)
+            actions = [self.rewrite_fields(target, function=function) for function in actions]
+        tests: list[ast.Expr] = [replace(call, arguments=(operand,)) for operand in actions]
+        return reduce(lambda left, right: ast.Binary(left, "or", right).at(call.span), tests)
+
+    def _list_imported_actions(self, action: Node) -> list[ast.Expr]:
+        """Return `Role.name` for each role of this import that has the named action, and for no others."""
+        name = _read_path(action)
+        if not self.space.prefix or self.scope.find(name, _STEPS):
+            return []
+        span = action.span
+        actions: list[ast.Expr] = []
+        for item in self._project.items.get(self.space, ()):
+            if isinstance(item, ast.Role) and Namespace().enclose(item.members).find(name, _STEPS):
+                role = ast.Name(self.rewrite(item.name)).at(span)
+                actions.append(ast.Member(role, ast.Ident(name).at(span)).at(span))
+        return actions
 
     def _find_node_member(self, e: ast.Member) -> tuple[ast.Expr, ast.Ident] | None:
         """Split `p.rb.seen` into the node and the longest name that an instance gives it."""
-        found, path, of = None, e.name.text, e.of
-        while isinstance(of, ast.Member):
-            path, span, of = f"{of.name.text}.{path}", of.name.span.to(e.span), of.of
-            if (entry := self.scope.find(path, kinds(PER_NODE))) and entry.home.component:
-                found = of, ast.Ident(entry.name).at(span)
+        longest = None
+        node = e.of
+        path = e.name.text
+        while isinstance(node, ast.Member):
+            # Move the last part of the node's expression to the front of the path.
+            path = f"{node.name.text}.{path}"
+            span = node.name.span.to(e.span)
+            node = node.of
+
+            entry = self.scope.find(path, kinds(PER_NODE))
+            if entry and entry.home.component:
+                longest = node, ast.Ident(entry.name).at(span)
             elif path in self._project.node_members and not self.space.component:
-                found = of, ast.Ident(path).at(span)
-        return found
+                longest = node, ast.Ident(path).at(span)
+        return longest
 
     def _rewrite_path(
         self, path: ast.Path | ast.Dotted, accepts: Filter
@@ -457,44 +519,53 @@ class Renamer:
             name = f"{name}.{rest[0].text}"
             del rest[0]
         head = replace(first, text=self._look_up(name, path.span, accepts))
-        numbers = [part for part in rest[:1] if isinstance(part, ast.Number)]
-        member = ".".join(str(getattr(part, "text", "")) for part in rest[len(numbers) :])
+
+        numbers = [rest.pop(0)] if rest and isinstance(rest[0], ast.Number) else []
+        member = ".".join(part.text if isinstance(part, ast.Ident) else "" for part in rest)
         if member in self._project.node_members:
-            rest = [*numbers, ast.Ident(member).at(rest[len(numbers)].span.to(path.span))]
-        return head, *rest
+            rest = [ast.Ident(member).at(rest[0].span.to(path.span))]
+        return head, *numbers, *rest
 
     def _rewrite_group_member(self, e: ast.Expr) -> Any:
         """A bare number in a partition is a node of the imported file's only role."""
         roles = self.space.list_names(kinds(ast.Role))
         if isinstance(e, ast.Number) and len(roles) == 1:
-            return ast.Numbered(ast.Name(ast.Ident(self.space.prefix + roles[0])), e.value).at(
-                e.span
-            )
+            role = ast.Name(ast.Ident(self.space.prefix + roles[0]))
+            return ast.Numbered(role, e.value).at(e.span)
         return self.rewrite(e)
 
     def _rewrite_fault(self, clause: ast.FaultClause) -> dict[str, Any]:
-        """The condition sees the variables of a target role, or the fields of a target message."""
-        parts, scope = list(self.rewrite(clause.parts)), Namespace(outer=self.scope)
+        """Return the fields of a fault line with expanded targets.
+
+        Its condition sees the variables of a target role, or the fields and ends of a target message.
+        """
+        parts = list(self.rewrite(clause.parts))
+        scope = Namespace(outer=self.scope)
         for end in ("from", "to"):
             scope.add(end, ast.Ident(end))
-        has_targets = clause.parts[0] not in [ast.Word(name) for name in SEPARATING]
-        for place, word in enumerate(clause.parts):
-            if word == ast.Word("with"):
-                break  # only modifiers follow
-            if (
-                place
-                and has_targets
-                and isinstance(word, ast.Word)
-                and word.text not in _FAULT_WORDS
-            ):
-                parts[place] = replace(
-                    word, text=self._look_up(word.text, word.span, _FAULT_TARGETS)
-                )
-                match getattr(self.scope.find(word.text, _FAULT_TARGETS), "node", None):
-                    case ast.Role(members=members):
-                        scope.entries |= self.space.enclose(members).entries
-                    case ast.Message(fields=fields):
-                        for field in fields:
-                            scope.add(field.name.text, field.name)
+
+        for position, word in _find_fault_targets(clause).items():
+            text = self._look_up(word.text, word.span, _FAULT_TARGETS)
+            parts[position] = replace(word, text=text)
+            target = self.scope.find(word.text, _FAULT_TARGETS)
+            if target and isinstance(target.node, ast.Role):
+                scope.entries |= self.space.enclose(target.node.members).entries
+            elif target and isinstance(target.node, ast.Message):
+                for field in target.node.fields:
+                    scope.add(field.name.text, field.name)
+
         when = Renamer(self._project, self.space, scope).rewrite(clause.when)
         return {"parts": tuple(parts), "when": when}
+
+
+def _find_fault_targets(clause: ast.FaultClause) -> dict[int, ast.Word]:
+    """Return the words of a fault line that name something in the spec, by their positions."""
+    if clause.parts[0] in [ast.Word(name) for name in SEPARATING]:
+        return {}
+    targets = {}
+    for position, part in enumerate(clause.parts):
+        if part == ast.Word("with"):
+            break  # only modifiers follow
+        if position > 0 and isinstance(part, ast.Word) and part.text not in _FAULT_WORDS:
+            targets[position] = part
+    return targets

@@ -49,12 +49,13 @@ def mark_thread_counts(items: list[Any], component: ast.Component, instance: str
     sides = (side.members for side in component.members if isinstance(side, ast.Side))
     counts = (getattr(member, "threads", None) for member in chain(component.members, *sides))
     names = {count.ident.text for count in counts if isinstance(count, ast.Name)}
-    return [
-        ThreadCount(item.name, item.type, item.value, instance, item.value).at(item.span)
-        if isinstance(item, ast.Const) and item.value and item.name.span.text in names
-        else item
-        for item in items
-    ]
+    marked = []
+    for item in items:
+        if isinstance(item, ast.Const) and item.value and item.name.span.text in names:
+            constant = ThreadCount(item.name, item.type, item.value, instance, default=item.value)
+            item = constant.at(item.span)
+        marked.append(item)
+    return marked
 
 
 def restore_thread_counts(items: list[Any], instance: Instance) -> tuple[list[Any], Instance]:
@@ -65,13 +66,16 @@ def restore_thread_counts(items: list[Any], instance: Instance) -> tuple[list[An
         for item in items
         if isinstance(item, ThreadCount) and given.get(item.name.text, item.value) == ast.Nothing()
     }
-    constants = tuple(pair for pair in instance.constants if pair[0].text not in restored)
+    constants = tuple(
+        (name, value) for name, value in instance.constants if name.text not in restored
+    )
     return _exchange_counts(items, restored), replace(instance, constants=constants)
 
 
 def _exchange_counts(items: list[Any], counts: dict[str, ThreadCount]) -> list[Any]:
     return [
-        counts.get(one.name.text, one) if isinstance(one, ThreadCount) else one for one in items
+        counts.get(item.name.text, item) if isinstance(item, ThreadCount) else item
+        for item in items
     ]
 
 
@@ -80,23 +84,33 @@ def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
 
     A default thread count that takes no effect is marked as ignored, and adds an assumption.
     """
-    outer = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
-    given = {name.text: value for name, value in instance.constants}
-    counts = [item for item in items if isinstance(item, ThreadCount)]
-    defaults = {}
-    for count in counts:
-        value = given.get(count.name.text, count.value)
-        # Zero asks for no threads, which suits code that does not wait.
-        if value is count.default or value == ast.Number(0):
-            defaults[count.name.text] = count
+    procedures = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
     owners = {item.name.text: item.instance for item in items if isinstance(item, ast.Message)}
-    unused: list[str] = []
-    converted = [
-        _convert_role(item, outer, defaults, owners, unused) if isinstance(item, ast.Role) else item
-        for item in items
-    ]
-    ignored = {name: replace(defaults[name], is_ignored=True) for name in unused}
+    defaults = _list_default_counts(items, instance)
+
+    converted = []
+    ignored = {}
+    for item in items:
+        if isinstance(item, ast.Role):
+            converter = _RoleConverter(item, procedures, defaults, owners)
+            item = converter.convert()
+            for name in converter.unused_counts:
+                ignored[name] = replace(defaults[name], is_ignored=True)
+        converted.append(item)
     return [*_exchange_counts(converted, ignored), *map(_assume_one_step, ignored.values())]
+
+
+def _list_default_counts(items: Sequence[Any], instance: Instance) -> dict[str, ThreadCount]:
+    """Return the thread counts that apply only to code that waits, by name."""
+    given = {name.text: value for name, value in instance.constants}
+    defaults = {}
+    for item in items:
+        if isinstance(item, ThreadCount):
+            value = given.get(item.name.text, item.value)
+            # Zero asks for no threads, which suits code that does not wait.
+            if value is item.default or value == ast.Number(0):
+                defaults[item.name.text] = item
+    return defaults
 
 
 def _assume_one_step(count: ThreadCount) -> ast.Assumption:
@@ -104,49 +118,135 @@ def _assume_one_step(count: ThreadCount) -> ast.Assumption:
     return ast.Assumption(ast.Describe(text, (), count.instance), None)
 
 
-def _convert_role(
-    role: ast.Role,
-    outer: dict[str, ast.Procedure],
-    defaults: Container[str],
-    owners: dict[str, str],
-    unused: list[str],
-) -> ast.Role:
-    """A count among the `defaults` of standard components applies only to code that waits.
+class _RoleConverter:
+    """Turns the members of one role into tasks where they need threads.
 
-    Where it does not apply, its name is added to `unused`.
+    `outer` has the top-level procedures, and `owners` the instance that declares each message. A count
+    among the `defaults` applies only to code that waits.
     """
-    procedures = outer | {m.name.text: m for m in role.members if isinstance(m, ast.Procedure)}
-    blocking = {name for name, p in procedures.items() if p.needs_thread or _blocks(p)}
-    waiting = add_callers(blocking, procedures)
-    counts = [(add_callers({n}, procedures), p.threads) for n, p in procedures.items() if p.threads]
-    declaring = [(add_callers({n}, procedures), p) for n, p in procedures.items() if p.punctuality]
-    names: Counter[str] = Counter()
 
-    def add_punctuality(member: Node) -> Node:
-        added = [one for of, p in declaring if calls(member, of) for one in p.punctuality]
-        if added and isinstance(member, ast.Process):
-            return replace(member, punctuality=(*member.punctuality, *added))
-        return member
+    def __init__(
+        self,
+        role: ast.Role,
+        outer: dict[str, ast.Procedure],
+        defaults: Container[str],
+        owners: dict[str, str],
+    ) -> None:
+        self._role = role
+        self._defaults = defaults
+        self._owners = owners
+        self._triggers: Counter[str] = Counter()
+        #: The defaults that some member has, although it does not wait.
+        self.unused_counts: list[str] = []
 
-    def convert(member: Node) -> Iterator[Node]:
-        count = getattr(member, "threads", None)
-        constant = count.ident.text if isinstance(count, ast.Name) else ""
-        if constant in defaults:
+        own = {
+            member.name.text: member for member in role.members if isinstance(member, ast.Procedure)
+        }
+        procedures = outer | own
+        blocking = {name for name, code in procedures.items() if code.needs_thread or _blocks(code)}
+        self._waiting = add_callers(blocking, procedures)
+        #: The procedures whose thread count or punctuality passes to their callers, each with these.
+        self._inherited = [
+            (procedure, add_callers({name}, procedures))
+            for name, procedure in procedures.items()
+            if procedure.threads or procedure.punctuality
+        ]
+
+    def convert(self) -> ast.Role:
+        members = (new for old in self._role.members for new in self._convert_member(old))
+        converted = tuple(map(self._inherit_punctuality, members))
+        return replace(self._role, members=cast("tuple[ast.RoleMember, ...]", converted))
+
+    def _convert_member(self, member: Node) -> Iterator[Node]:
+        """Yield a task for a member that waits or has an explicit thread count, and else the member."""
+        own_count = getattr(member, "threads", None)
+        constant = own_count.ident.text if isinstance(own_count, ast.Name) else ""
+        is_default = constant in self._defaults
+        if is_default:
             member = replace(member, threads=None)  # type: ignore[call-arg]  # it has a count
-        given = next((given for callers, given in counts if calls(member, callers)), None)
-        is_counted = not isinstance(member, ast.Hook) and (
-            given or getattr(member, "threads", None)
-        )
-        if is_counted or _blocks(member) or (waiting and calls(member, waiting)):
-            yield from _convert(member, given or count, names, owners)
-        else:
-            if constant in defaults:
-                unused.append(constant)
-            yield member
+        counts = (callee.threads for callee in self._list_inherited(member) if callee.threads)
+        inherited_count = next(counts, None)
 
-    members = (one for member in role.members for one in convert(member))
-    converted = tuple(map(add_punctuality, members))
-    return replace(role, members=cast("tuple[ast.RoleMember, ...]", converted))
+        has_explicit_count = inherited_count or (own_count and not is_default)
+        if (has_explicit_count and not isinstance(member, ast.Hook)) or self._waits(member):
+            yield from self._make_task(member, inherited_count or own_count)
+            return
+        if is_default:
+            self.unused_counts.append(constant)
+        yield member
+
+    def _waits(self, member: Node) -> bool:
+        return _blocks(member) or (bool(self._waiting) and calls(member, self._waiting))
+
+    def _list_inherited(self, member: Node) -> list[ast.Procedure]:
+        """Return the procedures with a thread count or punctuality that a member calls, also indirectly."""
+        return [procedure for procedure, callers in self._inherited if calls(member, callers)]
+
+    def _inherit_punctuality(self, member: Node) -> Node:
+        if not isinstance(member, ast.Process):
+            return member
+        added = [word for callee in self._list_inherited(member) for word in callee.punctuality]
+        return replace(member, punctuality=(*member.punctuality, *added)) if added else member
+
+    def _make_task(self, member: Node, count: ast.Expr | None) -> Iterator[Node]:
+        """Yield the declarations that run a member in `count` threads. Some kinds stay as they are."""
+        span = member.span
+        match member:
+            case ast.Handler():
+                unique = self._number_trigger(member.pattern.message)
+                name = _name_task(unique, span)
+                # The first handler of a component's message is titled after the instance.
+                title = self._owners.get(unique) or f"on {unique}"
+                trigger = replace(member, body=ast.Block(()))
+                yield Task(name, count, member.body, member.punctuality, trigger, title=title).at(
+                    span
+                )
+            case ast.Action() | ast.Timeout() if not isinstance(member, ast.Deadline):
+                head = replace(member, body=ast.Block(()))
+                yield Task(member.name, count, member.body, member.punctuality, head).at(span)
+            case ast.Hook("start" | "restart"):
+                yield from self._split_hook(member)
+            case _:
+                yield member
+
+    def _split_hook(self, hook: ast.Hook) -> Iterator[Node]:
+        """Yield a flag, a hook that only sets it, and a task that awaits it. A crash clears the flag."""
+        span = hook.span._replace(
+            end=max(hook.span.start, hook.body.span.start)
+        )  # without the body
+        flag = _name_task(self._number_trigger(f"{hook.event}.is_due"), span)
+        flag_type = ast.TypeName(ast.Ident("bool"))
+        yield ast.Variable("volatile", flag, flag_type, start=None, is_hidden=True).at(span)
+
+        is_due = ast.Name(flag)
+        set_flag = ast.Assign(is_due, ":=", ast.Truth(True)).at(span)
+        yield replace(hook, body=ast.Block((set_flag,)))
+
+        await_flag = ast.AwaitStatement(is_due).at(span)
+        clear_flag = ast.Assign(is_due, ":=", ast.Truth(False)).at(span)
+        first_step = ast.Atomic(ast.Block((await_flag, clear_flag))).at(span)
+        unique = self._number_trigger(hook.event)
+        name = _name_task(unique, span)
+        task = Task(
+            name,
+            count=None,
+            body=ast.Block((first_step, *hook.body.items)),
+            punctuality=hook.punctuality,
+            trigger=ast.Timeout(name, when=None, body=ast.Block(())),
+            is_due=is_due,
+            title=f"on {unique}",
+        )
+        yield task.at(span)
+
+    def _number_trigger(self, trigger: str) -> str:
+        """Return `Vote` for the role's first task with that trigger, then `Vote.2` and so on."""
+        self._triggers[trigger] += 1
+        number = self._triggers[trigger]
+        return trigger if number == 1 else f"{trigger}.{number}"
+
+
+def _name_task(trigger: str, span: Span) -> ast.Ident:
+    return ast.Ident(f"on.{trigger}").at(span)
 
 
 @cache_on_node
@@ -156,12 +256,15 @@ def _blocks(code: Node) -> bool:
 
 def add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[str]:
     """Return the names of some procedures, and of all that call them, also indirectly."""
-    found, new = set(names), names
-    callees = {name: list_callees(p) for name, p in procedures.items()} if names else {}
+    if not names:
+        return set()
+    callees = {name: list_callees(procedure) for name, procedure in procedures.items()}
+    callers = set(names)
+    new = names
     while new:
-        new = {name for name, called in callees.items() if name not in found and called & new}
-        found |= new
-    return found
+        new = {name for name, called in callees.items() if called & new} - callers
+        callers |= new
+    return callers
 
 
 def calls(code: Node, procedures: Container[str]) -> bool:
@@ -173,46 +276,4 @@ def calls(code: Node, procedures: Container[str]) -> bool:
 def list_callees(code: Node) -> frozenset[str]:
     """Return the names that the code itself calls."""
     callees = (node.function for node in inside(code) if isinstance(node, ast.Call))
-    return frozenset(one.ident.text for one in callees if isinstance(one, ast.Name))
-
-
-def _convert(
-    member: Node, count: ast.Expr | None, names: Counter[str], owners: dict[str, str]
-) -> Iterator[Node]:
-    """`owners` has the instance that declares each message, after which its first handler is titled."""
-    span, nothing = member.span, ast.Block(())
-
-    def make_unique(trigger: str) -> str:
-        """Number a trigger that the role already has."""
-        names[trigger] += 1
-        return trigger if names[trigger] == 1 else f"{trigger}.{names[trigger]}"
-
-    def make_name(trigger: str) -> ast.Ident:
-        return ast.Ident(f"on.{trigger}").at(span)
-
-    match member:
-        case ast.Handler():
-            unique = make_unique(member.pattern.message)
-            title, trigger = owners.get(unique) or f"on {unique}", replace(member, body=nothing)
-            yield Task(
-                make_name(unique), count, member.body, member.punctuality, trigger, title=title
-            ).at(span)
-        case ast.Action() | ast.Timeout() if not isinstance(member, ast.Deadline):
-            head = replace(member, body=nothing)
-            yield Task(member.name, count, member.body, member.punctuality, head).at(span)
-        case ast.Hook("start" | "restart" as event):
-            # The hook only sets a flag, which a crash clears.
-            span = Span(span.source, span.start, max(span.start, member.body.span.start))
-            flag, unique = make_name(make_unique(f"{event}.is_due")), make_unique(event)
-            name, is_due = make_name(unique), ast.Name(flag)
-            sets, clears = (ast.Assign(is_due, ":=", ast.Truth(v)).at(span) for v in (True, False))
-            of = ast.TypeName(ast.Ident("bool"))
-            yield ast.Variable("volatile", flag, of, None, is_hidden=True).at(span)
-            yield replace(member, body=ast.Block((sets,)))
-            begins = ast.Atomic(ast.Block((ast.AwaitStatement(is_due).at(span), clears))).at(span)
-            body = ast.Block((begins, *member.body.items))
-            timeout = ast.Timeout(name, None, nothing)
-            task = Task(name, None, body, member.punctuality, timeout, is_due, f"on {unique}")
-            yield task.at(span)
-        case _:
-            yield member
+    return frozenset(callee.ident.text for callee in callees if isinstance(callee, ast.Name))
