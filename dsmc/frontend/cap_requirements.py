@@ -15,7 +15,7 @@ from dsmc.frontend.guarantees import (
 from dsmc.histories.declarations import Family, Subject, list_implied
 from dsmc.ir import system as y
 from dsmc.ir.access import reads
-from dsmc.ir.history import Promise
+from dsmc.ir.history import History, Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.temporal import conditions, list_conjuncts
 
@@ -69,37 +69,58 @@ def list_requirements(program: Program, one_way: Container[str] = ()) -> list[Re
     # No partition cuts a database off, so it defines no class.
     databases = {history.name for history in program.histories if history.is_database}
     histories = [history for history in program.histories if history.name not in databases]
-    histories = [history for history in histories if history.name not in one_way]
-    subjects = {find_subject(history) for history in histories}
-    leading = next((level & subjects for level in _LEVELS if level & subjects), set())
-    defining = []
-    for history in histories:
-        if find_subject(history) in leading:
-            titles = _DEFINING[find_subject(history)]
-            defining += [state_guarantee(program, history, title) for title in titles]
-    found: list[Requirement] = []
+    defining = _list_defining(
+        program, [history for history in histories if history.name not in one_way]
+    )
     declared = [promise for promise in program.promises if promise.history not in databases]
+
+    requirements: list[Requirement] = []
     for promise in dict.fromkeys((*declared, *defining)):
+        is_decisive = promise in defining or not defining
         for part in _split_guarantee(program, promise, one_way):
-            is_decisive = promise in defining or not leading
-            found.append(replace(part, is_decisive=is_decisive))
-    if all(one.is_availability for one in found):
-        invariants = (prop for prop in program.properties if isinstance(prop, y.Invariant))
-        found += [Requirement(prop.name, False, True) for prop in invariants]
-    responses = [
-        p for p in program.properties if isinstance(p, y.Temporal) and p.form == "leads to"
-    ]
-    local = [prop for prop in responses if _is_local(prop, program)]
-    is_alone = not local and not any(one.is_availability for one in found)
-    found += [Requirement(prop.name, True, is_alone or prop in local) for prop in responses]
+            requirements.append(replace(part, is_decisive=is_decisive))
+    requirements += _list_plain_properties(program, guarantees=requirements)
 
     # Without other properties there is no class, and those of a database at least determine the nodes.
-    has_others = bool(found)
+    has_others = bool(requirements)
     for promise in program.promises:
         if promise.history in databases:
             parts = _split_guarantee(program, promise, one_way)
-            found += [replace(part, is_decisive=not has_others) for part in parts]
-    return sorted(found, key=lambda one: one.is_availability)
+            requirements += [replace(part, is_decisive=not has_others) for part in parts]
+    return sorted(requirements, key=lambda requirement: requirement.is_availability)
+
+
+def _list_defining(program: Program, histories: list[History]) -> list[Promise]:
+    """Return the guarantees that stand for C and A, for the histories of the first level that has any."""
+    for level in _LEVELS:
+        leading = [history for history in histories if find_subject(history) in level]
+        if leading:
+            return [
+                state_guarantee(program, history, title)
+                for history in leading
+                for title in _DEFINING[find_subject(history)]
+            ]
+    return []
+
+
+def _list_plain_properties(program: Program, guarantees: list[Requirement]) -> list[Requirement]:
+    """Return the `leads to` properties, and the invariants if no guarantee stands for consistency."""
+    requirements = []
+    if all(guarantee.is_availability for guarantee in guarantees):
+        for prop in program.properties:
+            if isinstance(prop, y.Invariant):
+                requirements.append(Requirement(prop.name, is_availability=False, is_decisive=True))
+
+    temporal = [prop for prop in program.properties if isinstance(prop, y.Temporal)]
+    responses = [prop for prop in temporal if prop.form == "leads to"]
+    local = [response for response in responses if _is_local(response, program)]
+    has_availability = bool(local) or any(guarantee.is_availability for guarantee in guarantees)
+    for response in responses:
+        is_decisive = response in local or not has_availability
+        requirements.append(
+            Requirement(response.name, is_availability=True, is_decisive=is_decisive)
+        )
+    return requirements
 
 
 def _split_guarantee(
@@ -109,7 +130,14 @@ def _split_guarantee(
     parts = find_parts(program, promise)
     names = list_properties(program, promise)
     subject = find_subject(find_history(program, promise))
-    common = Requirement("", False, False, promise, subject, promise in program.promises)
+    common = Requirement(
+        name="",
+        is_availability=False,
+        is_decisive=False,
+        promise=promise,
+        subject=subject,
+        is_declared=promise in program.promises,
+    )
     if safety := [part for part in parts if part.safety]:
         yield replace(
             common,
@@ -130,8 +158,8 @@ def _split_guarantee(
 
 def needs_coordination(program: Program, promise: Promise) -> bool:
     """Return whether no available design provides a guarantee."""
-    for one in find_parts(program, promise):
-        if _COORDINATED.intersection((one.title, *list_implied(one.subject, one.title))):
+    for part in find_parts(program, promise):
+        if _COORDINATED.intersection((part.title, *list_implied(part.subject, part.title))):
             return True
     return False
 
@@ -143,9 +171,11 @@ def _is_local(prop: y.Temporal, program: Program) -> bool:
     """
     owned = {variable.name for variable in program.variables if variable.owner}
     for conjunct in list_conjuncts(prop.formula):
-        nodes = []
+        nodes_by_condition = []  # the first key of a role's variable is the node
         for condition in conditions(conjunct):
-            nodes.append({read.keys[:1] for read in reads(condition) if read.variable in owned})
-        if len(set().union(*nodes)) != 1 or not all(nodes):
+            nodes = {read.keys[:1] for read in reads(condition) if read.variable in owned}
+            nodes_by_condition.append(nodes)
+        all_nodes = set().union(*nodes_by_condition)
+        if len(all_nodes) != 1 or not all(nodes_by_condition):
             return False
     return True

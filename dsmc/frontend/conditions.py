@@ -80,24 +80,28 @@ def decide(condition: x.Expr, functions: Functions, known: Known) -> bool | None
 
     match condition:
         case x.Apply(Op.NOT, (inner,)):
-            return None if (value := decide_part(inner)) is None else not value
+            return _negate(decide_part(inner))
         case x.Apply(Op.AND | Op.OR as op, parts):
             return _join(op, map(decide_part, parts))
         case x.Apply(Op.IMPLIES, (premise, conclusion)):
             return decide_part(x.Apply(Op.OR, (x.negation(premise), conclusion), t.BOOL))
         case x.Cond(test, yes, no):
-            branches = {True: (yes,), False: (no,), None: (yes, no)}[decide_part(test)]
-            values = set(map(decide_part, branches))
-            return values.pop() if len(values) == 1 else None
+            outcome = decide_part(test)
+            if outcome is not None:
+                return decide_part(yes if outcome else no)
+            value = decide_part(yes)
+            return value if value == decide_part(no) else None
         case x.Let(name, bound, body):
             return decide(body, functions, {**known, **bind(name, bound, functions, known)})
         case x.Call(name, args) if name in functions and name != DECIDE:
             given: dict[str, t.Value] = {}
             for (parameter, _), arg in zip(functions[name].parameters, args, strict=True):
                 given |= bind(parameter, arg, functions, known)
+            # Leaving out the function itself stops a recursion.
             others = {key: function for key, function in functions.items() if key != name}
             return decide(functions[name].body, others, given)
         case x.Fold(x.Quantifier.FORALL | x.Quantifier.EXISTS as quantifier, _, body):
+            # The domain may be empty, so a constant body decides only if it agrees with that case.
             if_empty = quantifier is x.Quantifier.FORALL
             return if_empty if decide_part(body) is if_empty else None
     return None
@@ -115,7 +119,7 @@ def decide_by_simplifying(condition: x.Expr) -> bool | None:
     """Like `decide`, but it knows only the Boolean operators and what `simplify` reduces."""
     match condition:
         case x.Apply(Op.NOT, (inner,)):
-            return None if (value := decide_by_simplifying(inner)) is None else not value
+            return _negate(decide_by_simplifying(inner))
         case x.Apply(Op.AND | Op.OR as op, parts):
             return _join(op, map(decide_by_simplifying, parts))
     if reads_state(condition) or x.free_names(condition):
@@ -124,10 +128,17 @@ def decide_by_simplifying(condition: x.Expr) -> bool | None:
     return bool(known.value) if isinstance(known, x.Lit) else None
 
 
+def _negate(value: bool | None) -> bool | None:
+    return None if value is None else not value
+
+
 def _join(op: Op, parts: Iterable[bool | None]) -> bool | None:
     """Return the value of an `and` or `or`, some of whose parts may be unknown."""
-    values, decisive = set(parts), op is Op.OR
-    return decisive if decisive in values else None if None in values else not decisive
+    values = set(parts)
+    decisive = op is Op.OR  # one true part decides an `or`, and one false part an `and`
+    if decisive in values:
+        return decisive
+    return None if None in values else not decisive
 
 
 def bind(name: str, value: x.Expr, functions: Functions, known: Known) -> Known:
@@ -173,20 +184,21 @@ def fold_conditions(block: s.Block, functions: Functions, outer: Known) -> s.Blo
     known = dict(outer)
 
     def fold(statement: s.Statement) -> s.Statement:
-        made = map_blocks(statement, lambda b: fold_conditions(b, functions, known))
-        match made:
+        statement = map_blocks(statement, lambda inner: fold_conditions(inner, functions, known))
+        match statement:
             case s.Let(name, value) if constant := fold_constant(value, functions, known):
                 known[name] = constant.value
                 if any(x.bound_in(value)) and _is_small(constant):
-                    return replace(made, value=constant)  # a quantifier would take a step
+                    return replace(statement, value=constant)  # a quantifier would take a step
             case s.If() | s.While() | s.Require() | s.Await():
-                return replace(made, condition=fold_condition(made.condition, functions, known))
+                condition = fold_condition(statement.condition, functions, known)
+                return replace(statement, condition=condition)
             case s.Pick():
-                return replace(made, where=fold_condition(made.where, functions, known))
+                return replace(statement, where=fold_condition(statement.where, functions, known))
             case s.Receive(arms):
-                folded = (replace(a, when=fold_guard(a.when, functions, known)) for a in arms)
-                return replace(made, arms=tuple(folded))
-        return made
+                folded = (replace(arm, when=fold_guard(arm.when, functions, known)) for arm in arms)
+                return replace(statement, arms=tuple(folded))
+        return statement
 
     return tuple(map(fold, block))
 

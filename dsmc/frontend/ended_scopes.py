@@ -40,13 +40,7 @@ class _Local(Frozen):
 def explain_ended_scope(error: Diagnostic, files: Sequence[Parsed]) -> Diagnostic | None:
     """Return the error of an unknown name with the place that bound it, or None if there is none."""
     use = error.span
-    items = (item for parsed in files if parsed.source is use.source for item in parsed.file.items)
-    around = [node for item in items for node in inside(item) if _contains(node.span, use)]
-    code = next((node for node in around if isinstance(node, ast.Block)), None)
-    if code is None or not any(isinstance(n, ast.Name) and n.span == use for n in around):
-        return None
-    ended = [one for one in _list_locals(code, code) if one.end <= use.start]
-    local = next((one for one in reversed(ended) if one.name.text == use.text != "_"), None)
+    local = _find_ended_local(use, files)
     if local is None:
         return None
     where = _BLOCKS.get(type(local.owner), "a block")
@@ -55,6 +49,19 @@ def explain_ended_scope(error: Diagnostic, files: Sequence[Parsed]) -> Diagnosti
         " or declare a `var` before the block and assign it inside"
     )
     return replace(error, help=help, notes=(Note(local.name.span, "bound here"),))
+
+
+def _find_ended_local(use: Span, files: Sequence[Parsed]) -> _Local | None:
+    """Return the last local that has the name at a place, and whose scope has ended before it."""
+    items = (item for parsed in files if parsed.source is use.source for item in parsed.file.items)
+    around = [node for item in items for node in inside(item) if _contains(node.span, use)]
+    outermost = next((node for node in around if isinstance(node, ast.Block)), None)
+    is_name = any(isinstance(node, ast.Name) and node.span == use for node in around)
+    if outermost is None or not is_name or use.text == "_":
+        return None
+
+    ended = [local for local in _list_locals(outermost, outermost) if local.end <= use.start]
+    return next((local for local in reversed(ended) if local.name.text == use.text), None)
 
 
 def _contains(outer: Span, inner: Span) -> bool:
@@ -88,6 +95,7 @@ def _list_own(node: Node) -> list[ast.Ident]:
         case ast.StatementArm(pattern):
             return list_pattern_names(pattern)
         case ast.MessageArm() | ast.Collect():
-            others = getattr(node.sender, "name", None), getattr(node, "bound", None)
-            return [*list_pattern_names(node.pattern), *filter(None, others)]
+            sender = getattr(node.sender, "name", None)
+            collected = getattr(node, "bound", None)
+            return [*list_pattern_names(node.pattern), *filter(None, (sender, collected))]
     return []

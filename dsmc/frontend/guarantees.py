@@ -58,20 +58,23 @@ def find_history(program: Program, promise: Promise) -> History:
 
 
 def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
-    """Return the declarations whose conjunction a guarantee is."""
-    subject = find_subject(find_history(program, promise))
+    """Return the declarations whose conjunction a guarantee is, adapted to its history and modifiers."""
+    history = find_history(program, promise)
+    subject = find_subject(history)
     parts = list_parts(subject, promise.guarantee, promise.words)
-    is_availability = subject is Subject.REPLICAS and parts[0].family is Family.AVAILABILITY
+    first = parts[0]
+
+    is_availability = subject is Subject.REPLICAS and first.family is Family.AVAILABILITY
     if is_availability and has_requests(program, promise.history):
-        return (replace(parts[0], needs=(_REQUEST,)),)
-    if find_history(program, promise).is_database:
+        return (replace(first, needs=(_REQUEST,)),)
+    if history.is_database:
         return tuple(map(_adapt_to_database, parts))
     if isinstance(promise, RowsPromise):
-        return (_extend_to_rows(parts[0], find_history(program, promise)),)
-    if parts[0].family is Family.ORDER:
-        return (_modify_order(parts[0], promise.words),)
-    if parts[0].uses_sessions and RECOVERED in promise.words:
-        return (_span_restarts(parts[0]),)
+        return (_extend_to_rows(first, history),)
+    if first.family is Family.ORDER:
+        return (_modify_order(first, promise.words),)
+    if first.uses_sessions and RECOVERED in promise.words:
+        return (_span_restarts(first),)
     return parts
 
 
@@ -147,7 +150,6 @@ def has_quiescent_part(program: Program, promise: Promise) -> bool:
 def state_guarantee(program: Program, history: History, title: str) -> Promise:
     """Return the guarantee with a title such as `available majority`: the spec's own, or a new one."""
     word, *variants = title.split()
-    name = "_".join([word, *variants])
     parts = list_parts(find_subject(history), word, variants)
     for promise in program.promises:
         if promise.history != history.name:
@@ -157,6 +159,8 @@ def state_guarantee(program: Program, history: History, title: str) -> Promise:
         has_same_parts = len(parts) > 1 and find_parts(program, promise) == parts
         if is_same or has_same_parts:
             return promise
+
+    name = "_".join([word, *variants])
     taken = {*program.declared, *(promise.property for promise in program.promises)}
     if len(program.histories) > 1 or name in taken:
         name = prime_until_unused(f"{name}_{history.name}", taken)
@@ -176,8 +180,9 @@ def write_guarantee(promise: Promise) -> str:
 def list_properties(program: Program, promise: Promise) -> list[str]:
     """Return the names of the properties that a guarantee becomes: its safety part comes first."""
     parts = find_parts(program, promise)
-    has_both = any(part.safety for part in parts) and any(part.progress for part in parts)
-    return list(promise.list_names()) if has_both else [promise.property]
+    has_safety = any(part.safety for part in parts)
+    has_progress = any(part.progress for part in parts)
+    return list(promise.list_names()) if has_safety and has_progress else [promise.property]
 
 
 # ---------------------------------------------------------------- operations and events
@@ -209,7 +214,8 @@ def has_requests(program: Program, history: str) -> bool:
 
 def list_events(program: Program, history: str) -> list[Event]:
     """Return the statements that record an event in a history."""
-    events = (one for block in code_of(program) for one in walk(block) if isinstance(one, Event))
+    statements = (statement for block in code_of(program) for statement in walk(block))
+    events = (statement for statement in statements if isinstance(statement, Event))
     return [event for event in events if event.history == history]
 
 
@@ -231,7 +237,9 @@ def list_updates(history: History) -> list[Method]:
 def list_reads(history: History) -> list[Method]:
     """Return the operations that have a result and never change the object."""
     updates = list_updates(history)
-    return [one for one in history.methods if one.answers is not None and one not in updates]
+    return [
+        method for method in history.methods if method.answers is not None and method not in updates
+    ]
 
 
 def list_methods(need: Need, history: History) -> list[str]:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Source, Span
 from dsmc.frontend.ended_scopes import explain_ended_scope
 from dsmc.frontend.prelude.components import find_table
@@ -25,12 +25,12 @@ _MESSAGE = ("msg", "m", "req", "request", "payload", "event", "it")
 
 def warn_of_comments(files: tuple[Parsed, ...], instance: Instance) -> Iterator[Diagnostic]:
     """Warn of `#include` in a valid spec, and of each `#` that could be `!=` without an error."""
-    message, label = "`#` begins a comment here", "the rest of this line is ignored"
+    message = "`#` begins a comment here"
+    label = "the rest of this line is ignored"
     for parsed in files:
-        for found in re.finditer(r'(?m)^ *(#include) *"', parsed.source.text):
-            yield Diagnostic(
-                "D835", message, Span(parsed.source, *found.span(1)), label, "write `import`"
-            )
+        for include in re.finditer(r'(?m)^ *(#include) *"', parsed.source.text):
+            span = Span(parsed.source, *include.span(1))
+            yield Diagnostic("D835", message, span, label, "write `import`")
         for sign in parsed.inequalities:
             if _may_join_conditions(sign, files) and not _check_with(sign, files, instance):
                 help = "write `!=` for inequality, or reword the comment"
@@ -38,13 +38,22 @@ def warn_of_comments(files: tuple[Parsed, ...], instance: Instance) -> Iterator[
 
 
 def _may_join_conditions(sign: Span, files: tuple[Parsed, ...]) -> bool:
-    """Rule out most comments without a type check. The spec is valid, so both operands are Boolean."""
+    """Could a `#` stand between two conditions? This rules out most comments without a type check.
+
+    The spec is valid with the comment, so the operands of an intended `!=` must be Boolean.
+    """
     text = sign.source.text
-    first = re.match(r"[ (]*([A-Za-z_]\w*)", text[sign.end :])
-    if not first or re.search(r"(\b\d\w*|\}) *$", text[: sign.start].rpartition("\n")[2]):
+    _, _, line_before = text[: sign.start].rpartition("\n")
+    follows_number_or_brace = re.search(r"(\b\d\w*|\}) *$", line_before)
+    next_word = re.match(r"[ (]*([A-Za-z_]\w*)", text[sign.end :])
+    if follows_number_or_brace or not next_word:
         return False
-    in_code = rf"(?m)^[^#\n]*\b{first[1]}\b"
-    return first[1] in keywords() or any(re.search(in_code, one.source.text) for one in files)
+
+    word = next_word[1]
+    outside_comments = rf"(?m)^[^#\n]*\b{word}\b"
+    return word in keywords() or any(
+        re.search(outside_comments, parsed.source.text) for parsed in files
+    )
 
 
 def improve_hints(
@@ -63,14 +72,18 @@ def improve_hints(
 
 def _explain_call(error: Diagnostic, files: tuple[Parsed, ...]) -> Diagnostic:
     """Improve the error in a call of a component's internal member, or of a database in `init`."""
-    items, at = [item for parsed in files for item in parsed.file.items], error.span
-    own = (node for item in items if item.span.source is at.source for node in inside(item))
-    around = [node for node in own if node.span.start <= at.start < node.span.end]
-    for call in (node for node in around if isinstance(node, ast.Call)):
-        name = call.span.text.partition("(")[0]
+    at = error.span
+    items = [item for parsed in files for item in parsed.file.items]
+    around = _list_enclosing(at, items)
+    is_in_init = any(isinstance(node, ast.Init) for node in around)
+    calls = [node for node in around if isinstance(node, ast.Call)]
+    for call in calls:
+        name, _, _ = call.span.text.partition("(")
         instance, _, member = name.rpartition(".")
-        if not (component := instance and _find_component(instance, items)):
+        component = _find_component(instance, items) if instance else None
+        if component is None:
             continue
+
         if error.code in ("D301", "D311") and not is_public(component, member):
             message = (
                 f"`{name}` is internal to `{component.name.text}`, and this call does not fit it"
@@ -79,12 +92,17 @@ def _explain_call(error: Diagnostic, files: tuple[Parsed, ...]) -> Diagnostic:
             return replace(error, message=message, label="", help=help, notes=())
         if error.code == "D302" and (bound := _find_bound(component, member, call, at)):
             return replace(error, help=f"raise the constant `{bound}` in the `use` of `{instance}`")
-        is_initial = at.start == call.span.start and any(isinstance(n, ast.Init) for n in around)
         table = find_table(component.span.source.name)
-        if error.code == "D201" and is_initial and table:
+        if error.code == "D201" and is_in_init and table and at.start == call.span.start:
             help = f"in `init`, use the {table} directly: `{instance}.{table}[k] := v`"
             return replace(error, help=help)
     return error
+
+
+def _list_enclosing(place: Span, items: Sequence[ast.Declaration]) -> list[Node]:
+    """Return the nodes that contain the beginning of a place, outer ones first."""
+    in_file = (node for item in items if item.span.source is place.source for node in inside(item))
+    return [node for node in in_file if node.span.start <= place.start < node.span.end]
 
 
 def _find_bound(component: ast.Component, operation: str, call: ast.Call, at: Span) -> str:
@@ -103,7 +121,8 @@ def _find_bound(component: ast.Component, operation: str, call: ast.Call, at: Sp
 def _find_component(instance: str, items: Sequence[ast.Declaration]) -> ast.Component | None:
     uses = (node for item in items for node in inside(item) if isinstance(node, ast.Use))
     names = {use.component.text for use in uses if use.name.text == instance}
-    return next((c for c in items if isinstance(c, ast.Component) and c.name.text in names), None)
+    components = (item for item in items if isinstance(item, ast.Component))
+    return next((component for component in components if component.name.text in names), None)
 
 
 def suggest_bindings(
@@ -123,11 +142,15 @@ def suggest_bindings(
 def _is_caused_by(
     sign: Span, error: Diagnostic, files: tuple[Parsed, ...], instance: Instance
 ) -> bool:
-    """Is the operand before the sign no condition, or does `!=` repair the line?"""
+    """Does an error come from a `#` that was meant as `!=`?
+
+    It does if a condition was expected directly before the sign, or if `!=` repairs the line.
+    """
     between = sign.source.text[error.span.end : sign.start]
     if error.code in ("D301", "D307") and not between.strip() and "bool" in error.message:
         return True
-    return all(_get_line(d.span) != _get_line(sign) for d in _check_with(sign, files, instance))
+    remaining = _check_with(sign, files, instance)
+    return all(_get_line(other.span) != _get_line(sign) for other in remaining)
 
 
 def _get_line(span: Span) -> tuple[str, int]:
@@ -150,24 +173,26 @@ def _suggest_binding(name: Span, files: tuple[Parsed, ...]) -> str:
     """Return how to bind an unknown name, if it stands for a part of the message received."""
     items = [item for parsed in files for item in parsed.file.items]
     fields = {
-        m.name.text: [f.name.text for f in m.fields] for m in items if isinstance(m, ast.Message)
-    }
-    around = [
-        node
+        item.name.text: [field.name.text for field in item.fields]
         for item in items
-        for node in inside(item)
-        if isinstance(node, ast.Receiver) and node.span.source is name.source
-        if node.span.start <= name.start < node.span.end
-    ]
-    for node in around:
-        message = node.pattern.message
-        is_omitted = all(isinstance(a, ast.NamedArgument) for a in node.pattern.arguments)
-        if is_omitted and name.text in fields.get(message, ()):
+        if isinstance(item, ast.Message)
+    }
+    receivers = [node for node in _list_enclosing(name, items) if isinstance(node, ast.Receiver)]
+    if not receivers:
+        return ""
+
+    for receiver in receivers:
+        message = receiver.pattern.message
+        arguments = receiver.pattern.arguments
+        may_omit_fields = all(isinstance(argument, ast.NamedArgument) for argument in arguments)
+        if may_omit_fields and name.text in fields.get(message, ()):
             return f"bind the field in the pattern: `{message}({', '.join(fields[message])})`"
-    if around and name.text in _SENDER:
-        return _suggest_sender(around[-1], name.text)
-    if around and name.text in _MESSAGE:
-        message = around[-1].pattern.message
+
+    innermost = receivers[-1]
+    if name.text in _SENDER:
+        return _suggest_sender(innermost, name.text)
+    if name.text in _MESSAGE:
+        message = innermost.pattern.message
         bound = f"({', '.join(fields[message])})" if fields.get(message) else ""
         return (
             f"a pattern names the fields and the sender, not the message: `{message}{bound} from p`"
@@ -176,9 +201,11 @@ def _suggest_binding(name: Span, files: tuple[Parsed, ...]) -> str:
 
 
 def _suggest_sender(node: ast.Receiver, name: str) -> str:
+    """Return how to refer to the sender, for code that uses an unbound name such as `src`."""
     if isinstance(node, ast.QuorumHandler | ast.Collect):
         return f"a quorum has many senders: `of {node.pattern.message} as senders` collects them"
-    pattern, nodes = node.pattern.span.text, ""
+    pattern = node.pattern.span.text
+    nodes = ""
     match node.sender:
         case ast.Sender(ast.Ident(given), domain) if domain or not is_capitalised(given):
             return f"the pattern calls the sender `{given}`"

@@ -53,6 +53,7 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
 
 
 def _is_met(premise: Premise, program: Program, history: History) -> bool:
+    """Does a spec have what a stricter reading of a history's guarantee presupposes?"""
     promises = [promise for promise in program.promises if promise.history == history.name]
     stated = {promise.guarantee for promise in promises}
     match premise:

@@ -40,7 +40,7 @@ class JobVariant(Frozen):
         if self.rewrite:
             program = self.rewrite(program)
         declared = {promise.property for promise in program.promises}
-        added = (one for one in self.guarantees if one.property not in declared)
+        added = (promise for promise in self.guarantees if promise.property not in declared)
         program = replace(program, promises=(*program.promises, *added))
         return program if self.properties is None else program.select_properties(self.properties)
 
@@ -71,7 +71,8 @@ def derive(
     if faults is not None:
         clauses = tuple(clause for line in faults for clause in _parse_faults(job, line))
         job = replace(job, instance=replace(job.instance, faults=ast.Faults(clauses)))
-    added, names = tuple(guarantees), None
+    added = tuple(guarantees)
+    names = None
     if properties is not None:
         names = tuple(dict.fromkeys((*properties, *(promise.property for promise in added))))
     return JobVariant(replace(job, expectations=()), names, added, rewrite)
@@ -95,7 +96,8 @@ def set_budget(clause: ast.FaultClause, limit: int) -> ast.FaultClause:
             parts = (*clause.parts[:place], budget.at(part.span), *clause.parts[place + 1 :])
             return replace(clause, parts=parts)
     last = clause.parts[-1].span
-    return replace(clause, parts=(*clause.parts, budget.at(last._replace(start=last.end))))
+    end_of_line = last._replace(start=last.end)
+    return replace(clause, parts=(*clause.parts, budget.at(end_of_line)))
 
 
 def make_reliable(program: Program) -> Program:

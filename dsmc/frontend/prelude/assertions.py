@@ -28,5 +28,5 @@ def is_selected(prop: Property, names: Collection[str]) -> bool:
 
 
 def _read_names(span: Span) -> list[str]:
-    found = is_prelude(span.source) and _COMMENT.match(span.source.text, span.end)
-    return found[1].split() if found else []
+    comment = is_prelude(span.source) and _COMMENT.match(span.source.text, span.end)
+    return comment[1].split() if comment else []

@@ -1,4 +1,4 @@
-"""Tells the files that come with dsmc from the user's own."""
+"""Distinguishes the files that come with dsmc from the user's own."""
 
 from __future__ import annotations
 

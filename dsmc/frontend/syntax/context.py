@@ -33,6 +33,9 @@ _BLOCKS = {
 #: With these, the mistake is more likely in the construct than in its place.
 _AMBIGUOUS = ("VAR", "LET", "INIT", "ASSERT")
 _ASSIGNMENTS = frozenset(("BECOMES", "ADDS", "REMOVES"))
+_HEAD_ENDS = ("_SEP", "_LBRACE", "_RBRACE", END)
+#: The words with which a fault line can begin.
+_FAULT_WORDS = tuple(name.split()[0] for name in FAULTS)
 
 
 def find_start(tokens: list[Token], at: int) -> int:
@@ -43,28 +46,32 @@ def find_start(tokens: list[Token], at: int) -> int:
 def explain_misplaced(
     lark: Lark, tokens: list[Token], at: int, source: Source
 ) -> Diagnostic | None:
-    """Return the error of a construct that another kind of block would accept."""
+    """Return the error of a construct that another kind of block would accept.
+
+    The parser has stopped at the token `at`. Only the head of the construct is tried in the other blocks:
+    its tokens up to the first brace or the end of its line.
+    """
+    kinds = [*(token.type for token in tokens), END]
     start = find_start(tokens, at)
-    kinds = [*(token.type for token in tokens[start:]), END]
-    length = next(i for i, kind in enumerate(kinds) if kind in ("_SEP", "_LBRACE", "_RBRACE", END))
-    head = kinds[:length]
-    if not head or at > start + length or head[0] in _AMBIGUOUS:
+    end = next(i for i in range(start, len(kinds)) if kinds[i] in _HEAD_ENDS)
+    head = kinds[start:end]
+    if not head or at > end or head[0] in _AMBIGUOUS:
         return None
-    if at > start and not _accepts(lark, [*(token.type for token in tokens[:start]), "NAME"]):
+    if at > start and not _accepts(lark, [*kinds[:start], "NAME"]):
         return None  # this block has its own construct with the keyword, as an object has `fun`
-    rest = tokens[at + 1 : start + length + 1]
-    if kinds[length] != "_LBRACE":
-        kinds[length:] = ["_SEP"]
-    elif rest and _accepts(lark, [token.type for token in (*tokens[:at], *rest)]):
+    has_body = kinds[end] == "_LBRACE"
+    if has_body and at < end and _accepts(lark, kinds[:at] + kinds[at + 1 : end + 1]):
         return None  # one word too many, such as `on` before an arm of `receive`
+
+    construct = [*head, "_LBRACE" if has_body else "_SEP"]
     first = tokens[start]
     is_plausible = {
-        "role": _is_in_role(tokens, start) or not _accepts(lark, [*head, kinds[length]]),
-        "faults": any(first == name.partition(" ")[0] for name in FAULTS),
+        "role": _is_in_role(tokens, start) or not _accepts(lark, construct),
+        "faults": first in _FAULT_WORDS,
         "code": head[0] != "NAME" or not _ASSIGNMENTS.isdisjoint(head),
     }
     for block, (opening, where, help) in _BLOCKS.items():
-        if is_plausible.get(block, True) and _accepts(lark, [*opening, *head, kinds[length]]):
+        if is_plausible.get(block, True) and _accepts(lark, [*opening, *construct]):
             span = Span(source, first.start_pos or 0, first.end_pos or 0)
             what = "this" if first.type == "NAME" else f"`{first}`"
             return Diagnostic("D102", f"{what} belongs {where}", span, help=help)
@@ -76,11 +83,16 @@ def _accepts(lark: Lark, kinds: list[str]) -> bool:
 
 
 def _is_in_role(tokens: list[Token], at: int) -> bool:
-    depth, is_role = 0, False
+    """Is the outermost block around a token that of a role?"""
+    depth = 0
+    is_role = False
     for i, token in enumerate(tokens[:at]):
-        if token.type == "_LBRACE" and not depth:
-            is_role = tokens[find_start(tokens, i)].type == "ROLE"
-        depth += (token.type == "_LBRACE") - (token.type == "_RBRACE")
+        if token.type == "_LBRACE":
+            if depth == 0:
+                is_role = tokens[find_start(tokens, i)].type == "ROLE"
+            depth += 1
+        elif token.type == "_RBRACE":
+            depth -= 1
     return is_role and depth > 0
 
 
@@ -90,12 +102,15 @@ def explain_unfinished(
     """Return the error of a line that ends in an operator, if an operand there repairs what follows."""
     kinds = [*(token.type for token in tokens), END]
     for i in range(at, find_start(tokens, at), -1):
-        last, is_closed = tokens[i - 1], kinds[i] in ("_RBRACE", END)
-        if last.type in OPERATORS and (is_closed or tokens[i].line != last.line):
-            operand = ["NAME"] if is_closed else ["NAME", "_SEP"]
-            if _accepts(lark, [*kinds[:i], *operand, *kinds[i : at + 2]]):
+        last = tokens[i - 1]
+        ends_block = kinds[i] in ("_RBRACE", END)
+        ends_line = ends_block or tokens[i].line != last.line
+        if last.type in OPERATORS and ends_line:
+            operand = ["NAME"] if ends_block else ["NAME", "_SEP"]
+            repaired = [*kinds[:i], *operand, *kinds[i : at + 2]]  # to one token past the error
+            if _accepts(lark, repaired):
                 span = Span(source, last.start_pos or 0, last.end_pos or 0)
-                label = "" if is_closed else "so the next line is read as its continuation"
+                label = "" if ends_block else "so the next line is read as its continuation"
                 help = "add the missing right-hand side"
                 return Diagnostic("D102", f"nothing follows `{last}`", span, label, help)
     return None

@@ -244,17 +244,22 @@ def blank_foreign_comments(source: Source) -> tuple[str, list[Diagnostic]]:
     """Return the text with spaces in place of other languages' comments, and an error for each."""
     errors = []
 
-    def blank(found: re.Match[str]) -> str:
-        before = source.text[: found.start()].rpartition("\n")[2]
-        divides = re.search(r"[\w)\]] *$", before) and re.fullmatch(_DIVISOR, found[0])
-        if not found.lastgroup or divides:
-            return found[0]
-        sign = found[0][: 3 if found["doc"] else 2]
-        span = Span(source, found.start(), found.start() + len(sign))
+    def blank(match: re.Match[str]) -> str:
+        text = match[0]
+        is_foreign = match.lastgroup is not None
+        _, _, line_before = source.text[: match.start()].rpartition("\n")
+        follows_operand = re.search(r"[\w)\]] *$", line_before)
+        is_division = follows_operand and re.fullmatch(_DIVISOR, text)
+        if is_division or not is_foreign:
+            return text
+
+        sign = '"""' if match["doc"] else text[:2]
+        span = Span(source, match.start(), match.start() + len(sign))
         help = "begin each line of a comment with `#`, or with `##` to document a declaration"
-        help += "; integer division is `div`" if sign == "//" and before.strip() else ""
+        if sign == "//" and line_before.strip():
+            help += "; integer division is `div`"
         errors.append(Diagnostic("D106", f"`{sign}` does not begin a comment", span, help=help))
-        return re.sub(r"[^\n]", " ", found[0])
+        return re.sub(r"[^\n]", " ", text)
 
     return re.sub(_COMMENT, blank, source.text, flags=re.DOTALL | re.MULTILINE), errors
 
@@ -264,71 +269,85 @@ def explain_habits(errors: Iterable[Diagnostic], text: str) -> Iterator[Diagnost
 
     `text` is the source as it was parsed.
     """
-    lines, explained = text.split("\n"), set[int]()
-    heads = _find_python_blocks(lines)
+    lines = text.split("\n")
+    colon_by_line = _find_python_blocks(lines)
+    explained_lines: set[int] = set()
     for error in errors:
         if error.code not in _SYNTAX_ERRORS:
             yield error
-        elif colon := _find_python_colon(error.span, lines, heads):
-            if colon.line not in explained:
-                explained.add(colon.line)
+        elif colon := _find_python_colon(error.span, lines, colon_by_line):
+            if colon.line not in explained_lines:
+                explained_lines.add(colon.line)
                 yield Diagnostic("D102", "`:` does not begin a block", colon, help=_BRACES)
-        elif error.span.line not in explained:
-            habit = _find_habit(error, lines[error.span.line - 1].partition("#")[0])
-            is_unknown_sign = error.code == "D101" and not re.fullmatch(
-                r"write `(not )?\S+`", error.help
-            )
-            if habit or is_unknown_sign:  # the other errors of the line only follow from it
-                explained.add(error.span.line)
+        elif error.span.line not in explained_lines:
+            code, _, _ = lines[error.span.line - 1].partition("#")
+            habit = _find_habit(error, code)
+            if habit or _is_unknown_sign(error):  # the other errors of the line only follow from it
+                explained_lines.add(error.span.line)
             yield habit or error
+
+
+def _is_unknown_sign(error: Diagnostic) -> bool:
+    """Is it the error of a sign for which this language has no direct replacement?"""
+    return error.code == "D101" and not re.fullmatch(r"write `(not )?\S+`", error.help)
 
 
 def _find_python_blocks(lines: list[str]) -> dict[int, int]:
     """Return, for each line of a block in Python's style, the offset of the outermost block's colon."""
-    heads, offset = {}, 0
-    colon = depth = 0
+    colon_by_line = {}
+    line_start = 0
+    colon: int | None = None  # that of the current block
+    head_indent = 0
     for number, line in enumerate(lines, 1):
         code = line.partition("#")[0].rstrip()
         indent = len(code) - len(code.lstrip())
-        if code and not (colon and indent > depth):
+        if code and indent <= head_indent:
+            colon = None
+        if colon is None:
             head = re.fullmatch(rf"\s*{_PYTHON_HEAD}", code)
-            if head and _is_among_fields(lines, number):
-                head = None
-            colon, depth = offset + head.start(1) if head else 0, indent
-        if colon:
-            heads[number] = colon
-        offset += len(line) + 1
-    return heads
+            if head and not _is_among_fields(lines, number):
+                colon = line_start + head.start(1)
+                head_indent = indent
+        if colon is not None:
+            colon_by_line[number] = colon
+        line_start += len(line) + 1
+    return colon_by_line
 
 
-def _find_python_colon(error: Span, lines: list[str], heads: dict[int, int]) -> Span | None:
+def _find_python_colon(error: Span, lines: list[str], colon_by_line: dict[int, int]) -> Span | None:
     """Return the colon of the indented block around an error, or of a block on one line."""
-    if colon := heads.get(error.line):
+    if colon := colon_by_line.get(error.line):
         return Span(error.source, colon, colon + 1)
-    before = lines[error.line - 1][: error.source.position(error.start)[1]]
-    is_head = error.text == ":" and re.search(rf"{_START}(?!for +\w+ *:){_PYTHON_HEAD}$", before)
+    if error.text != ":":
+        return None
+    _, column = error.source.position(error.start)
+    up_to_colon = lines[error.line - 1][:column]
+    is_head = re.search(rf"{_START}(?!for +\w+ *:){_PYTHON_HEAD}$", up_to_colon)
     return error if is_head and not _is_among_fields(lines, error.line) else None
 
 
 def _is_among_fields(lines: list[str], number: int) -> bool:
-    return bool(re.search(_IN_FIELDS, re.sub("#.*", "", "\n".join(lines[: number - 1]))))
+    """Does a line begin inside the fields of a record, or inside parentheses?"""
+    code_before = re.sub("#.*", "", "\n".join(lines[: number - 1]))
+    return bool(re.search(_IN_FIELDS, code_before))
 
 
 def _find_habit(error: Diagnostic, line: str) -> Diagnostic | None:
-    source, start, _ = error.span
-    offset = start - source.position(start)[1] + 1
-    code = re.sub(r'(?<=")[^"]*(?=")', lambda found: " " * len(found[0]), line)
+    """Return the hint of the first habit that matches at an error in a line."""
+    source = error.span.source
+    _, column = source.position(error.span.start)
+    index = column - 1
+    line_start = error.span.start - index
+    without_strings = re.sub(r'(?<=")[^"]*(?=")', lambda string: " " * len(string[0]), line)
     for pattern, help in _HABITS:
-        if found := next(
-            (one for one in re.finditer(pattern, code) if _is_at(one, start - offset)), None
-        ):
-            span = Span(source, offset + found.start(1), offset + found.end(1))
-            return Diagnostic("D102", f"`{span.text}` is not valid syntax", span, help=help)
+        for match in re.finditer(pattern, without_strings):
+            if _is_at(match, index):
+                span = Span(source, line_start + match.start(1), line_start + match.end(1))
+                return Diagnostic("D102", f"`{span.text}` is not valid syntax", span, help=help)
     return None
 
 
-def _is_at(found: re.Match[str], column: int) -> bool:
-    """Is the error inside the match, or at the token after it?"""
-    return found.start() <= column and bool(
-        re.fullmatch(r"\w*\s*", found.string[found.end() : column])
-    )
+def _is_at(match: re.Match[str], index: int) -> bool:
+    """Is an index inside a match, or at the token after it?"""
+    between = match.string[match.end() : index]
+    return match.start() <= index and bool(re.fullmatch(r"\w*\s*", between))

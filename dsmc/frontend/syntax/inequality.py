@@ -28,11 +28,15 @@ def find_candidates(tokens: Iterable[Token], source: Source) -> Iterator[Span]:
 
 
 def _is_operand(comment: str) -> bool:
-    """Prose has two words in a row, or punctuation that expressions lack."""
+    """Could a comment, up to a further `#` or the brace of a block, be an expression and not prose?"""
     code = re.split(r"#|(?<=[\w)\]]) *\{", comment, maxsplit=1)[0]
-    if not re.match(rf" *(?!({_JOINING})\b)[\w({{\[-]", code) or re.search(r"[`'\"]|\. *$", code):
+    begins_like_operand = re.match(rf" *(?!({_JOINING})\b)[\w({{\[-]", code)
+    has_quotes_or_full_stop = re.search(r"[`'\"]|\. *$", code)
+    if has_quotes_or_full_stop or not begins_like_operand:
         return False
-    return not re.search(r"\w +\w", re.sub(rf"\b({_JOINING}|forall|exists)\b", "+", code))
+    without_keywords = re.sub(rf"\b({_JOINING}|forall|exists)\b", "+", code)
+    has_adjacent_words = re.search(r"\w +\w", without_keywords)
+    return not has_adjacent_words
 
 
 def as_inequality(text: str, sign: Span, operator: str = "!=") -> str:

@@ -39,8 +39,9 @@ def suggest_arithmetic(before: str, after: str) -> str:
 
 def _write_field(value: str, mask: int) -> str:
     """Return `value & mask` as arithmetic, if the set bits of the mask are adjacent."""
-    lowest = mask & -mask
-    if not mask or (mask + lowest) & mask:
+    lowest = mask & -mask  # the lowest set bit
+    has_gaps = (mask + lowest) & mask  # the carry clears only the lowest run of set bits
+    if not mask or has_gaps:
         return ""
     size = mask // lowest + 1
     return f"{value} mod {size}" if lowest == 1 else f"{value} div {lowest} mod {size} * {lowest}"
@@ -48,9 +49,16 @@ def _write_field(value: str, mask: int) -> str:
 
 def _find_left_operand(line: str) -> str:
     """Return the expression at the end of a line, in parentheses if it contains an operator."""
-    outer = line  # the line, with each pair of brackets and its content as one word
-    while (flat := re.sub(r"[(\[][^()\[\]]*[)\]]", lambda m: "_" * len(m[0]), outer)) != outer:
-        outer = flat
-    start = max((found.end() for found in re.finditer(rf"[(\[]|{_BOUNDARY}", outer)), default=0)
+    flat = _hide_brackets(line)
+    boundaries = re.finditer(rf"[(\[]|{_BOUNDARY}", flat)
+    start = max((boundary.end() for boundary in boundaries), default=0)
     operand = line[start:].strip() or "x"
-    return operand if re.fullmatch(r"[\w.?]*", outer[start:].strip()) else f"({operand})"
+    is_simple = re.fullmatch(r"[\w.?]*", flat[start:].strip())
+    return operand if is_simple else f"({operand})"
+
+
+def _hide_brackets(line: str) -> str:
+    """Replace each pair of brackets and its content by underscores: `f(a + b)` becomes `f_______`."""
+    while innermost := re.search(r"[(\[][^()\[\]]*[)\]]", line):
+        line = line.replace(innermost[0], "_" * len(innermost[0]))
+    return line

@@ -14,10 +14,11 @@ def join_primes(tokens: Sequence[Token]) -> list[Token]:
     """Return the tokens with the primes of an expected property joined to its name."""
     joined: list[Token] = []
     for place, token in enumerate(tokens):
-        is_after_name = token.value == "'" and [one.type for one in joined[-3:]] == _BEFORE
+        is_after_name = token.value == "'" and [earlier.type for earlier in joined[-3:]] == _BEFORE
         if is_after_name and _find_next_word(tokens, place) in _OUTCOMES:
             name = joined[-1].update(value=joined[-1] + token)
-            name.end_pos, name.end_column = token.end_pos, token.end_column
+            name.end_pos = token.end_pos
+            name.end_column = token.end_column
             joined[-1] = name
         else:
             joined.append(token)

@@ -23,27 +23,30 @@ _OUTSIDE_TYPES = frozenset(
 def join_shifts(tokens: Sequence[Token]) -> list[Token]:
     """Return the tokens with each `>>` as one, except where it closes two types: `seq<set<T>>`."""
     joined: list[Token] = []
-    opened = [0]  # for each open bracket, the `<` directly inside it that may have begun a type
+    open_types = [0]
     place = 0
     while place < len(tokens):
         token = tokens[place]
         place += 1
-        if token.type == "MORETHAN" and _completes_shift(tokens, place, opened[-1]):
+        if token.type == "MORETHAN" and _completes_shift(tokens, place, open_types[-1]):
             token = Token.new_borrow_pos("SHIFT_RIGHT", ">>", token)
-            token.end_pos, token.end_column = tokens[place].end_pos, tokens[place].end_column
+            token.end_pos = tokens[place].end_pos
+            token.end_column = tokens[place].end_column
             place += 1
+        joined.append(token)
+
+        # For each open bracket, count the `<` directly inside it that may have begun a type.
         match token.type:
             case "LPAR" | "LSQB" | "LBRACE":
-                opened.append(0)
-            case "RPAR" | "RSQB" | "RBRACE" if len(opened) > 1:
-                opened.pop()
+                open_types.append(0)
+            case "RPAR" | "RSQB" | "RBRACE" if len(open_types) > 1:
+                open_types.pop()
             case "LESSTHAN":
-                opened[-1] += 1
-            case "MORETHAN" if opened[-1]:
-                opened[-1] -= 1
+                open_types[-1] += 1
+            case "MORETHAN" if open_types[-1]:
+                open_types[-1] -= 1
             case kind if kind in _OUTSIDE_TYPES:
-                opened[-1] = 0
-        joined.append(token)
+                open_types[-1] = 0
     return joined
 
 
@@ -51,7 +54,8 @@ def _completes_shift(tokens: Sequence[Token], place: int, open_types: int) -> bo
     """Does the token at a place make a shift of the `>` before it?"""
     if place == len(tokens) or tokens[place].type != "MORETHAN":
         return False
-    following = next((one.type for one in tokens[place + 1 : place + 3] if one.type != "SPACE"), "")
+    next_kinds = (token.type for token in tokens[place + 1 : place + 3])
+    following = next((kind for kind in next_kinds if kind != "SPACE"), "")
     return open_types < 2 or following in _OPERAND_STARTS
 
 
@@ -70,7 +74,8 @@ def _walk(tree: Tree, stops_at: Callable[[Tree], bool] = lambda _: False) -> Ite
     """Yield the nodes of a tree, except those below a node that it `stops_at`."""
     waiting = [tree]
     while waiting:
-        yield (node := waiting.pop())
+        node = waiting.pop()
+        yield node
         if not stops_at(node):
             waiting += (child for child in node.children if isinstance(child, Tree))
 
@@ -90,22 +95,26 @@ def _is_ambiguous(node: Tree) -> bool:
 def _report_ambiguity(node: Tree, source: Source) -> Diagnostic:
     """Return the error for an operator with a shift as an operand, which shows both groupings."""
 
-    def quote(first: Part, last: Part) -> str:
+    def quote(first: Part, through: Part = None) -> str:
+        last = through or first
         assert isinstance(first, Tree)
         assert isinstance(last, Tree)
         return " ".join(source.text[first.outer_start : last.outer_end].split())
 
-    (left, _, right), sign = node.children, _find_sign(node)
-    if _is_shift(left):
-        (value, _, count), shift = left.children, _find_sign(left)
-        rest = quote(right, right)
-        shift_first = f"({quote(left, left)}) {sign} {f'({rest})' if _is_shift(right) else rest}"
-        shift_last = f"{quote(value, value)} {shift} ({quote(count, right)})"
-    else:
+    left, _, right = node.children
+    sign = _find_sign(node)
+    if _is_shift(left):  # value << count + right
+        value, _, count = left.children
+        shift = _find_sign(left)
+        rest = f"({quote(right)})" if _is_shift(right) else quote(right)
+        shift_first = f"({quote(left)}) {sign} {rest}"
+        shift_last = f"{quote(value)} {shift} ({quote(count, through=right)})"
+    else:  # left + value << count
         assert _is_shift(right)
-        (value, _, count), shift = right.children, _find_sign(right)
-        shift_first = f"{quote(left, left)} {sign} ({quote(right, right)})"
-        shift_last = f"({quote(left, value)}) {shift} {quote(count, count)}"
+        value, _, count = right.children
+        shift = _find_sign(right)
+        shift_first = f"{quote(left)} {sign} ({quote(right)})"
+        shift_last = f"({quote(left, through=value)}) {shift} {quote(count)}"
     message = f"`{shift}` next to `{sign}` needs parentheses"
     help = f"write `{shift_first}` or `{shift_last}`"
     return Diagnostic("D108", message, Span(source, node.start, node.end), help=help)

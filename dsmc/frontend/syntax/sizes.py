@@ -32,7 +32,8 @@ def find_oversized(tree: Tree, source: Source) -> Diagnostic | None:
             return Diagnostic("D409", message, span, "", "use `match` for a long `else if` chain")
         for child in node.children:
             if isinstance(child, Tree):
-                stack.append((child, depth + (child.rule in ("block", "if_statement"))))
+                is_nested = child.rule in ("block", "if_statement")
+                stack.append((child, depth + 1 if is_nested else depth))
             elif child is not None and child.type == "INT" and count_digits(child) > MAX_DIGITS:
                 start = child.start_pos or 0
                 digits = count_digits(child)

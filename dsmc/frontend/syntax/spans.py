@@ -8,7 +8,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator
 from functools import lru_cache
-from operator import itemgetter
+from typing import NamedTuple
 
 from dsmc.base.frozen import Node
 from dsmc.base.source import Source, Span
@@ -20,7 +20,16 @@ from dsmc.frontend.syntax.stored import parse_once
 #: The number of files whose syntax is kept.
 _CACHED_FILES = 32
 #: A line break after one of the first tokens, or before one of the second, needs no space.
-_TIGHT_AFTER, _TIGHT_BEFORE = ("(", "[", "."), (")", "]", ".", ",")
+_TIGHT_AFTER = ("(", "[", ".")
+_TIGHT_BEFORE = (")", "]", ".", ",")
+
+
+class _Gap(NamedTuple):
+    """The space between two tokens, and the text that replaces it on one line."""
+
+    start: int
+    end: int
+    replacement: str
 
 
 def list_syntax(span: Span) -> list[Node]:
@@ -43,13 +52,16 @@ def find_statement(span: Span) -> Node | None:
 
 def find_enclosing(span: Span) -> Span:
     """Return the innermost statement that contains a span, or the span itself if there is none."""
-    found = span
+    statements: list[Node] = []
     for node in _list_starting(span._replace(start=0, end=span.start + 1)):
-        items = node.items if isinstance(node, ast.Block) else ()
-        for one in (node,) if isinstance(node, ast.IfStatement) else items:
-            if one.span.start <= span.start and span.end <= one.span.end:
-                found = one.span
-    return found
+        if isinstance(node, ast.Block):
+            statements += node.items
+        elif isinstance(node, ast.IfStatement):  # an `else if` is no item of a block
+            statements.append(node)
+    for statement in reversed(statements):
+        if statement.span.start <= span.start and span.end <= statement.span.end:
+            return statement.span
+    return span
 
 
 def find_head(span: Span) -> Span:
@@ -64,36 +76,50 @@ def join_lines(span: Span) -> str:
     text = span.text
     if text.isprintable() and "  " not in text:
         return text
-    gaps, joined, position = _list_gaps(span.source), "", span.start
-    first, last = (bisect_left(gaps, n, key=itemgetter(0)) for n in (span.start, span.end))
-    for start, end, replacement in gaps[first:last]:
-        joined += span.source.text[position:start] + replacement
-        position = end
+    gaps = _list_gaps(span.source)
+    first = bisect_left(gaps, span.start, key=lambda gap: gap.start)
+    last = bisect_left(gaps, span.end, key=lambda gap: gap.start)
+
+    joined = ""
+    position = span.start
+    for gap in gaps[first:last]:
+        joined += span.source.text[position : gap.start] + gap.replacement
+        position = gap.end
     return joined + span.source.text[position : span.end]
 
 
 @lru_cache(maxsize=_CACHED_FILES)
-def _list_gaps(source: Source) -> list[tuple[int, int, str]]:
-    """Return the start and end of the space between each two tokens, and its form on one line."""
-    gaps: list[tuple[int, int, str]] = []
-    previous, start, is_separator = "", 0, False
+def _list_gaps(source: Source) -> list[_Gap]:
+    """Return the gaps between the tokens of a file, in order."""
+    gaps = []
+    previous = ""
+    start = 0
+    has_separator = False
     for token in Layout().arrange(tokenize(source)):
         if token.type == "_SEP":
-            is_separator = True
+            has_separator = True
             continue
         end = token.start_pos or 0
         if start < end:
             is_tight = previous in _TIGHT_AFTER or token in _TIGHT_BEFORE
-            is_removed = is_tight and "\n" in source.text[start:end]
-            gaps.append((start, end, "; " if is_separator else "" if is_removed else " "))
-        previous, start, is_separator = token, token.end_pos or 0, False
+            if has_separator:
+                replacement = "; "
+            elif is_tight and "\n" in source.text[start:end]:
+                replacement = ""
+            else:
+                replacement = " "
+            gaps.append(_Gap(start, end, replacement))
+        previous = token
+        start = token.end_pos or 0
+        has_separator = False
     return gaps
 
 
 def _list_starting(span: Span) -> list[Node]:
     """Return the nodes that begin inside a span."""
     nodes = _list_nodes(span.source) if span.source.name else []
-    first, last = (bisect_left(nodes, n, key=_get_start) for n in (span.start, span.end))
+    first = bisect_left(nodes, span.start, key=_get_start)
+    last = bisect_left(nodes, span.end, key=_get_start)
     return nodes[first:last]
 
 
@@ -108,11 +134,12 @@ def _get_start(node: Node) -> int:
 
 
 def _walk(syntax: object) -> Iterator[Node]:
+    """Yield all nodes of a tree, outer ones first. Recursion could fail on a deep tree."""
     waiting = [syntax]
     while waiting:
         part = waiting.pop()
         if isinstance(part, Node):
             yield part
-            part = part._key(part)
+            part = part._key(part)  # the tuple of its fields
         if isinstance(part, tuple):
             waiting += reversed(part)
