@@ -104,3 +104,11 @@ def test_a_statement_of_an_action(statement: str, spec: Write) -> None:
 def test_a_part_of_a_protocol(member: str, top: str, spec: Write) -> None:
     whole = ROLES % (member, top)
     assert_understood(whole, spec(whole))
+
+
+@pytest.mark.parametrize("first_line", ["var x: bool = false }", "}", "} }"])
+def test_a_stray_brace_and_an_unclosed_block_are_both_reported(first_line):
+    text = first_line + "\nrole R {\n  var y: bool = false\n  var z: bool = false\n"
+    problems = parse(Source("braces.dsm", text)).problems
+    reported = {(problem.span.line, problem.message) for problem in problems}
+    assert reported == {(1, "`}` is not expected here"), (2, "`{` is never closed")}

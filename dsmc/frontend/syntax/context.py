@@ -31,7 +31,7 @@ _BLOCKS = {
     ),
 }
 #: With these, the mistake is more likely in the construct than in its place.
-_AMBIGUOUS = ("VAR", "LET", "INIT", "ASSERT")
+_AMBIGUOUS = ("VAR", "LET", "INIT", "ASSERT", "BROKEN")
 _ASSIGNMENTS = frozenset(("BECOMES", "ADDS", "REMOVES"))
 _HEAD_ENDS = ("_SEP", "_LBRACE", "_RBRACE", END)
 #: The words with which a fault line can begin.

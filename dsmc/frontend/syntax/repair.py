@@ -116,9 +116,9 @@ def _part_around(tokens: list[Token], at: int) -> tuple[int, int]:
     while (start > 0 or end < len(tokens)) and all(t.type == "BROKEN" for t in tokens[start:end]):
         before, after = tokens[start - 1 : start], tokens[end : end + 1]
         is_block = all(t.type != "_SEP" for t in (*before, *after))
-        if is_block or before[0].type == "_SEP":
+        if is_block or (before and before[0].type == "_SEP"):
             start = _edge(tokens, start - 1, -1)
-        if is_block or after[0].type == "_SEP":
+        if is_block or (after and after[0].type == "_SEP"):
             end = _edge(tokens, end + 1, 1)
     return start, end
 
