@@ -23,6 +23,7 @@ from dsmc.frontend.typecheck.conversion import poisoned
 from dsmc.frontend.typecheck.expansion import Expanded, expand
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.properties import PROPERTY
+from dsmc.frontend.typecheck.protocol import Items
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -158,7 +159,7 @@ class _Refines:
         # Blocks with the same constants and types share one checked program.
         key = tuple(self._abstract.overrides.items()), tuple(self._abstract.types.items())
         if key not in self._instances or self._abstract.problems:
-            items = [
+            items: Items = [
                 (item, file) for item, file in self._items if not isinstance(item, ast.Refines)
             ]
             checked = program.check_items(self._abstract, items, Instance())

@@ -233,7 +233,8 @@ class RoleExpander:
     ) -> list[Any]:
         """Return what an instance declares once for all roles, starting with its type parameters."""
         renamer = Renamer(self._project, inner)
-        arguments = zip(renamer.rewrite(component.type_parameters), use.arguments, strict=True)
+        types: tuple[Any, ...] = use.arguments  # the parser cannot rule out expressions here
+        arguments = zip(renamer.rewrite(component.type_parameters), types, strict=True)
         items: list[Any] = [ast.TypeAlias_(name, (), of).at(name.span) for name, of in arguments]
         items += [renamer.rewrite(item) for item in component.members if isinstance(item, SHARED)]
         for member in inner.shared:
