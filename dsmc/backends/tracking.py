@@ -87,7 +87,7 @@ class Tracker:
     def _list_successors(self, source: State | None, view: View) -> Collection[State]:
         """Return the successors that have a view. Those of None are the initial states.
 
-        Raises `EnoughError` as soon as too many have this view.
+        A step with a range error has none. Raises `EnoughError` as soon as too many have this view.
         """
         poll()
         if source in self._successors:

@@ -388,9 +388,8 @@ class SampledMachine(PythonMachine):
 
 def _get_target(path: Path) -> Values:
     """Return the state after a path through a step, which must have no error."""
-    target: Values
     target, _failed_assertions = path.result
-    return target
+    return tuple(target)
 
 
 def _list_chosen_terms(path: Path) -> list[Term]:
