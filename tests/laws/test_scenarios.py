@@ -50,7 +50,7 @@ def test_the_guide_agrees_with_the_player(name):
     ("name", "edit"),
     [
         ("copies", Edit("traces.scenarios.conditions", "ordinal - node.type.first", "ordinal")),
-        ("parts of steps", Edit("traces.scenarios.guide", "if count < most", "if count > most")),
+        ("parts of steps", Edit("traces.scenarios.guide", "parts[:most]", "[]")),
     ],
     ids=["wrong node", "no later parts"],
 )

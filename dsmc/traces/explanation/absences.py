@@ -62,6 +62,7 @@ class Absences:
         return added
 
     def _add_unreached(self, thread: ThreadAhead) -> Vertex | None:
+        """Add the first write ahead of a thread that would replace a value near the violation."""
         trace = self._trace
         last_step = self._find_last_step(thread, trace.length)
         for write in thread.effects:
@@ -99,6 +100,7 @@ class Absences:
             self._graph.add(crash.number, absence, self._list_edges(effect, crash))
 
     def _list_prevented(self, crash: Step) -> Iterator[tuple[int, Effect]]:
+        """Yield the effects that a crash prevents, each with the lane of its node."""
         if crash.is_interrupted and crash.lane is not None:
             for effect in list_interrupted(self._trace, crash, self._graph.accesses[crash.number]):
                 yield crash.lane, effect
@@ -110,6 +112,7 @@ class Absences:
                     yield thread.lane, effect
 
     def _list_edges(self, effect: Effect, crash: Step) -> list[Edge]:
+        """Return the edges from whatever would have noticed an effect that a crash prevents."""
         root = self._graph.root
         if effect.sent:
             return [link_withheld(self._trace, self._graph)]

@@ -16,7 +16,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, list_conditions
 from dsmc.ir.names import written
-from dsmc.ir.ops import OPS, Op
+from dsmc.ir.ops import Op
 from dsmc.ir.width import is_wide_domain, is_wide_integer, list_wide_choices
 from dsmc.traces.explanation.computations import (
     AnyReason,
@@ -24,6 +24,7 @@ from dsmc.traces.explanation.computations import (
     Operation,
     Reason,
     Recorder,
+    get_sign,
     has_wide_operand,
 )
 from dsmc.traces.record.accesses import Access, Evaluation, Location
@@ -69,30 +70,38 @@ def find_arithmetic(trace: TraceData) -> Iterator[tuple[Step, Arithmetic]]:
         accesses = run.get_graph().accesses[number]
         needed = [access for access in accesses if access.distance < BACKGROUND]
         if number:
-            picks = [*_list_picks(step, run, needed), *_list_narrow_picks(step, accesses)]
+            picks = [*_list_wide_picks(step, run, needed), *_list_narrow_picks(step, accesses)]
         else:
             picks = list(_list_initial_choices(step, needed))
         if not may_calculate:
             yield step, Arithmetic(tuple(picks), [])
             continue
 
-        recorded = [*recorder.record(number, trace.states[number - 1] if number else {}, needed)]
-        found = [one for _, whole in recorded for one in _search(whole, _find_name(whole))]
-        if step.error and recorded and (overflow := _find_overflow(recorded[-1][1])):
-            found = [
-                *(one for one in found if one.formula.expr is not overflow.formula.expr),
-                overflow,
-            ]
-        yield step, Arithmetic(tuple(picks), found)
+        before = trace.states[number - 1] if number else {}
+        values = [value for _, value in recorder.record(number, before, needed)]
+        yield step, Arithmetic(tuple(picks), _list_step_calculations(step, values))
 
 
-def _list_picks(step: Step, run: Execution, needed: Sequence[Access]) -> Iterator[Change]:
-    """In a step without a record, such as one with a long loop, every pick may matter."""
-    statements = [one.evaluation.statement for one in needed if one.evaluation]
-    for pick, value, elements in run.get_picked(step.number):
-        if is_written(pick.span) and (pick in statements or len(statements) < len(needed)):
-            name, shown = Phrase(Name(written(pick.name))), Phrase(Shown(pick.type, value))
-            iteration = join(", ", [equate(Name(one.name), one.value) for one in elements])
+def _list_step_calculations(step: Step, values: list[Computation]) -> list[Calculation]:
+    """Return the calculations behind the values of a step, and last the overflow that ends it, if any."""
+    calculations: list[Calculation] = []
+    for value in values:
+        calculations += _search(value, _find_name(value))
+    if step.error and values and (overflow := _find_overflow(values[-1])):
+        others = [c for c in calculations if c.formula.expr is not overflow.formula.expr]
+        return [*others, overflow]
+    return calculations
+
+
+def _list_wide_picks(step: Step, run: Execution, needed: Sequence[Access]) -> Iterator[Change]:
+    """Yield the wide choices of a step that matter. Without a record, as in a long loop, all may."""
+    statements = [access.evaluation.statement for access in needed if access.evaluation]
+    is_unrecorded = len(statements) < len(needed)
+    for pick, value, loop_variables in run.get_picked(step.number):
+        if is_written(pick.span) and (pick in statements or is_unrecorded):
+            name = Phrase(Name(written(pick.name)))
+            shown = Phrase(Shown(pick.type, value))
+            iteration = join(", ", [equate(Name(v.name), v.value) for v in loop_variables])
             yield Change(name, "", shown, step.lane, iteration=iteration or None)
 
 
@@ -112,10 +121,14 @@ def _list_narrow_picks(step: Step, accesses: Sequence[Access]) -> Iterator[Chang
 
 
 def _list_initial_choices(start: Step, needed: Sequence[Access]) -> Iterator[Change]:
-    statements = (one.evaluation.statement for one in needed if one.evaluation)
-    picks = (one for one in statements if isinstance(one, s.Pick) and is_wide_domain(one.domain))
-    names = {Location("", (pick.name,)) for pick in picks}
-    chosen = [one.target for one in needed if one.target and not names.isdisjoint(one.sources)]
+    """Yield the initial values that matter and come from a wide choice."""
+    picked_names = set()
+    for access in needed:
+        pick = access.evaluation.statement if access.evaluation else None
+        if isinstance(pick, s.Pick) and is_wide_domain(pick.domain):
+            picked_names.add(Location("", (pick.name,)))
+
+    chosen = [access.target for access in needed if access.target and picked_names & access.sources]
     for change in start.changes:
         if change.place and any(map(locate(change.place).overlaps, chosen)):
             yield change
@@ -169,40 +182,56 @@ def _may_contain_loss(e: x.Expr) -> bool:
     return any(isinstance(p, x.Call) or _may_lose(p) or _may_replace(p) for p in x.walk(e))
 
 
-def _search(one: Computation, name: Span | None = None) -> Iterator[Calculation]:
-    """Yield the calculations that a value rests on, each after those of its operands."""
-    if not _may_contain_loss(one.expr):
+def _search(result: Computation, name: Span | None = None) -> Iterator[Calculation]:
+    """Yield the calculations that a result rests on, each after those of its operands."""
+    if not _may_contain_loss(result.expr):
         return
-    one = one.strip_conversion()
-    if not one.value:
-        for part in one.list_evaluated():
+    result = result.strip_conversion()
+    if not result.value:
+        for part in result.list_evaluated():
             yield from _search(part)
             if not part.value:  # the step has failed here
                 return
-    elif one.expr.type == t.BOOL:
-        for condition in _list_conditions(one.list_reasons()):
+    elif result.expr.type == t.BOOL:
+        for condition in _list_conditions(result.list_reasons()):
             for part in condition.list_evaluated():
                 yield from _search(part)
-    elif one.operation:
-        parts = list(_list_terms(one))
-        for part in parts:
-            if not part.operation:
-                yield from _search(part)
-        losses = [part.expr for part in parts if _loses(part)]
-        if losses and is_quotable(one.span):
-            only_rounds = all(isinstance(e, x.Apply) and e.op is Op.DIV for e in losses)
-            yield Calculation(one, name, only_rounds)
-    elif parts := list(one.list_evaluated()):
-        for part in parts[:-1]:
-            yield from _search(part)
-        if isinstance(one.expr, x.Call) and is_quotable(one.span):
-            name = one.span
-        if _replaces(one):
-            yield from (c for c in _search(parts[-1]) if c.formula.span != parts[-1].span)
-            yield Calculation(one, name)
-            return
-        passes_on = isinstance(one.expr, x.Call | x.Cond | x.Let)
-        yield from _search(parts[-1], name if passes_on else None)
+    elif result.operation:
+        yield from _search_formula(result, name)
+    else:
+        yield from _search_parts(result, name)
+
+
+def _search_formula(formula: Computation, name: Span | None) -> Iterator[Calculation]:
+    """Yield the calculations in the leaves of a formula, and then the formula if an operator is lossy."""
+    terms = list(_list_terms(formula))
+    for term in terms:
+        if not term.operation:
+            yield from _search(term)
+    losses = [term.expr for term in terms if _loses(term)]
+    if losses and is_quotable(formula.span):
+        only_rounds = all(isinstance(loss, x.Apply) and loss.op is Op.DIV for loss in losses)
+        yield Calculation(formula, name, only_rounds)
+
+
+def _search_parts(whole: Computation, name: Span | None) -> Iterator[Calculation]:
+    """Yield the calculations inside other code. A call, `if` or `let` has the value of its last part."""
+    parts = list(whole.list_evaluated())
+    if not parts:
+        return
+    *earlier, last = parts
+    for part in earlier:
+        yield from _search(part)
+
+    if isinstance(whole.expr, x.Call) and is_quotable(whole.span):
+        name = whole.span
+    if _replaces(whole):
+        yield from (inner for inner in _search(last) if inner.formula.span != last.span)
+        yield Calculation(whole, name)
+    elif isinstance(whole.expr, x.Call | x.Cond | x.Let):
+        yield from _search(last, name)
+    else:
+        yield from _search(last)
 
 
 def _list_conditions(reasons: Iterable[AnyReason]) -> Iterator[Computation]:
@@ -220,79 +249,98 @@ def _list_terms(formula: Computation) -> Iterator[Computation]:
         yield from _list_terms(operand)
 
 
-def _loses(one: Computation) -> bool:
+def _loses(result: Computation) -> bool:
     """Does an operator round, wrap or cap, with the values that it has here?
 
     `(n + 50) div 100` rounds even if it leaves no remainder, so each summand is tested. Of `min` and `max`,
     a constant operand is the cap. If there is none, either operand may be.
     """
-    if not (_may_lose(e := one.expr) and one.value):
+    if not (_may_lose(e := result.expr) and result.value):
         return False
-    left, right = one.operands
+    left, right = result.operands
     if e.op is Op.DIV:
         return any(_get_number(part) % _get_number(right) for part in _list_summands(left))
     if e.op is Op.MOD:
-        return _get_number(one) != _get_number(left)
+        return _get_number(result) != _get_number(left)
     varying = (part for part in (left, right) if not isinstance(part.expr, x.Lit))
-    return any(_get_number(part) != _get_number(one) for part in varying)
+    return any(_get_number(part) != _get_number(result) for part in varying)
 
 
-def _replaces(one: Computation) -> bool:
-    """Does an `if` wrap or cap, with the values that it has here? That depends on the branch it skips.
-
-    Either that is the compared value, as in `if n > MAX then n - SIZE else n`, or it would exceed the types
-    of its operands, as in `if n == MAX then 0 else n + 1`.
-    """
-    if not (_may_replace(one.expr) and one.value):
+def _replaces(conditional: Computation) -> bool:
+    """Does an `if` wrap or cap, with the values that it has here? That depends on the branch it skips."""
+    if not (_may_replace(conditional.expr) and conditional.value):
         return False
-    test, yes, no = (part.strip_conversion() for part in one.operands)
+    test, yes, no = (part.strip_conversion() for part in conditional.operands)
     taken, skipped = (yes, no) if test.is_true else (no, yes)
-    if not skipped.value or (value := _get_number(skipped)) == _get_number(taken):
+    if not skipped.value or _get_number(skipped) == _get_number(taken):
         return False
+    avoided = _get_number(skipped)
+
+    # It may skip the compared value, as in `if n > MAX then n - SIZE else n`.
     sides = [side.strip_conversion().expr for side in test.operands]
     if skipped.expr in sides and not _is_constant(skipped.expr):
-        is_jump = is_wide_integer(t.Int(0, abs(value - _get_number(taken))))
+        is_jump = is_wide_integer(t.Int(0, abs(avoided - _get_number(taken))))
         is_cap = taken.expr in sides or _is_constant(taken.expr)
         return is_cap or (is_jump and any(map(_is_constant, sides)))
-    terms = (part.expr for part in _list_terms(skipped) if not part.operation)
-    ranges = [e.type for e in terms if isinstance(e.type, t.Int) and not _is_constant(e)]
-    return bool(ranges) and not min(r.low for r in ranges) <= value <= max(r.high for r in ranges)
+
+    # Or a value that exceeds the types of its operands, as in `if n == MAX then 0 else n + 1`.
+    leaves = (term.expr for term in _list_terms(skipped) if not term.operation)
+    ranges = [
+        leaf.type for leaf in leaves if isinstance(leaf.type, t.Int) and not _is_constant(leaf)
+    ]
+    if not ranges:
+        return False
+    return not min(r.low for r in ranges) <= avoided <= max(r.high for r in ranges)
 
 
 def _is_constant(e: x.Expr) -> bool:
     return not any(isinstance(part, x.Local | x.Global | x.Call) for part in x.walk(e))
 
 
-def _find_overflow(one: Computation) -> Calculation | None:
+def _find_overflow(failed: Computation) -> Calculation | None:
     """Return the wide arithmetic whose result is out of range, if that leaves an expression undefined."""
-    while undefined := next((part for part in one.list_evaluated() if not part.value), None):
-        one = undefined
-    if one.value or not isinstance(one.expr, x.Convert):
+    failed = _find_innermost_undefined(failed)
+    if failed.value or not isinstance(failed.expr, x.Convert):
         return None
-    result, name = one.strip_conversion(), None
+
+    result = failed.strip_conversion()
     while isinstance(result.expr, x.Cond):
-        result = [*result.list_evaluated()][-1].strip_conversion()
+        _, taken_branch = result.list_evaluated()
+        result = taken_branch.strip_conversion()
+    name = None
     if is_quotable(result.span) and (definition := result.find_definition()):
-        result, name = definition, result.span
-    if not (is_wide_integer((e := result.expr).type) and is_written(e.span)):
+        name = result.span
+        result = definition
+
+    expr = result.expr
+    if not (is_wide_integer(expr.type) and is_written(expr.span)):
         return None
-    if isinstance(e, x.Apply) and e.op in (Op.ADD, Op.SUB) and not result.operation:
+    if result.operation:
+        return Calculation(result, name)
+    # The sum of a `+=` or `-=` has the code of the whole assignment.
+    if (
+        isinstance(expr, x.Apply)
+        and expr.op in (Op.ADD, Op.SUB)
+        and isinstance(result.syntax, ast.Assign)
+    ):
         operands = [part.strip_conversion() for part in result.operands]
-        update = Operation(OPS[e.op].spellings[0][1], operands)
-        return (
-            Calculation(result, name, update=update)
-            if isinstance(result.syntax, ast.Assign)
-            else None
-        )
-    return Calculation(result, name) if result.operation else None
+        return Calculation(result, name, update=Operation(get_sign(expr.op), operands))
+    return None
 
 
-def _list_summands(one: Computation) -> list[Computation]:
-    if isinstance(one.expr, x.Apply) and one.expr.op in (Op.ADD, Op.SUB):
-        return [part for operand in one.operands for part in _list_summands(operand)]
-    return [one]
+def _find_innermost_undefined(whole: Computation) -> Computation:
+    for part in whole.list_evaluated():
+        if not part.value:
+            return _find_innermost_undefined(part)
+    return whole
 
 
-def _get_number(one: Computation) -> int:
-    assert one.value is not None
-    return int(one.value.value)
+def _list_summands(total: Computation) -> list[Computation]:
+    if isinstance(total.expr, x.Apply) and total.expr.op in (Op.ADD, Op.SUB):
+        return [part for operand in total.operands for part in _list_summands(operand)]
+    return [total]
+
+
+def _get_number(computation: Computation) -> int:
+    assert computation.value is not None
+    return int(computation.value.value)

@@ -90,19 +90,22 @@ Outcome: TypeAlias = Choice | Guard | Branch | ThreadTest | EmptyLoop | Subject 
 
 def is_idle(step: Step) -> bool:
     """Is it a handler that neither changes nor sends anything?"""
-    return bool(step.received) and not (
-        step.thread or step.sent or any(c.was for c in step.changes)
-    )
+    if not step.received or step.thread or step.sent:
+        return False
+    return not any(change.was for change in step.changes)
 
 
 class Outcomes:
-    """Goes through a run once. `by_step` has the outcomes that decide something, each with the
-    synchronous receiver that evaluates it, if any. `computed` has all that each step computes.
+    """The outcomes of the conditions in a run.
+
+    `by_step` has those that decide something, each with the synchronous receiver that evaluates it, if
+    any. `computed` has all that each step computes.
     """
 
     def __init__(self, trace: TraceData) -> None:
         assert trace.execution is not None
-        self._trace, self._run = trace, trace.execution
+        self._trace = trace
+        self._run = trace.execution
         system = self._run.system
         self._timers = {v.name for v in list_ticking(system)}
         self._control = {v.name for v in system.variables if v.storage is Storage.CONTROL}
@@ -114,14 +117,18 @@ class Outcomes:
         for step in trace.recorded[1:]:
             if step.is_routine:
                 self.recorder.forget()
-            elif not counts_down(self._run.steps[(n := step.number) - 1]):
-                accesses = [] if step.error else self._run.get_graph().accesses[n]
-                self.computed[n] = list(self.recorder.record(n, trace.states[n - 1], accesses))
-                self.by_step[n] = [
-                    (receiver, outcome)
-                    for receiver, own in groupby(self.computed[n], lambda pair: pair[1].receiver)
-                    for outcome in self._select(step, own)
-                ]
+            elif not counts_down(self._run.steps[step.number - 1]):
+                self._add_step(step)
+
+    def _add_step(self, step: Step) -> None:
+        """Record what a step computes, and select the outcomes of each node that takes part in it."""
+        number = step.number
+        accesses = [] if step.error else self._run.get_graph().accesses[number]
+        computed = list(self.recorder.record(number, self._trace.states[number - 1], accesses))
+        self.computed[number] = computed
+        self.by_step[number] = []
+        for receiver, own in groupby(computed, lambda pair: pair[1].receiver):
+            self.by_step[number] += [(receiver, outcome) for outcome in self._select(step, own)]
 
     def only_enables(self, guard: x.Expr) -> bool:
         """Does a guard only test a flag, a mode or the bound of a counter, and no timer?"""
@@ -140,29 +147,42 @@ class Outcomes:
         return self._run.steps[step.number - 1].action.origin
 
     def _select(self, step: Step, recorded: Iterable[tuple[Access, Computation]]) -> list[Outcome]:
-        """All conditions count in a run that is not sliced, and in a handler that does nothing."""
+        """Return the outcomes that a step should state: that of its guard, then those in its body.
+
+        All conditions count in a run that is not sliced, and in a handler that does nothing.
+        """
         shows_all = is_idle(step) or not self._run.accesses
-        test, is_deciding = find_test(self._trace, step), False
-        guards, found = list[Computation](), list[Outcome | None]()
-        for access, one in recorded:
-            at = access.evaluation
-            assert at is not None
+        test = find_test(self._trace, step)
+        guard_matters = False
+        guards: list[Computation] = []
+        outcomes: list[Outcome | None] = []
+        for access, computation in recorded:
+            evaluation = access.evaluation
+            assert evaluation is not None
             if access.target:
-                is_timer = access.target.variable in self._timers
-                found.append(self._find_timed_wait(step, one) if is_timer else None)
-            elif not (at.controls and (access.distance <= UNRELATED or shows_all)):
+                if access.target.variable in self._timers:
+                    outcomes.append(self._find_timed_wait(step, computation))
                 continue
-            elif at.statement:
-                found.append(self._find_inner(step, at.statement, one))
-            else:
-                is_deciding = True
-                for part in self._split(one):
-                    if not test and (merged := _find_merged_if(part)):
-                        found.append(merged)
-                    else:
-                        guards.append(part)
-        first = [self._find_test(step, test, guards)] if test else self._list_guards(step, guards)
-        return [one for one in (*(first if is_deciding else ()), *found) if one]
+            matters = shows_all or access.distance <= UNRELATED
+            if not (evaluation.controls and matters):
+                continue
+            if evaluation.statement:
+                outcomes.append(self._find_inner(step, evaluation.statement, computation))
+                continue
+
+            guard_matters = True
+            for part in self._split(computation):
+                if not test and (merged := _find_merged_if(part)):
+                    outcomes.append(merged)
+                else:
+                    guards.append(part)
+
+        of_guard = (
+            [self._find_test(step, test, guards)] if test else self._list_guards(step, guards)
+        )
+        if guard_matters:
+            outcomes = [*of_guard, *outcomes]
+        return [outcome for outcome in outcomes if outcome]
 
     def _split(self, guard: Computation) -> list[Computation]:
         """Return the conditions that a guard joins, without the tests of a thread's position.
@@ -170,10 +190,14 @@ class Outcomes:
         A conjunction that lowering has made has the span of its last part.
         """
         parts = x.list_written_conjuncts(guard.expr)
-        is_whole = all(one.span != guard.span and is_inside(one.span, guard.span) for one in parts)
+        is_whole = all(
+            part.span != guard.span and is_inside(part.span, guard.span) for part in parts
+        )
         if parts and is_whole and _find_if(guard.span):
             return [guard]
-        return [guard.select(one) for one in parts if self._control.isdisjoint(variables_in([one]))]
+        return [
+            guard.select(part) for part in parts if self._control.isdisjoint(variables_in([part]))
+        ]
 
     def _find_test(self, step: Step, syntax: Test, guards: Sequence[Computation]) -> Outcome | None:
         """Return the outcome of a step that is only the test of an `if`, `while` or `for`."""
@@ -181,26 +205,31 @@ class Outcomes:
         holds = origin.construct is not Construct.LOOP_END and not origin.is_false_edge
         if isinstance(syntax, ast.ForStatement):
             # Only the first test evaluates the domain. The later ones read the values that are left.
-            parts = [one.select(part) for one in guards for part in x.walk(one.expr)]
+            parts = [guard.select(part) for guard in guards for part in x.walk(guard.expr)]
             if holds or not any(is_inside(part.span, find_binder(syntax)) for part in parts):
                 return None
             return EmptyLoop(syntax, next((p for p in parts if p.span == syntax.domain.span), None))
         loop = step.lane, step.thread, syntax.span
         outcome = ThreadTest(syntax, holds, guards, loop in self._entered)
-        self._entered = self._entered | {loop} if holds else self._entered - {loop}
+        if holds:
+            self._entered.add(loop)
+        else:
+            self._entered.discard(loop)
         return outcome
 
     def _list_guards(self, step: Step, guards: Sequence[Computation]) -> list[Guard]:
-        """Return the parts of a step's guard that are not evident. Those that only enable it come apart."""
+        """Return the parts of a guard that are not evident, in two groups: mere flags, and the rest."""
         origin = self._get_origin(step)
         if origin.kind is Kind.FAULT:
             return []
         if step.thread and isinstance(find_statement(origin.span), Test):
             return [Guard(guards, is_test=True)]
-        news = [one for one in guards if not self._is_evident(step, one, is_guard=True)]
-        plain = [one for one in news if self.only_enables(one.expr)]
-        others = [one for one in news if one not in plain]
-        return [Guard(plain, is_test=False), Guard(others, is_test=False)]
+        informative = [
+            guard for guard in guards if not self._is_evident(step, guard, is_guard=True)
+        ]
+        enabling = [guard for guard in informative if self.only_enables(guard.expr)]
+        others = [guard for guard in informative if guard not in enabling]
+        return [Guard(enabling, is_test=False), Guard(others, is_test=False)]
 
     def _find_timed_wait(self, step: Step, ticks: Computation) -> TimedWait | None:
         for arm in list_syntax(self._get_origin(step).span) if is_quotable(ticks.span) else ():
@@ -208,66 +237,85 @@ class Outcomes:
                 return TimedWait(arm, ticks)
         return None
 
-    def _find_inner(self, step: Step, statement: s.Statement, one: Computation) -> Outcome | None:
+    def _find_inner(
+        self, step: Step, statement: s.Statement, computation: Computation
+    ) -> Outcome | None:
         """Return the outcome of an `if`, `either`, `match` or empty `for` inside a step."""
         if isinstance(statement, s.Choose):
             either = find_either(statement)
             assert either is not None
-            assert isinstance(one.expr, x.Lit)
-            return Choice(either.branches[one.expr.value], one.distance)
+            assert isinstance(computation.expr, x.Lit)
+            return Choice(either.branches[computation.expr.value], computation.distance)
         syntax = find_statement(statement.span) if is_written(statement.span) else None
         if isinstance(statement, s.For):
-            is_empty = one.value and isinstance(one.value.type, Set) and not one.value.value
+            is_empty = (
+                computation.value
+                and isinstance(computation.value.type, Set)
+                and not computation.value.value
+            )
             if is_empty and isinstance(syntax, ast.ForStatement):
-                return EmptyLoop(syntax, one)
+                return EmptyLoop(syntax, computation)
             return None
-        if not statement.span.text and (part := _find_subject(one.expr)):
-            subject = one.select(part)
+        if not statement.span.text and (part := _find_subject(computation.expr)):
+            subject = computation.select(part)
             subject = subject.find_definition(must_hold_now=True) or subject
-            is_news = is_quotable(subject.span) and not self._is_evident(step, subject)
-            return Subject(subject) if is_news and subject.value else None
-        if isinstance(statement, s.If) and isinstance(syntax, ast.IfStatement) and one.span.text:
-            return self._find_branch(step, statement, syntax, one)
+            is_informative = is_quotable(subject.span) and not self._is_evident(step, subject)
+            return Subject(subject) if is_informative and subject.value else None
+        if (
+            isinstance(statement, s.If)
+            and isinstance(syntax, ast.IfStatement)
+            and computation.span.text
+        ):
+            return self._find_branch(step, statement, syntax, computation)
         return None
 
     def _find_branch(
         self, step: Step, statement: s.If, syntax: ast.IfStatement, condition: Computation
     ) -> Branch | None:
-        """The step's effects show the branch that it takes. So the skipped one matters only if it is
-        the only one, or assigns a variable of the property.
+        """Return the outcome of an `if` inside a step, unless the step shows it anyway.
+
+        The step's effects show the branch that it takes. So the skipped one matters only if it is
+        the only one, or assigns a variable of the property. A jump is never visible.
         """
         holds = condition.is_true
         if not holds and isinstance(syntax.orelse, ast.IfStatement) and _is_other_case(condition):
             return None
-        skipped = s.assigned(statement.orelse if holds else statement.then)
-        matters = any(one.place and one.place.variable in skipped for one in self._trace.relevant)
-        has_effect = matters or (jumps(syntax.then) == holds and (holds or not syntax.orelse))
-        parts = [condition]
-        if holds and not (has_effect and (jumps(syntax.then) or find_skipped(syntax, holds))):
-            conjuncts = map(condition.select, x.list_written_conjuncts(condition.expr))
-            parts = [one for one in conjuncts if not self._is_evident(step, one)]
-        return Branch(syntax, holds, parts, has_effect) if parts else None
+        watched = {change.place.variable for change in self._trace.relevant if change.place}
+        skips_watched = not watched.isdisjoint(
+            s.assigned(statement.orelse if holds else statement.then)
+        )
+        if not holds:
+            skips_only_branch = not syntax.orelse and not jumps(syntax.then)
+            return Branch(syntax, holds, [condition], has_effect=skips_watched or skips_only_branch)
+        if jumps(syntax.then) or (skips_watched and find_skipped(syntax, holds)):
+            return Branch(syntax, holds, [condition], has_effect=True)
 
-    def _is_evident(self, step: Step, one: Computation, *, is_guard: bool = False) -> bool:
+        conjuncts = map(condition.select, x.list_written_conjuncts(condition.expr))
+        informative = [part for part in conjuncts if not self._is_evident(step, part)]
+        return Branch(syntax, holds, informative, has_effect=skips_watched) if informative else None
+
+    def _is_evident(self, step: Step, condition: Computation, *, is_guard: bool = False) -> bool:
         """Does a condition only test a parameter, or a variable whose value the step shows anyway?
 
         It may compare it with a value. A guard may also bound it by a number, or test a variable that
         has its initial value. A timer is never evident, and the test of a message's sender always is.
         """
-        if is_written(one.span) and one.span in _index_senders(one.span.source):
+        if is_written(condition.span) and condition.span in _index_senders(condition.span.source):
             return True
-        match one.expr:
+        match condition.expr:
             case x.Apply(Op.NOT, (operand,)) | x.Apply(Op.EQ, (operand, x.Lit())):
-                return self._is_evident(step, one.select(operand), is_guard=is_guard)
+                return self._is_evident(step, condition.select(operand), is_guard=is_guard)
             case x.Apply(Op.LT | Op.LE | Op.GT | Op.GE | Op.NE, (operand, x.Lit() as limit)):
                 is_bound = is_guard and not isinstance(find_expression(limit.span), ast.Name)
-                return is_bound and self._is_evident(step, one.select(operand), is_guard=True)
-            case x.Local() | x.Field() if not variables_in([one.expr]):
-                return not any(one.select(part).find_definition() for part in x.walk(one.expr))
+                return is_bound and self._is_evident(step, condition.select(operand), is_guard=True)
+            case x.Local() | x.Field() if not variables_in([condition.expr]):
+                return not any(
+                    condition.select(part).find_definition() for part in x.walk(condition.expr)
+                )
             case x.Global() | x.Apply(Op.GET):
-                reads = one.list_reads()
+                reads = condition.list_reads()
                 shown = {locate(c.place) for c in (*step.reads, *step.changes) if c.place}
-                is_initial = is_guard and one.has_same_value_in(self._trace.states[0])
+                is_initial = is_guard and condition.has_same_value_in(self._trace.states[0])
                 is_timer = any(read.variable in self._timers for read in reads)
                 return not is_timer and (is_initial or reads <= shown)
         return False
@@ -275,10 +323,10 @@ class Outcomes:
 
 def find_failure(recorded: Iterable[tuple[Access, Computation]], number: int) -> Computation | None:
     """Return the condition of an assertion where it is first false."""
-    for access, one in recorded:
+    for access, condition in recorded:
         statement = access.evaluation and access.evaluation.statement
-        if isinstance(statement, s.Assert) and statement.number == number and not one.is_true:
-            return one
+        if isinstance(statement, s.Assert) and statement.number == number and not condition.is_true:
+            return condition
     return None
 
 
@@ -338,13 +386,13 @@ def find_skipped(syntax: ast.IfStatement, holds: bool) -> ast.Block | None:
 def _find_if(condition: Span) -> ast.IfStatement | None:
     """Return the `if` statement of the spec that has a condition."""
     nodes = list_enclosing(condition) if is_written(condition) else ()
-    tests = (one for one in nodes if isinstance(one, ast.IfStatement))
-    return next((one for one in tests if one.condition.span == condition), None)
+    tests = (node for node in nodes if isinstance(node, ast.IfStatement))
+    return next((node for node in tests if node.condition.span == condition), None)
 
 
 @lru_cache(maxsize=8)
 def _index_senders(source: Source) -> set[Span]:
     """Return the nodes after each `from`. The test of a message's sender has their span."""
     nodes = list_syntax(Span(source, 0, len(source.text)))
-    senders = (one.domain or one.name for one in nodes if isinstance(one, ast.Sender))
-    return {one.span for one in senders if one}
+    senders = (node.domain or node.name for node in nodes if isinstance(node, ast.Sender))
+    return {node.span for node in senders if node}

@@ -30,54 +30,66 @@ from dsmc.traces.record.findings import Finding, Missed, Race, Reversal, Turning
 def add_causes(
     trace: AnyTrace, machine: PythonMachine, prop: y.Property, job: Job | None = None
 ) -> AnyTrace:
-    """Return the trace with the causes that pass their tests, the surest first.
+    """Return the trace with the changes that avert its violation in a replay, the surest first.
 
-    Decisions in the code are tested only with the `job`.
+    Conditions on constants are tested only with the `job`.
     """
-    number = machine.system.properties.index(prop)
+    property_number = machine.system.properties.index(prop)
     suspected = trace
     trace = drop_untested(trace)
     if not isinstance(prop, (y.Invariant, y.Transition, y.Assertion, y.Temporal, *y.AT_REST)):
         return trace
     if not can_replay(trace, machine):
         return trace
-    replays = Replays(trace, machine, number)
-    is_spent = False
+
+    replays = Replays(trace, machine, property_number)
     trace = replace(trace, is_about_end=replays.is_about_end)
     if replays.is_about_end:
-        trace = _add(trace, find_turning_point(trace, machine, number, replays))
+        trace = _add(trace, find_turning_point(trace, machine, property_number, replays))
+
+    # Changes to the schedule: deliveries, failures, races and stalls.
+    is_out_of_budget = False
     ties: list[Missed] = []
     can_test = replays.can_test()
     if can_test:
         trace = replace(trace, chain=narrow_chain(suspected, replays))
         deliveries = find_missed(suspected, replays)
         ties = deliveries.ties
-        if is_spent := replays.continuation.budget.is_spent:  # that must not hide a race
-            replays = replays.renew()
+        if replays.is_out_of_budget:
+            is_out_of_budget = True
+            replays = replays.renew()  # many messages must not hide a race
         trace = _add_messages_and_races(trace, replays, deliveries, is_named=bool(suspected.missed))
         if not replays.is_livelock:
             trace = _add(trace, find_stall(trace, machine, replays))
-    is_spent |= replays.continuation.budget.is_spent
+    is_out_of_budget |= replays.is_out_of_budget
     trace = mark_interrupted(trace, replays)
-    trace = mark_certain_causes(trace, machine, number, replays)
+    trace = mark_certain_causes(trace, machine, property_number, replays)
+
+    # Changes to the code.
     if job and trace.length and not replays.is_livelock:
         try:
             trace = _add(trace, *find_decisions(trace, job, prop))
         except Spent:
-            is_spent = True
+            is_out_of_budget = True
+
+    # An outdated message gives way to the findings above, so it comes last.
     if can_test and not replays.is_livelock:
         trace = _add(trace, find_outdated(trace, replays))
-        is_spent |= replays.continuation.budget.is_spent
+        is_out_of_budget |= replays.is_out_of_budget
         add_confirmed_losses(trace, replays)
+
     trace = _rank(trace, ties)
     add_skipped_resends(trace)
-    return replace(trace, has_untested_causes=is_spent)
+    return replace(trace, has_untested_causes=is_out_of_budget)
 
 
 def _add_messages_and_races(
     trace: AnyTrace, replays: Replays, deliveries: Deliveries, *, is_named: bool
 ) -> AnyTrace:
-    """A race takes the place of the missed messages, unless an anomaly `is_named` after them."""
+    """Return the trace with its missed messages, failures and race.
+
+    A race takes the place of the missed messages, unless an anomaly `is_named` after them.
+    """
     singled_out = [finding.message for finding in deliveries.singled_out]
     culprits = find_culprits(replace(trace, missed=(*singled_out, *deliveries.blocked)), replays)
     if is_named or not any(isinstance(culprit, Race) for culprit in culprits):
@@ -97,9 +109,11 @@ def _rank(trace: AnyTrace, ties: list[Missed]) -> AnyTrace:
     describe one error from several sides, so they all stay. Only messages that are mere `ties` give
     way to a wrong decision.
     """
-    certain = [one for one in trace.findings if _is_certain(one)]
-    messages = [trace.message(one.message) for one in certain if isinstance(one, Missed)]
-    broadcasts = set(map(identify_broadcast, messages))
+    certain = [finding for finding in trace.findings if _is_certain(finding)]
+    messages = [
+        trace.message(finding.message) for finding in certain if isinstance(finding, Missed)
+    ]
+    certain_broadcasts = set(map(identify_broadcast, messages))
     has_decision = Reversal in map(type, trace.findings)
 
     def is_outranked(finding: Finding) -> bool:
@@ -107,7 +121,7 @@ def _rank(trace: AnyTrace, ties: list[Missed]) -> AnyTrace:
             if has_decision and finding in ties:
                 return True
             own = identify_broadcast(trace.message(finding.message))
-            return bool(broadcasts) and own not in broadcasts
+            return bool(certain_broadcasts) and own not in certain_broadcasts
         has_certain_rival = isinstance(finding, Unfinished) and Unfinished in map(type, certain)
         return has_certain_rival and not _is_certain(finding)
 

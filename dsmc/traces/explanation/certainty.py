@@ -57,13 +57,13 @@ class Certainty(enum.IntEnum):
 
 
 def mark_certain_causes(
-    trace: AnyTrace, machine: PythonMachine, number: int, replays: Replays
+    trace: AnyTrace, machine: PythonMachine, property_number: int, replays: Replays
 ) -> AnyTrace:
     """Return the trace with a mark on each cause whose change to the run is certain to help."""
-    search = Search(machine, number)
+    search = Search(machine, property_number)
     findings = list(trace.findings)
     too_large: set[type] = set()
-    for place, cause in enumerate(findings):
+    for position, cause in enumerate(findings):
         if not isinstance(cause, Missed | Failure | Race | Unfinished | Stall):
             continue
         if type(cause) in too_large or not may_claim_certainty(trace, cause):
@@ -72,14 +72,14 @@ def mark_certain_causes(
             runs = _find_changed_runs(trace, replays, cause)
             certainty = search.judge(runs) if runs else Certainty.REFUTED
             if certainty is Certainty.CERTAIN:
-                findings[place] = mark_certain(cause)
+                findings[position] = mark_certain(cause)
             elif certainty is Certainty.UNKNOWN:
                 too_large.add(type(cause))  # its ties would only use up as many transitions
     return replace(trace, findings=tuple(findings))
 
 
 def may_claim_certainty(trace: TraceData, cause: Cause) -> bool:
-    """The sentence on a run that leaves a thread waiting, or on how runs end, never claims that much."""
+    """May a sentence say "would"? Not if it leaves a thread waiting, or is about how runs end."""
     return not (cause.alternative.waiting or trace.is_about_end)
 
 
@@ -91,9 +91,9 @@ def mark_certain(cause: AnyCause) -> AnyCause:
 class Search:
     """Searches the runs after changes for a violation. It remembers the states that are safe."""
 
-    def __init__(self, machine: PythonMachine, number: int) -> None:
+    def __init__(self, machine: PythonMachine, property_number: int) -> None:
         self._machine = machine
-        self._number = number
+        self._property_number = property_number
         self._safe: set[State] = set()
 
     def judge(self, runs: Runs) -> Certainty:
@@ -103,7 +103,7 @@ class Search:
         are sampled, and if identical messages are merged.
         """
         system = self._machine.system
-        if system.enough or isinstance(system.properties[self._number], y.Temporal):
+        if system.enough or isinstance(system.properties[self._property_number], y.Temporal):
             return Certainty.UNKNOWN
         try:
             return self._explore(runs)
@@ -111,30 +111,31 @@ class Search:
             return Certainty.UNKNOWN
 
     def _explore(self, runs: Runs) -> Certainty:
+        """Search the runs depth-first. Each state is paired with the restriction that still applies."""
         machine = self._machine
-        continuation = Continuation(machine, self._number)
+        continuation = Continuation(machine, self._property_number)
         stack = [(state, runs.restriction) for state in runs.starts]
         seen = set(stack)
-        left = TRANSITIONS
+        transitions_left = TRANSITIONS
         while stack:
             state, restriction = stack.pop()
             if state in self._safe:
                 continue
             continuation.budget.expand(machine, state)
-            found = expand(machine, state)
-            left -= (len(found.successors) + 1) * weigh_state(machine, state)
-            is_cut_off = machine.error in found.violated or not is_within(machine, state)
-            if left < 0 or is_cut_off or not machine.has_all_steps(state):
+            expansion = expand(machine, state)
+            transitions_left -= (len(expansion.successors) + 1) * weigh_state(machine, state)
+            is_cut_off = machine.error in expansion.violated or not is_within(machine, state)
+            if transitions_left < 0 or is_cut_off or not machine.has_all_steps(state):
                 return Certainty.UNKNOWN
 
             successors: list[tuple[State, Restriction | None]] = []
             if restriction is None:
-                if self._has_violation(found):
+                if self._has_violation(expansion):
                     return Certainty.REFUTED
-                successors += [(target, None) for target in found.successors]
+                successors += [(target, None) for target in expansion.successors]
             else:
                 for step in restriction.select(state, machine.steps_from(state)):
-                    if self._number in continuation.find_violated(state, step):
+                    if self._property_number in continuation.find_violated(state, step):
                         return Certainty.REFUTED
                     successors.append(
                         (step.target, None if restriction.lifts(step) else restriction)
@@ -145,20 +146,21 @@ class Search:
         self._safe.update(state for state, restriction in seen if restriction is None)
         return Certainty.CERTAIN
 
-    def _has_violation(self, found: Expansion) -> bool:
+    def _has_violation(self, expansion: Expansion) -> bool:
         """Does a state end a run badly, or does one of its steps violate the property?"""
-        is_wanted = self._number.__eq__
-        if self._number in (*found.violated, *found.judge_end(is_wanted)):
+        is_wanted = self._property_number.__eq__
+        if self._property_number in (*expansion.violated, *expansion.judge_end(is_wanted)):
             return True
-        bad_targets = judge_states(self._machine, found.successors, is_wanted)
-        return any(bad_targets) or any(found.judge_steps(is_wanted))
+        bad_targets = judge_states(self._machine, expansion.successors, is_wanted)
+        return any(bad_targets) or any(expansion.judge_steps(is_wanted))
 
 
 def _find_changed_runs(
     trace: TraceData, replays: Replays, cause: Missed | Failure | Race | Unfinished | Stall
 ) -> Runs | None:
     """Return the runs that make the change of a cause, or None if the change rules out no run."""
-    system, first = cause.alternative.system, cause.alternative.first
+    system = cause.alternative.system
+    first = cause.alternative.first
     match cause:
         case Race():
             outcome = replays.run(cause.step, [*cause.leading, cause.late], ())
@@ -173,16 +175,20 @@ def _find_changed_runs(
         case Failure():
             return _find_successes(trace, cause)
         case Stall():
-            neglected = {action.name for action in list_neglected(system)}
+            return _find_punctual_runs(cause)
 
-            def hold_time(state: State, steps: list[TracedStep]) -> Iterable[TracedStep]:
-                ready = (
-                    step for step in select_moves(state, steps) if step.action.name in neglected
-                )
-                is_held = any(name_node(step) in cause.nodes for step in ready)
-                return (step for step in steps if not (is_held and is_global_tick(step.action)))
 
-            return Runs([first], Restriction(hold_time, lambda _: False))
+def _find_punctual_runs(stall: Stall) -> Runs:
+    """Return the runs in which time waits while a stalled node has work to do."""
+    neglected = {action.name for action in list_neglected(stall.alternative.system)}
+
+    def hold_time(state: State, steps: list[TracedStep]) -> Iterable[TracedStep]:
+        ready = (step for step in select_moves(state, steps) if step.action.name in neglected)
+        if any(name_node(step) in stall.nodes for step in ready):
+            return [step for step in steps if not is_global_tick(step.action)]
+        return steps
+
+    return Runs([stall.alternative.first], Restriction(hold_time, lifts=lambda _: False))
 
 
 def _find_successes(trace: TraceData, cause: Failure) -> Runs | None:
@@ -191,7 +197,8 @@ def _find_successes(trace: TraceData, cause: Failure) -> Runs | None:
     A step of no thread must succeed at once. If it is only left out, it can still fail later.
     """
     assert trace.execution is not None
-    system, first = cause.alternative.system, cause.alternative.first
+    system = cause.alternative.system
+    first = cause.alternative.first
     failed = trace.execution.steps[cause.step - 1]
     actor = find_actor(system, failed)
 

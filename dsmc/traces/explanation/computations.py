@@ -90,14 +90,20 @@ class Computation:
     """
 
     def __init__(self, expr: x.Expr, point: _Point, used_in: Values) -> None:
-        self.expr, self._point, self._used_in = expr, point, used_in
-        self.span, self.step, self.elements = expr.span, point.step, point.elements
-        self.receiver, self.distance = point.receiver, point.distance
+        self.expr = expr
+        self.span = expr.span
+        self.step = point.step
+        self.elements = point.elements
+        self.receiver = point.receiver
+        self.distance = point.distance
+        self._point = point
+        self._used_in = used_in
 
     @cached_property
     def value(self) -> Shown | None:
         """The value of the expression, or None if it is undefined or reads a name that is not bound."""
-        e, point = self.expr, self._point
+        e = self.expr
+        point = self._point
         if not why.is_bound(e, point.names):
             return None
         try:
@@ -130,7 +136,8 @@ class Computation:
 
     def select(self, part: x.Expr) -> Computation:
         """Return the computation of a part of the expression. A name that this binds has no value yet."""
-        usage, point = x.find_usage(self.expr), self._point
+        usage = x.find_usage(self.expr)
+        point = self._point
         if hidden := (usage.bound - usage.free) & point.names.keys():
             point = point._replace(names={k: v for k, v in point.names.items() if k not in hidden})
         return Computation(part, point, self._used_in)
@@ -171,7 +178,8 @@ class Computation:
         return bool(self._list_differences(state))
 
     def _list_differences(self, state: Values) -> list[str]:
-        own, read = self._point.world.state, variables_in([self.expr])
+        own = self._point.world.state
+        read = variables_in([self.expr])
         return [name for name in read if state.get(name, own[name]) != own[name]]
 
     @property
@@ -192,35 +200,42 @@ class Computation:
 
     @cached_property
     def operation(self) -> Operation | None:
-        """The arithmetic or the range that the code is. `min` and `max` count only for wide values, and a
-        negation only around other arithmetic.
+        """The operator and operands, if the code is arithmetic or a range.
+
+        `min` and `max` count only for wide values, and a negation only around other arithmetic.
         """
-        e, syntax = self.expr, self.syntax
+        expr = self.expr
+        syntax = self.syntax
         if isinstance(syntax, ast.Binary) and syntax.op in _EXPANDED:
             return self._restore_operation(syntax)
-        if not isinstance(e, x.Apply):
+        if not isinstance(expr, x.Apply):
             return None
+
         operands = [operand.strip_conversion() for operand in self.operands]
-        if e.op in (*_ARITHMETIC, Op.RANGE) and isinstance(syntax, ast.Binary | ast.Interval):
-            return Operation(".." if e.op is Op.RANGE else OPS[e.op].spellings[0][1], operands)
-        is_cap = e.op in (Op.LEAST, Op.GREATEST) and has_wide_operand(e)
-        if is_cap or (e.op is Op.NEG and operands[0].operation):
-            return Operation(OPS[e.op].spellings[0][1], operands)
+        if expr.op in (*_ARITHMETIC, Op.RANGE) and isinstance(syntax, ast.Binary | ast.Interval):
+            return Operation(get_sign(expr.op), operands)
+        is_cap = expr.op in (Op.LEAST, Op.GREATEST) and has_wide_operand(expr)
+        if is_cap or (expr.op is Op.NEG and operands[0].operation):
+            return Operation(get_sign(expr.op), operands)
         return None
 
     def _restore_operation(self, syntax: ast.Binary) -> Operation | None:
-        """Return a power or shift from its expansion, if that still has operands which give its value."""
-        if isinstance(e := self.expr, x.Lit) or self.value is None:
+        """Return the power or shift that lowering has expanded, if its operands can still be found."""
+        expr = self.expr
+        if isinstance(expr, x.Lit) or self.value is None:
             return None
-        left, right = (self._find_operand(side) for side in (syntax.left, syntax.right))
-        if syntax.op != "**" and isinstance(e, x.Apply) and e.op in (Op.MUL, Op.DIV):
+        left = self._find_operand(syntax.left)
+        right = self._find_operand(syntax.right)
+        if syntax.op != "**" and isinstance(expr, x.Apply) and expr.op in (Op.MUL, Op.DIV):
+            # The shift has become a multiplication or division by a power of two.
             left, factor = (operand.strip_conversion() for operand in self.operands)
             if right is None and factor.value:
                 right = self.select(x.number(factor.value.value.bit_length() - 1))
+
         if not (left and left.value and right and right.value):
             return None
-        is_exact = _EXPANDED[syntax.op](left.value.value, right.value.value) == self.value.value
-        return Operation(syntax.op, [left, right]) if is_exact else None
+        recomputed = _EXPANDED[syntax.op](left.value.value, right.value.value)
+        return Operation(syntax.op, [left, right]) if recomputed == self.value.value else None
 
     def _find_operand(self, syntax: ast.Expr) -> Computation | None:
         if isinstance(syntax, ast.Number):
@@ -230,14 +245,17 @@ class Computation:
 
     def list_compared_tuples(self) -> list[Shown]:
         """Return the sides of a comparison of two written tuples, which lowering has taken apart."""
-        sides, syntax = [], self.syntax
-        for side in (syntax.left, syntax.right) if isinstance(syntax, ast.Binary) else ():
+        syntax = self.syntax
+        if not isinstance(syntax, ast.Binary):
+            return []
+        sides = []
+        for side in (syntax.left, syntax.right):
             items = side.items if isinstance(side, ast.TupleValue) else ()
             parts = [part.value for part in map(self._find_operand, items) if part and part.value]
             if not items or len(parts) < len(items):
                 return []
-            of = t.Tuple(tuple(part.type for part in parts))
-            sides.append(Shown(of, (0, *(part.value for part in parts))))
+            tuple_type = t.Tuple(tuple(part.type for part in parts))
+            sides.append(Shown(tuple_type, (0, *(part.value for part in parts))))
         return sides
 
     def list_reasons(self) -> tuple[AnyReason, ...]:
@@ -248,12 +266,13 @@ class Computation:
         return tuple(self._record_facts(facts))
 
     def _record_facts(self, facts: Iterable[why.Fact]) -> Iterator[AnyReason]:
+        """Turn the facts of an explanation into computations at this point of the step."""
         for fact in facts:
             if isinstance(fact, why.Binding):
                 yield Witnessed(fact, tuple(self._record_facts(fact.details)))
             elif isinstance(fact, why.Condition) and fact.value is not None:
                 part = Computation(fact.expr, self._point._replace(names=fact.names), self._used_in)
-                sums = tuple(one for one in fact.operands if one.summands)
+                sums = tuple(operand for operand in fact.operands if operand.summands)
                 yield Reason(part.strip_negation(), sums)
 
     def has_operand(self, part: Computation) -> bool:
@@ -262,16 +281,17 @@ class Computation:
 
     def list_inputs(self) -> list[tuple[Span, Shown]]:
         """Return the code and the value of the largest operands that are not constants, sums or tests."""
-        inputs, waiting = [], self._place_operands()[::-1]
-        while waiting:
-            part = waiting.pop()._restore_whole()
-            varies = any(isinstance(one, x.Local | x.Global) for one in x.walk(part.expr))
+        inputs = []
+        stack = self._place_operands()[::-1]
+        while stack:
+            part = stack.pop()._restore_whole()
+            varies = any(isinstance(leaf, x.Local | x.Global) for leaf in x.walk(part.expr))
             is_sum = isinstance(part.syntax, ast.Binary) and part.syntax.op in ("+", "-")
             is_body = isinstance(self.expr, x.Fold) and part.expr is self.expr.body
             is_test = isinstance(part.syntax, ast.Binary) and part.expr.type == t.BOOL
             is_compound = is_sum or is_test or is_body or isinstance(part.expr, x.Make)
             if is_compound or not (varies and self.has_operand(part) and part.value):
-                waiting += part._place_operands()[::-1]
+                stack += part._place_operands()[::-1]
             elif not isinstance(part.syntax, ast.OwnNode):
                 inputs.append((part.span, part.value))
         return inputs
@@ -287,7 +307,8 @@ class Computation:
 
     def _place_operands(self) -> list[Computation]:
         """Return the operands. One of an infix operator gets its span back, if inlining has replaced it."""
-        e, syntax = self.expr, self.syntax
+        e = self.expr
+        syntax = self.syntax
         if not (isinstance(e, x.Apply) and isinstance(syntax, ast.Binary)):
             return self.operands
         if (Form.INFIX, syntax.op) not in OPS[e.op].spellings:
@@ -303,30 +324,41 @@ class Computation:
         match self.expr:
             case x.Apply(op) if OPS[op].lazy:
                 first, second = self.operands
-                yield from (first,) if first.is_true == (op is Op.OR) else (first, second)
+                yield first
+                short_circuits = first.is_true if op is Op.OR else not first.is_true
+                if not short_circuits:
+                    yield second
             case x.Cond():
                 test, yes, no = self.operands
                 yield from (test, yes if test.is_true else no)
             case x.Let(name):
                 bound, body = self.operands
-                yield from (bound, body._bind(name, bound.value)) if bound.value else ()
+                if bound.value:
+                    yield bound
+                    yield body._bind(name, bound.value)
             case x.Fold():
                 fold = restrict_quantifier(self.expr, self._point.world.functions)
                 yield from self._enumerate(fold.binders, fold.body)
             case _:
                 yield from self.operands
-                yield from filter(None, [self._enter_function()])
+                if function_body := self._enter_function():
+                    yield function_body
 
     def _enumerate(self, binders: Sequence[x.Binder], body: x.Expr) -> Iterator[Computation]:
+        """Yield what a quantifier evaluates: its domain, and the `where` and body for each element."""
         if not binders:
             yield self.select(body)
             return
         binder = binders[0]
-        yield (domain := self.select(binder.domain))
-        for value in members(domain.value.type, domain.value.value) if domain.value else ():
+        domain = self.select(binder.domain)
+        yield domain
+        if domain.value is None:
+            return
+        for value in members(domain.value.type, domain.value.value):
             element = Shown(binder.type, value)
             named = [Argument(written(binder.name), element)] if binder.span.text else []
-            yield (test := self.select(binder.where)._bind(binder.name, element, *named))
+            test = self.select(binder.where)._bind(binder.name, element, *named)
+            yield test
             if test.is_true:
                 yield from test._enumerate(binders[1:], body)
 
@@ -343,16 +375,19 @@ class Computation:
         Copies are followed to their source. With `must_hold_now`, outdated code is not. Nor is the
         code of a synchronous sender, whose names mean other variables.
         """
-        found, last = None, self
-        while (one := last._look_up()) and not (must_hold_now and one.is_outdated):
-            if is_quotable(one.span) and not isinstance(one.expr, x.Lit):
-                if one.step == self.step and one.receiver != self.receiver:
-                    break
-                found = one
-            if not (isinstance(one.expr, x.Local) or _is_variable(one.expr)):
+        definition = None
+        copy = self
+        while source := copy._look_up():
+            if must_hold_now and source.is_outdated:
                 break
-            last = one
-        return found
+            if is_quotable(source.span) and not isinstance(source.expr, x.Lit):
+                if source.step == self.step and source.receiver != self.receiver:
+                    break
+                definition = source
+            if not (isinstance(source.expr, x.Local) or _is_variable(source.expr)):
+                break
+            copy = source
+        return definition
 
     @property
     def renames_arguments(self) -> bool:
@@ -370,35 +405,50 @@ class Computation:
         return Computation(self.expr, self._point, self._point.world.state)
 
     def _look_up(self) -> Computation | None:
-        """Return the body of a call or the last value of a local name; of a conditional, its branch."""
-        plain, definitions = self.strip_conversion(), self._point.definitions
+        """Return the code that gave a call or a local name its value. Of an `if`, return the taken branch."""
+        plain = self.strip_conversion()
+        definitions = self._point.definitions
         if plain.value is None:
             return None
         if isinstance(plain.expr, x.Local):
-            found = definitions.get(Location("", (plain.expr.name,)))
+            definition = definitions.get(Location("", (plain.expr.name,)))
         elif _is_variable(plain.expr):
             reads = plain.list_reads()
-            found = definitions.get(reads.pop()) if len(reads) == 1 else None
+            definition = definitions.get(reads.pop()) if len(reads) == 1 else None
         else:
-            found = plain._enter_function()
-        if found is None:
+            definition = plain._enter_function()
+        if definition is None:
             return None
-        found = Computation(found.expr, found._point, self._used_in).strip_conversion()
-        while isinstance(found.expr, x.Cond) and found.expr.type != t.BOOL:
-            found = [*found.list_evaluated()][-1].strip_conversion()
-        return found
+        definition = Computation(
+            definition.expr, definition._point, self._used_in
+        ).strip_conversion()
+        while isinstance(definition.expr, x.Cond) and definition.expr.type != t.BOOL:
+            _, taken_branch = definition.list_evaluated()
+            definition = taken_branch.strip_conversion()
+        return definition
 
     def _enter_function(self) -> Computation | None:
         """Return the body of a call, with the values of its arguments. An undefined one may never end."""
-        if not (isinstance(self.expr, x.Call) and all(one.value for one in self.operands)):
+        if not (
+            isinstance(self.expr, x.Call) and all(argument.value for argument in self.operands)
+        ):
             return None
         if not self.value and self._point.calls >= DEPTH:
             return None
-        point, function = self._point, self._point.world.functions[self.expr.function]
+        point = self._point
+        function = point.world.functions[self.expr.function]
         pairs = zip(function.parameters, self.expr.args, strict=True)
         names = {name: evaluate(arg, point.world, point.names) for (name, _), arg in pairs}
         inner = point._replace(names=names, definitions={}, calls=point.calls + 1)
         return Computation(function.body, inner, self._used_in)
+
+
+def get_sign(op: Op) -> str:
+    """Return an arithmetic operator, or that of a range, as a spec writes it."""
+    if op is Op.RANGE:
+        return ".."
+    _, sign = OPS[op].spellings[0]
+    return sign
 
 
 def has_wide_operand(e: x.Apply) -> bool:
@@ -449,18 +499,30 @@ class Recorder:
         bound: dict[Location, Computation] = {}
         start = self.drop_locals(before)
         for access in accesses:
-            target, at = access.target, access.evaluation
-            known = ((one, bound.get(one) or self._stored.get(one)) for one in access.sources)
-            definitions = {location: found for location, found in known if found}
+            definitions = {}
+            for source in access.sources:
+                if definition := bound.get(source) or self._stored.get(source):
+                    definitions[source] = definition
+
+            target = access.target
+            evaluation = access.evaluation
             if target and target.variable in self._locals:
                 self._stored = {k: v for k, v in self._stored.items() if not k.overlaps(target)}
-            if at is None:
+            if evaluation is None:
                 continue
-            world = make_step_world(self._functions, at.state)
-            point = _Point(step, world, at.names, definitions, start, at.receiver, access.distance)
-            one = Computation(at.expr, point, at.state)
+            world = make_step_world(self._functions, evaluation.state)
+            point = _Point(
+                step,
+                world,
+                evaluation.names,
+                definitions,
+                start,
+                evaluation.receiver,
+                access.distance,
+            )
+            computation = Computation(evaluation.expr, point, evaluation.state)
             if target and not target.variable:
-                bound[target] = one
+                bound[target] = computation
             elif target and target.variable in self._locals and access.replaces:
-                self._stored[target] = one
-            yield access, one
+                self._stored[target] = computation
+            yield access, computation

@@ -25,20 +25,16 @@ class Cone:
         claims: Sequence[Claim] = (),
         state: Values | None = None,
     ) -> None:
-        functions = system.functions_by_name
-        actions = [one for one in system.actions if one.origin.kind is not y.Kind.FAULT]
-        self._variables: set[str] = set()
-        added = set(looked_at(of_property(prop), functions))
-        while added:
-            self._variables |= added
-            writers = (one for one in actions if not added.isdisjoint(s.assigned(one.body)))
-            code = (e for one in writers for e in (*head_of(one), *s.all_exprs(one.body)))
-            added = set(looked_at(code, functions)) - self._variables
+        self._variables = _find_influences(system, prop)
+        #: For each role that the claims read, the numbers of the nodes that they read.
         self._nodes: dict[object, set[int]] = {}
-        for now in (claim.formula for claim in claims if isinstance(claim.formula, Now)):
-            for read in list_reads(now.expr, World(functions, state or {}), {}):
+        world = World(system.functions_by_name, state or {})
+        conditions = [claim.formula.expr for claim in claims if isinstance(claim.formula, Now)]
+        for condition in conditions:
+            for read in list_reads(condition, world, {}):
                 if role := system.variable(read.variable).owner:
-                    self._nodes.setdefault(role, set()).update(read.keys[:1] or range(role.size))
+                    nodes = [read.keys[0]] if read.keys else range(role.size)
+                    self._nodes.setdefault(role, set()).update(nodes)
 
     def contains(self, step: TracedStep) -> bool:
         """Could a step matter? It is left out if the violation is about other nodes of its role."""
@@ -46,3 +42,19 @@ class Cone:
         if node and node.role in self._nodes and node.number not in self._nodes[node.role]:
             return False
         return not self._variables.isdisjoint(s.assigned(step.action.body))
+
+
+def _find_influences(system: y.System, prop: y.Property) -> set[str]:
+    """Return the variables of a property, those that their writers read, and so on. Faults do not count."""
+    functions = system.functions_by_name
+    actions = [action for action in system.actions if action.origin.kind is not y.Kind.FAULT]
+    variables: set[str] = set()
+    added = set(looked_at(of_property(prop), functions))
+    while added:
+        variables |= added
+        code = []
+        for action in actions:
+            if not added.isdisjoint(s.assigned(action.body)):
+                code += [*head_of(action), *s.all_exprs(action.body)]
+        added = set(looked_at(code, functions)) - variables
+    return variables

@@ -23,36 +23,44 @@ class Conflict(NamedTuple):
     early_reads: bool
     late_reads: bool
 
+    @property
+    def is_overwrite(self) -> bool:
+        """Whether both steps write the location."""
+        return not (self.early_reads or self.late_reads)
+
 
 class Footprints:
-    """`reads` and `writes` have the locations of each step. They leave out ghosts, local names and the
-    hidden state of components. A read counts only if it sees the value from before the step.
+    """The locations that each step of a run `reads` and `writes`, by its number.
+
+    Ghosts, local names and the hidden state of components are left out.
     """
 
     def __init__(self, trace: TraceData) -> None:
         assert trace.execution is not None
-        self._trace, self._accesses = trace, trace.execution.accesses
+        self._system = trace.execution.system
+        self._accesses = trace.execution.accesses
         self._variables = {}
-        for v in trace.execution.system.variables:
-            is_internal = v.is_hidden or v.storage in (*HIDDEN, Storage.GHOST)
-            if v.purpose is Purpose.DECLARED and not is_internal:
-                self._variables[v.name] = v
-        steps = trace.explained if self._accesses else ()
-        reads = {step.number: self._list_reads(step.number) for step in steps}
-        writes = {step.number: self._list_writes(step) for step in steps}
-        self.reads = [reads.get(step.number, []) for step in trace.steps[: len(self._accesses)]]
-        self.writes = [writes.get(step.number, []) for step in trace.steps[: len(self._accesses)]]
+        for variable in self._system.variables:
+            is_internal = variable.is_hidden or variable.storage in (*HIDDEN, Storage.GHOST)
+            if variable.purpose is Purpose.DECLARED and not is_internal:
+                self._variables[variable.name] = variable
+
+        explained = trace.explained if self._accesses else ()
+        reads = {step.number: self._list_reads(step.number) for step in explained}
+        writes = {step.number: self._list_writes(step) for step in explained}
+        # The ticks of a stretch share one footprint, and a routine step has none.
+        steps = trace.steps[: len(self._accesses)]
+        self.reads = [reads.get(step.number, []) for step in steps]
+        self.writes = [writes.get(step.number, []) for step in steps]
 
     def list_conflicts(self, early: int, late: int) -> Iterator[Conflict]:
         """Yield the conflicts of two steps: stale reads, then overwritten values, then late reads."""
-        for first, second, early_reads, late_reads in (
-            (self.reads, self.writes, True, False),
-            (self.writes, self.writes, False, False),
-            (self.writes, self.reads, False, True),
-        ):
-            for other, one in product(second[late], first[early]):
-                if one.overlaps(other):
-                    yield Conflict(other if one.contains(other) else one, early_reads, late_reads)
+        for location in _intersect(self.reads[early], self.writes[late]):
+            yield Conflict(location, early_reads=True, late_reads=False)
+        for location in _intersect(self.writes[early], self.writes[late]):
+            yield Conflict(location, early_reads=False, late_reads=False)
+        for location in _intersect(self.writes[early], self.reads[late]):
+            yield Conflict(location, early_reads=False, late_reads=True)
 
     def is_snapshot(self, number: int, location: Location) -> bool:
         """Does a step read a location only by copying its variable into a component's hidden state?"""
@@ -65,27 +73,26 @@ class Footprints:
         )
 
     def _copies(self, access: Access, source: Location) -> bool:
-        assert self._trace.execution is not None
+        """Does an access store a whole variable in a hidden one?"""
         if source.keys or not (access.target and access.target.variable):
             return False
-        copy = self._trace.execution.system.variable(access.target.variable)
-        of = copy.type
+        copy = self._system.variable(access.target.variable)
+        entry_type = copy.type
         for _ in access.target.keys:
-            assert isinstance(of, t.Map)
-            of = of.value
-        return copy.is_hidden and of == self._variables[source.variable].type
+            assert isinstance(entry_type, t.Map)
+            entry_type = entry_type.value
+        return copy.is_hidden and entry_type == self._variables[source.variable].type
 
     def _is_visible(self, location: Location) -> bool:
-        """A node's variable has no key where the accesses of a step are only estimated."""
+        """Can a trace name a location? Where accesses are only estimated, they do not name the node."""
         variable = self._variables.get(location.variable)
         return variable is not None and (variable.owner is None or bool(location.keys))
 
     def _list_reads(self, number: int) -> list[Location]:
         """Return what a step reads before it writes there. An update such as `x += 1` is only a write."""
-        assert self._trace.execution is not None
         reads: set[Location] = set()
         replaced: list[Location] = []
-        for access in _drop_disk_bookkeeping(self._trace.execution.system, self._accesses[number]):
+        for access in _drop_disk_bookkeeping(self._system, self._accesses[number]):
             for source in filter(self._is_visible, access.sources):
                 is_own_value = any(written.contains(source) for written in replaced)
                 if source != access.target and not is_own_value:
@@ -95,13 +102,23 @@ class Footprints:
         return sorted(reads, key=repr)
 
     def _list_writes(self, step: Step) -> list[Location]:
-        """The changes that bear on the property come first, and writes of an equal value last."""
-        changes = sorted(step.changes, key=step.incidental.__contains__)
-        found = [locate(one.place) for one in changes if one.place]
-        for _, target, replaces, *_ in self._accesses[step.number]:
-            if target and replaces and not any(map(target.overlaps, found)):
-                found.append(target)
-        return list(filter(self._is_visible, found))
+        """Return what a step writes: first what bears on the property, and last what keeps its value."""
+        changes = sorted(step.changes, key=lambda change: change in step.incidental)
+        writes = [locate(change.place) for change in changes if change.place]
+        for access in self._accesses[step.number]:
+            target = access.target
+            if target and access.replaces and not any(map(target.overlaps, writes)):
+                writes.append(target)
+        return list(filter(self._is_visible, writes))
+
+
+def _intersect(early: list[Location], late: list[Location]) -> Iterator[Location]:
+    """Yield the smaller of each two locations that overlap."""
+    for second, first in product(late, early):
+        if first.contains(second):
+            yield second
+        elif second.contains(first):
+            yield first
 
 
 def _drop_disk_bookkeeping(system: System, accesses: list[Access]) -> list[Access]:

@@ -37,19 +37,46 @@ _IDLE_COST = 4
 _FOREVER = sys.maxsize
 
 
+class _Backlog:
+    """The steps of the original run that a changed run has yet to take. A wait counts once per tick."""
+
+    def __init__(self, system: y.System, skipped: Sequence[TracedStep]) -> None:
+        self._counts = Counter[Hashable]()
+        for step in skipped:
+            self._counts[_identify_step(step)] += ticks.count_ticks(step)
+
+        code = {identify_code(step.action) for step in skipped}
+        optional = [action for action in system.actions if not action.origin.kind.is_work]
+        #: The actions of those steps that are no pending work, such as faults.
+        self.optional_actions = [action for action in optional if identify_code(action) in code]
+
+    def count(self, step: TracedStep) -> int:
+        """Return how many times a step is still to be taken."""
+        return self._counts[_identify_step(step)] if self._counts else 0
+
+    def remove(self, step: TracedStep, *, times: int) -> None:
+        """Record that a step has been taken."""
+        if left := self.count(step):
+            self._counts[_identify_step(step)] = max(left - times, 0)
+
+
 class Continuation:
     """Judges and continues changed runs within one budget: every method may raise `Spent`."""
 
-    def __init__(self, machine: PythonMachine, number: int, *, has_leaps: bool = False) -> None:
+    def __init__(
+        self, machine: PythonMachine, property_number: int, *, has_leaps: bool = False
+    ) -> None:
         system = machine.system
-        self._machine, self._number = machine, number
-        self.budget, self._transitions = Budget(system, is_sampled=machine.is_sampled), 0
+        self._machine = machine
+        self._property_number = property_number
+        self.budget = Budget(system, is_sampled=machine.is_sampled)
+        self._transitions = 0
         self._work = [action for action in system.actions if action.origin.kind.is_work]
         self._timed = {action.name for action in list_timed_timeouts(system)}
         self._ticks = Ticks(machine)
         #: Longer waits are taken as leaps.
         self._most_ticks = 1 if has_leaps else TICKS_IN_REACH
-        self.is_about_end = isinstance(system.properties[number], (y.Temporal, *y.AT_REST))
+        self.is_about_end = isinstance(system.properties[property_number], (y.Temporal, *y.AT_REST))
         #: Of a lasso: the condition that never becomes true in it.
         self.goal: Goal | None = None
 
@@ -68,15 +95,19 @@ class Continuation:
 
     def find_violated(self, state: State, step: TracedStep) -> set[int]:
         """Return the invariants, transition properties and assertions that a step violates."""
-        machine, properties = self._machine, self._machine.system.properties
+        system = self._machine.system
         targets = list_targets(step)
-        found = {
-            n
-            for n, decide in machine.step_deciders.items()
-            if any(decide(here, [there]) >= 0 for here, there in pairwise([state, *targets]))
-        }
-        states = judge_states(machine, targets, lambda n: isinstance(properties[n], y.Invariant))
-        return found.union((n for n, _ in states), list_failed(machine.system, step))
+        violated = set(list_failed(system, step))
+        for number, find_bad_successor in self._machine.step_deciders.items():
+            transitions = pairwise([state, *targets])
+            if any(find_bad_successor(source, [target]) >= 0 for source, target in transitions):
+                violated.add(number)
+
+        def is_invariant(number: int) -> bool:
+            return isinstance(system.properties[number], y.Invariant)
+
+        violated.update(number for number, _ in judge_states(self._machine, targets, is_invariant))
+        return violated
 
     def list_work(self, state: State, others: Sequence[y.Action] = ()) -> list[TracedStep]:
         """Return the steps that change a state and are pending work, or belong to the `others`."""
@@ -86,7 +117,7 @@ class Continuation:
         return [step for step in steps if step.target not in (None, state)]
 
     def idle(self, state: State, tick: TracedStep, most: int = _FOREVER) -> TracedStep:
-        """Return an enabled tick and up to `most` in all as one step, until another step is enabled."""
+        """Let time pass until another step is enabled, for up to `most` ticks. Return that as one step."""
         leap = ticks.find_watching_leaps(self._machine) and self._ticks.leap(state, most, once=True)
         if leap and leap.ticks >= self._most_ticks:
             return leap
@@ -95,45 +126,45 @@ class Continuation:
         return wait or tick
 
     def complete(self, path: Path, skipped: Sequence[TracedStep] = ()) -> Path | None:
-        """Return a run extended to a good end, or None if one way to do the remaining work finds none.
+        """Do the remaining work of a run in one fair order. Return the run if it ends well.
 
         The `skipped` steps of the original run are taken as soon as they are enabled again. A run
         ends at the goal, at rest, at the state constraint, or in a cycle that neglects no work.
         """
-        pending = Counter[Hashable]()
-        for one in skipped:
-            pending[_identify_step(one)] += ticks.count_ticks(one)
-        codes = {identify_code(step.action) for step in skipped}
-        actions = self._machine.system.actions
-        others = [a for a in actions if not a.origin.kind.is_work and identify_code(a) in codes]
+        backlog = _Backlog(self._machine.system, skipped)
         first_visits: dict[State, int] = {}
-        turns: dict[Hashable, int] = {}
-        left, waited = _LONGEST, 0
+        last_turns: dict[Hashable, int] = {}
+        steps_left = _LONGEST
+        ticks_in_a_row = 0
         for time in count():
             with suppress(RangeError):
                 if self.goal and self.reaches_goal(path.state):
                     return path
             if not is_within(self._machine, path.state):
                 return None if self.is_about_end else path
-            steps = self.list_work(path.state, others)
-            step = next((one for one in steps if pending and pending[_identify_step(one)]), None)
-            step = step or self._schedule(steps, turns, first_visits.setdefault(path.state, time))
+
+            enabled = self.list_work(path.state, backlog.optional_actions)
+            step = next(filter(backlog.count, enabled), None)
+            if step is None:
+                first_visit = first_visits.setdefault(path.state, time)
+                step = self._schedule(enabled, last_turns, first_visit)
             if step is None:
                 break
-            identity, waited = (
-                _identify_step(step),
-                waited + 1 if is_global_tick(step.action) else 0,
-            )
-            if waited > ticks.SHORTEST:
-                step = self.idle(path.state, step, pending[identity] or _FOREVER)
-            if pending[identity]:
-                pending[identity] -= min(ticks.count_ticks(step), pending[identity])
-            left -= not is_global_tick(step.action)
-            if left < 0:
-                return path if self._is_settled(steps) else None
-            if self._number in self.find_violated(path.state, step):
+
+            chosen = step
+            ticks_in_a_row = ticks_in_a_row + 1 if is_global_tick(step.action) else 0
+            if ticks_in_a_row > ticks.SHORTEST:
+                step = self.idle(path.state, step, backlog.count(step) or _FOREVER)
+            backlog.remove(chosen, times=ticks.count_ticks(step))
+
+            if not is_global_tick(step.action):
+                steps_left -= 1
+            if steps_left < 0:
+                return path if self._is_settled(enabled) else None
+            if self._property_number in self.find_violated(path.state, step):
                 return None
-            turns[_name_turn(step)], path = time, path.extend(step)
+            last_turns[_name_turn(step)] = time
+            path = path.extend(step)
         return path if self._is_good_end(path.state) else None
 
     def _schedule(
@@ -161,17 +192,18 @@ class Continuation:
         These then enable no step that matters either, however long they go on.
         """
         system = self._machine.system
-        prop = system.properties[self._number]
+        prop = system.properties[self._property_number]
         return isinstance(prop, y.Invariant) and not any(map(Cone(system, prop).contains, enabled))
 
     def _is_good_end(self, state: State) -> bool:
-        """A run that ends in a deadlock or a range error is only cut short."""
-        machine, found = self._machine, expand(self._machine, state)
-        if self.goal or machine.error in found.violated:
+        """Does a run that stops here avoid the violation? A deadlock or range error only cuts it short."""
+        expansion = expand(self._machine, state)
+        if self.goal or self._machine.error in expansion.violated:
             return False
-        if any(True for _ in found.judge_end({self._number, *machine.stuck_deciders}.__contains__)):
+        watched = {self._property_number, *self._machine.stuck_deciders}
+        if list(expansion.judge_end(watched.__contains__)):
             return False
-        return found.is_quiescent or not self.is_about_end
+        return expansion.is_quiescent or not self.is_about_end
 
 
 def identify_code(action: y.Action) -> Hashable:
@@ -202,7 +234,8 @@ def is_global_tick(action: y.Action) -> bool:
 def list_timed_timeouts(system: y.System) -> list[y.Action]:
     """Return the timeouts whose guard reads a timer or a clock."""
     written = {name for a in system.actions if is_global_tick(a) for name in s.assigned(a.body)}
-    timers, functions = written.difference(system.channels), system.functions_by_name
+    timers = written.difference(system.channels)
+    functions = system.functions_by_name
     timeouts = (a for a in system.actions if timers and a.origin.kind is y.Kind.TIMEOUT)
     return [a for a in timeouts if not timers.isdisjoint(looked_at(head_of(a), functions))]
 

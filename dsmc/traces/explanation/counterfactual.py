@@ -54,13 +54,16 @@ class Deliveries(NamedTuple):
 
 
 def narrow_chain(trace: TraceData, replays: Replays) -> tuple[int, ...]:
-    """Return the messages of the causal path, except those without whose receipt the violation recurs."""
-    kept = []
+    """Return the messages of the causal path whose receipt the violation needs."""
+    needed = []
     with suppress(Spent):
-        for m in map(trace.message, trace.chain):
-            if m.ended and replays.run(m.ended, (), range(m.ended + 1, trace.length + 1)):
-                kept.append(m.number)
-    return tuple(kept)
+        for message in map(trace.message, trace.chain):
+            receipt = message.ended
+            if receipt and replays.run(
+                receipt, change=(), rest=range(receipt + 1, trace.length + 1)
+            ):
+                needed.append(message.number)
+    return tuple(needed)
 
 
 def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
@@ -77,16 +80,20 @@ def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
             if suspects and message not in tests.cures and _try_unblocked(trace, replays, message):
                 blocked.append(message.number)
 
+    # The helpful messages fall into three ranks, of which only the best is marked.
+    cures = list(tests.cures.values())
     is_only_broadcast = len(tests.broadcasts) == 1
     singled_out = []
     for message, cure in tests.cures.items():
         if suspects or message.fate == "lost" or (is_only_broadcast and not cure.derails):
             singled_out.append(cure.finding)
-    cures = list(tests.cures.values())
-    overtaken = [cure for cure in cures if cure.lateness is Lateness.OVERTAKEN]
-    singled_out = singled_out or _select_nearest(overtaken)
-    related = [c for c in cures if c.lateness is Lateness.TIMED_OUT or c.distance < UNRELATED]
-    ties = [] if singled_out or has_faults(trace) else _select_nearest(related)
+    if not singled_out:
+        overtaken = [cure for cure in cures if cure.lateness is Lateness.OVERTAKEN]
+        singled_out = _select_nearest(overtaken)
+    ties = []
+    if not singled_out and not has_faults(trace):
+        related = [c for c in cures if c.lateness is Lateness.TIMED_OUT or c.distance < UNRELATED]
+        ties = _select_nearest(related)
 
     helpful = {cure.finding.message for cure in cures if not cure.derails}
     helpful.update(finding.message for finding in (*singled_out, *ties))
@@ -203,38 +210,46 @@ def _find_lateness(trace: TraceData, message: Message, step: Step) -> Lateness |
     return Lateness.TIMED_OUT if is_answer and times_out else None
 
 
-def _list_deliveries(trace: TraceData, replays: Replays, m: Message) -> Iterator[Outcome]:
+def _list_deliveries(trace: TraceData, replays: Replays, message: Message) -> Iterator[Outcome]:
     """Yield the runs without the violation in which a message arrives, the latest arrival first.
 
     Only the order among the receiver's own steps and the end of the message or run can matter.
     """
-    last = trace.length if m.ended is None else m.ended
-    for n in (step.number for step in reversed(trace.explained) if m.sent < step.number <= last):
-        matters = n == last or trace.steps[n].lane == m.receiver
-        if matters and (outcome := replays.run(n, [m], range(n, trace.length + 1))):
+    last = trace.length if message.ended is None else message.ended
+    for number in (
+        step.number for step in reversed(trace.explained) if message.sent < step.number <= last
+    ):
+        matters = number == last or trace.steps[number].lane == message.receiver
+        if matters and (outcome := replays.run(number, [message], range(number, trace.length + 1))):
             yield outcome
 
 
-def _may_disable(trace: TraceData, m: Message, number: int) -> bool:
-    """A message may prevent its own loss, and the violating step if its receiver begins that."""
+def _may_disable(trace: TraceData, message: Message, number: int) -> bool:
+    """May the delivery of a message disable a step, without derailing the run?
+
+    It may prevent its own loss, and the violating step if its receiver takes that unprompted.
+    """
     step = trace.steps[number]
-    is_own = number == trace.length and step.lane == m.receiver and not step.received
-    return is_own or m.number in step.lost
+    is_own = number == trace.length and step.lane == message.receiver and not step.received
+    return is_own or message.number in step.lost
 
 
-def _try_unblocked(trace: TraceData, replays: Replays, m: Message) -> bool:
+def _try_unblocked(trace: TraceData, replays: Replays, message: Message) -> bool:
     """Does a message avert the violation, without the partition or crash that is in its way?"""
-    faults = [
-        step.number
-        for step in trace.steps[1 : (m.ended or trace.length) + 1]
-        if m.receiver in step.crashed or (step.cut and (m.source, m.receiver) in step.cut.pairs)
-    ]
+    faults = []
+    last = message.ended or trace.length
+    for step in trace.steps[1 : last + 1]:
+        cuts_link = step.cut and (message.source, message.receiver) in step.cut.pairs
+        if cuts_link or message.receiver in step.crashed:
+            faults.append(step.number)
     if not faults:
         return False
-    kept = [n for n in range(faults[0], trace.length + 1) if n not in faults]
-    earlier = replays.run(faults[0], (), (n for n in kept if n <= m.sent))
-    if earlier is None:
+
+    start = faults[0]
+    kept = [number for number in range(start, trace.length + 1) if number not in faults]
+    until_sent = replays.run(start, change=(), rest=[n for n in kept if n <= message.sent])
+    if until_sent is None:
         return False
-    change: list[Item] = [*earlier.paths[0].list_steps(), m]
-    outcome = replays.run(faults[0], change, (n for n in kept if n > m.sent))
+    change: list[Item] = [*until_sent.paths[0].list_steps(), message]
+    outcome = replays.run(start, change, rest=[n for n in kept if n > message.sent])
     return bool(outcome and replays.finish(outcome))

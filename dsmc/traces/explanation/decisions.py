@@ -41,11 +41,24 @@ _EXPRESSIONS = (x.Lit, x.Apply, x.Let, x.Cond, x.Fold, x.Call, x.Local, x.Global
 
 
 class _Operand(NamedTuple):
-    """An operand, the value at which the other one decides, and what it alone would make the condition."""
+    """An operand that `and` or `or` joins to a switch.
+
+    If it has this `value`, the switch decides. Without the switch, the condition would then have `result`.
+    """
 
     operand: x.Expr
     value: bool
     result: bool
+
+
+class _Context(NamedTuple):
+    """Where an operand stands: in the `condition` of an `owner` such as an `if`, beside `others`."""
+
+    condition: x.Expr
+    owner: Node
+    others: tuple[_Operand, ...] = ()
+    #: Whether it is under an even number of negations.
+    is_positive: bool = True
 
 
 class _Site(NamedTuple):
@@ -90,7 +103,7 @@ class Decisions:
             part = getattr(node, name)
             if isinstance(part, _EXPRESSIONS) and part.type == t.BOOL:
                 owner = loop if loop and name == "where" else node
-                parts[name] = self._visit_condition(part, part, owner, (), is_positive=True)
+                parts[name] = self._visit_condition(part, _Context(part, owner))
             elif isinstance(node, s.For) and isinstance(part, x.Fold):
                 parts[name] = self._visit(part, node)
             else:
@@ -100,50 +113,66 @@ class Decisions:
             return node  # a copy would lack what lowering has cached on it
         return replace(node, **parts)
 
-    def _visit_condition(
-        self,
-        e: x.Expr,
-        whole: x.Expr,
-        owner: Node,
-        others: tuple[_Operand, ...],
-        *,
-        is_positive: bool,
-    ) -> x.Expr:
-        """Instrument the constant operands in a part of a `whole` condition."""
-        literals = (one for one in x.walk(e) if isinstance(one, x.Lit))
-        used = dict(filter(None, map(self._find_constant, literals)))
-        is_closed = bool(used) and not (x.free_names(e) or reads_state(e))
-        if is_closed and is_written(e.span) and isinstance(known := simplify(e), x.Lit):
-            holds = known.value == is_positive
-            overruled = tuple((o.operand, o.value) for o in others[::-1] if o.result != holds)
-            deciding = dict(filter(None, map(self._find_constant, _list_deciding(e))))
-            constants = tuple(deciding.items())
-            switch = Switch(e, bool(known.value), constants, whole, owner, holds, overruled)
-            # A component's code has the place of its `use` or its handler, so it cannot be quoted.
-            is_in_component = isinstance(find_expression(e.span), ast.Ident | ast.Pattern)
-            return self._mark(switch) if constants and not is_in_component else e
-        if not (used and isinstance(e, x.Apply) and e.op in _CONNECTIVES):
-            return self._visit(e)  # type: ignore[no-any-return]
-        is_positive ^= e.op is Op.NOT
-        value, args = e.op is Op.AND, []
-        for arg in e.args:
-            rest = (_Operand(a, value, value == is_positive) for a in e.args if a is not arg)
-            args.append(
-                self._visit_condition(arg, whole, owner, (*others, *rest), is_positive=is_positive)
-            )
-        return replace(e, args=tuple(args))
+    def _visit_condition(self, part: x.Expr, context: _Context) -> x.Expr:
+        """Instrument the constant operands in a part of a condition."""
+        literals = [e for e in x.walk(part) if isinstance(e, x.Lit)]
+        uses_constant = any(map(self._find_constant, literals))
+        is_fixed = uses_constant and not (x.free_names(part) or reads_state(part))
+        if is_fixed and is_written(part.span) and isinstance(known := simplify(part), x.Lit):
+            return self._instrument_operand(part, bool(known.value), context)
+        if not (uses_constant and isinstance(part, x.Apply) and part.op in _CONNECTIVES):
+            return self._visit(part)  # type: ignore[no-any-return]
+
+        if part.op is Op.NOT:
+            context = context._replace(is_positive=not context.is_positive)
+        neutral = (
+            part.op is Op.AND
+        )  # the value with which an operand leaves the decision to the other
+        result = neutral == context.is_positive
+        operands = []
+        for operand in part.args:
+            siblings = [
+                _Operand(other, neutral, result) for other in part.args if other is not operand
+            ]
+            inner = context._replace(others=(*context.others, *siblings))
+            operands.append(self._visit_condition(operand, inner))
+        return replace(part, args=tuple(operands))
+
+    def _instrument_operand(self, operand: x.Expr, value: bool, context: _Context) -> x.Expr:
+        """Make a switch of an operand with a fixed value, if constants of the spec decide that value."""
+        constants = dict(filter(None, map(self._find_constant, _list_deciding(operand))))
+        # A component's code has the place of its `use` or its handler, so it cannot be quoted.
+        is_in_component = isinstance(find_expression(operand.span), ast.Ident | ast.Pattern)
+        if not constants or is_in_component:
+            return operand
+
+        holds = value == context.is_positive
+        overruled = [other for other in reversed(context.others) if other.result != holds]
+        switch = Switch(
+            operand,
+            value,
+            constants=tuple(constants.items()),
+            condition=context.condition,
+            owner=context.owner,
+            holds=holds,
+            overruled=tuple((other.operand, other.value) for other in overruled),
+        )
+        return self._mark(switch)
 
     def _find_constant(self, literal: x.Lit) -> tuple[str, str] | None:
         """Return the name and the value of the constant that a literal stands for, if any.
 
         The instances of an imported file share its code. Only its value then shows whose constant it is.
         """
-        found = self._constants.get(literal.span, {})
-        if len(found) > 1:
-            found = {name: one for name, one in found.items() if one.value == literal.value}
-        for name, one in found.items():
-            return name if len(found) == 1 else literal.span.text, show(one.type, one.value)
-        return None
+        constants = list(self._constants.get(literal.span, {}).items())
+        if len(constants) > 1:
+            constants = [(name, known) for name, known in constants if known.value == literal.value]
+        if not constants:
+            return None
+        name, known = constants[0]
+        if len(constants) > 1:
+            name = literal.span.text
+        return name, show(known.type, known.value)
 
     def _mark(self, switch: Switch) -> x.Expr:
         """Number a copy of a switch, and return its operand inside a call of `DECIDE`."""
@@ -196,8 +225,10 @@ def _list_deciding(e: x.Expr) -> Iterator[x.Lit]:
         case x.Lit(), _:
             yield e
         case x.Apply(Op.AND | Op.OR | Op.IMPLIES as op), [x.Lit(left), x.Lit(right)]:
-            decides = left == (op is Op.OR), right == (op is not Op.AND)
-            parts = list(compress(parts, decides)) or parts
+            left_suffices = left if op is Op.OR else not left
+            right_suffices = not right if op is Op.AND else right
+            if left_suffices or right_suffices:
+                parts = list(compress(parts, (left_suffices, right_suffices)))
         case x.Cond(test, yes, no), [x.Lit(holds), _, _]:
             parts = [test, yes if holds else no]
     for part in parts:
@@ -212,37 +243,40 @@ def reverse_in(system: System, number: int) -> System:
 
 
 def _list_sites(
-    one: Computation, number: int, others: tuple[Computation, ...] = ()
+    computation: Computation, number: int, others: tuple[Computation, ...] = ()
 ) -> Iterator[_Site]:
-    """Yield the evaluations of a decision that none of the `others` around it makes irrelevant."""
-    match one.expr:
-        case x.Call(name, (x.Lit(decision), x.Lit(copy), _)) if (name, decision) == (
-            DECIDE,
-            number,
+    """Yield the places in a computation at which the switch with this number decides a condition.
+
+    `others` are the operands that are joined to the computation by `and` or `or`.
+    """
+    match computation.expr:
+        case x.Call(name, (x.Lit(decision), x.Lit(copy), _)) if (
+            name == DECIDE and decision == number
         ):
-            yield _Site(copy, others, one.elements)
+            yield _Site(copy, others, computation.elements)
         case x.Apply(Op.AND | Op.OR as op):
-            for part, other in permutations(one.operands):
-                if other.value and other.is_true == (op is Op.AND):
+            for part, other in permutations(computation.operands):
+                leaves_result_open = other.value and other.is_true == (op is Op.AND)
+                if leaves_result_open:
                     yield from _list_sites(part, number, (*others, other))
         case e if any(isinstance(part, x.Call) for part in x.walk(e)):
             kept = others if isinstance(e, x.Apply) and e.op is Op.NOT else ()
-            for part in one.list_evaluated():
+            for part in computation.list_evaluated():
                 yield from _list_sites(part, number, kept)
 
 
-def _states_value(one: Computation) -> bool:
+def _states_value(condition: Computation) -> bool:
     """Is it a true comparison with a literal, whose code gives the value of its operand?"""
-    match one.expr:
+    match condition.expr:
         case x.Apply(Op.EQ | Op.NE as op, (_, x.Lit())):
-            return one.is_true == (op is Op.EQ)
+            return condition.is_true == (op is Op.EQ)
     return False
 
 
-def _split_connectives(one: Computation) -> list[Computation]:
+def _split_connectives(condition: Computation) -> list[Computation]:
     """Return the conditions that the spec joins with `and`, `or` and `not`."""
-    is_joined = isinstance(one.syntax, ast.Binary) and one.syntax.op in ("and", "or")
-    is_operator = isinstance(one.expr, x.Apply) and one.expr.op in _CONNECTIVES
-    if is_operator and (is_joined or isinstance(one.syntax, ast.Negated | None)):
-        return [part for operand in one.operands for part in _split_connectives(operand)]
-    return [one]
+    is_joined = isinstance(condition.syntax, ast.Binary) and condition.syntax.op in ("and", "or")
+    is_operator = isinstance(condition.expr, x.Apply) and condition.expr.op in _CONNECTIVES
+    if is_operator and (is_joined or isinstance(condition.syntax, ast.Negated | None)):
+        return [part for operand in condition.operands for part in _split_connectives(operand)]
+    return [condition]

@@ -225,6 +225,7 @@ class _StepWalk:
         ]
 
     def _add(self, access: Access, edges: list[Edge]) -> None:
+        """Add the vertex of an access, and record that it needs what it reads."""
         walk = self._walk
         if self._is_in_slice and access.target is None:
             edges = [*edges, self._root.link(Dependence.CONTEXT)]
@@ -248,6 +249,7 @@ class _StepWalk:
         self._add(access, edges)
 
     def _list_write_edges(self, target: Location) -> list[Edge]:
+        """Return the edges to a write, from the later code that needs its value or might have."""
         edges = self._walk.values.list_edges(target)
         if not target.variable:
             return edges

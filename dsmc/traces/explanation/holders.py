@@ -16,23 +16,28 @@ from dsmc.traces.record.terms import Shown
 
 
 def list_holders(world: World, block: s.Block, names: dict[str, Value]) -> list[str]:
-    """Return the nodes in each set of nodes or threads that the code begins by requiring to be empty."""
-    found: list[str] = []
+    """Return the nodes that keep some code from starting.
+
+    Code that begins with `require owners == {}` waits for the nodes or threads in `owners`.
+    """
+    holders: list[str] = []
     with suppress(RangeError, KeyError):
-        for statement in _list_first(block):
+        for statement in _flatten_scopes(block):
             if isinstance(statement, s.Let):
                 names = {**names, statement.name: evaluate(statement.value, world, names)}
             elif isinstance(statement, s.Require):
                 for part in x.conjuncts(statement.condition):
-                    found += list_members(world, part, names)
+                    holders += list_members(world, part, names)
             elif not isinstance(statement, s.Mark):
                 break
-    return found
+    return holders
 
 
-def _list_first(block: s.Block) -> Iterator[s.Statement]:
+def _flatten_scopes(block: s.Block) -> Iterator[s.Statement]:
     for statement in block:
-        yield from _list_first(statement.body) if isinstance(statement, s.Scoped) else (statement,)
+        yield from (
+            _flatten_scopes(statement.body) if isinstance(statement, s.Scoped) else (statement,)
+        )
 
 
 def list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> Iterator[str]:
@@ -43,8 +48,12 @@ def list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> It
             if allowed and (op is Op.EQ or held.type != limit.type):
                 return
             for value in sorted(evaluate(held, world, names) - allowed):
-                of, first = held.type.of, value
-                while isinstance(of, t.Tuple):
-                    of, first = of.items[0], field(first, 0, 0)
-                if isinstance(of, t.Role | t.NodeId):
-                    yield Phrase(Shown(of, first))
+                node_type = held.type.of
+                node = value
+                while isinstance(
+                    node_type, t.Tuple
+                ):  # a thread is a tuple that begins with its node
+                    node_type = node_type.items[0]
+                    node = field(node, 0, 0)
+                if isinstance(node_type, t.Role | t.NodeId):
+                    yield Phrase(Shown(node_type, node))

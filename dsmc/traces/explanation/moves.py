@@ -43,26 +43,34 @@ def follow_moved_step(
 ) -> MovedStep | None:
     """Return what the last of the `moved` steps does in a run that begins with them.
 
-    Return None if that step, or another one with an effect outside its thread, reads other values of
-    local names. Leave out the locations of components if it reads other values of the user's variables,
-    which may be the arguments of its operation.
+    Return None if it has become another operation, because it reads other values of local names. The
+    same goes for each earlier step with an effect outside its thread.
     """
     assert trace.execution is not None
-    system, late = trace.execution.system, moved[-1]
+    system = trace.execution.system
+    late = moved[-1]
     states = list(map(replays.decode, path.list_states()[: len(moved) + 1]))
     for number, before in zip(moved, states, strict=False):
         is_operation = number == late or _has_outside_effect(trace.steps[number])
         changed = _list_changed_inputs(trace, number, before)
         if is_operation and any(variable.storage is Storage.LOCAL for variable in changed):
             return None
+
     before, after = states[-2:]
     accesses = Tracer(system).list_accesses(path.list_steps()[len(moved) - 1], before, after)
-    used = {one for a in accesses for one in (*a.sources, a.target) if one and one.variable}
-    inputs = list(_list_changed_inputs(trace, late, before))
-    if any(map(_is_users, inputs)):
-        used = {one for one in used if not system.variable(one.variable).is_in_component}
-    visible = {v.name for v in inputs if _is_users(v) or (v.is_in_component and not v.is_hidden)}
-    return MovedStep(used, {one.target for one in accesses if one.target}, visible)
+    writes = {access.target for access in accesses if access.target}
+    reads = {source for access in accesses for source in access.sources}
+    uses = {location for location in reads | writes if location.variable}
+
+    changed_inputs = list(_list_changed_inputs(trace, late, before))
+    if any(map(_is_declared_by_user, changed_inputs)):
+        # These may be the arguments of an operation, which is then about other rows of the component.
+        uses = {used for used in uses if not system.variable(used.variable).is_in_component}
+    return MovedStep(uses, writes, {v.name for v in changed_inputs if _is_visible(v)})
+
+
+def _is_visible(variable: Variable) -> bool:
+    return _is_declared_by_user(variable) or (variable.is_in_component and not variable.is_hidden)
 
 
 def _has_outside_effect(step: Step) -> bool:
@@ -70,7 +78,7 @@ def _has_outside_effect(step: Step) -> bool:
     return bool(step.sent or step.operations or any(change.place for change in step.changes))
 
 
-def _is_users(variable: Variable) -> bool:
+def _is_declared_by_user(variable: Variable) -> bool:
     is_internal = (
         variable.is_in_component or variable.is_hidden or variable.storage is Storage.GHOST
     )
@@ -80,12 +88,14 @@ def _is_users(variable: Variable) -> bool:
 def _list_changed_inputs(trace: TraceData, number: int, before: Values) -> Iterator[Variable]:
     """Yield the variables in which a step of the trace would read other values in another state."""
     assert trace.execution is not None
-    system, original = trace.execution.system, trace.states[number - 1]
+    system = trace.execution.system
+    original = trace.states[number - 1]
     written: list[Location] = []
     for access in trace.execution.accesses[number]:
         for source in access.sources:
-            if source.variable and not any(one.contains(source) for one in written):
-                variable, keys = system.variable(source.variable), source.keys
+            if source.variable and not any(target.contains(source) for target in written):
+                variable = system.variable(source.variable)
+                keys = source.keys
                 if read_entry(variable, keys, original) != read_entry(variable, keys, before):
                     yield variable
         if access.target and access.replaces:

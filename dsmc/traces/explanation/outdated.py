@@ -86,6 +86,7 @@ def _list_handling(trace: TraceData, receipt: Step) -> Iterator[Step]:
 
 
 def _has_changed(trace: TraceData, step: Step, target: Location | None) -> bool:
+    """Does a step give a part of the state another value?"""
     assert trace.execution is not None
     if target is None or not target.variable or step.number == len(trace.states):
         return False
@@ -108,14 +109,14 @@ def _list_near_writes(trace: TraceData, step: Step) -> Iterator[tuple[Location, 
 
 def _list_old_answers(trace: TraceData, receipts: list[Step]) -> Iterator[_Suspect]:
     """Yield the answers that change what their receiver has written for a newer request."""
-    prints = Footprints(trace)
+    footprints = Footprints(trace)
     for step in receipts:
         request = _find_request(trace, step)
         newer = request and _find_newer(trace, request, step.number)
         if request is None or newer is None:
             continue
         for target, code in _list_near_writes(trace, step):
-            if any(map(target.overlaps, prints.writes[newer.sent])):
+            if any(map(target.overlaps, footprints.writes[newer.sent])):
                 yield _Suspect(step.number, code, newer.sent, request=request.number)
                 break
 
@@ -209,7 +210,7 @@ def _deliver_in_time(trace: TraceData, replays: Replays, group: list[_Suspect]) 
 
 
 def _test_abandoned(trace: TraceData, replays: Replays, receipt: Step) -> Outdated | None:
-    """Test an answer that a thread has stopped waiting for, and then takes for that to a newer request.
+    """Test an answer that arrives after its thread has given up, and is mistaken for a newer answer.
 
     The receipt itself cannot move, so the replay delivers the message to the earlier wait.
     """

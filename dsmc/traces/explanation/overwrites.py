@@ -26,15 +26,17 @@ class _Writer(NamedTuple):
 
     def continues(self, earlier: _Writer) -> bool:
         """Is it the same thread, and not now at work for another client?"""
-        is_same = self.thread is not None and self[:2] == earlier[:2]
+        is_same = (
+            self.thread is not None and self.thread == earlier.thread and self.lane == earlier.lane
+        )
         return is_same and earlier.client in (None, self.client)
 
 
 def _list_writers(trace: TraceData) -> Iterator[tuple[Step, _Writer]]:
     clients: dict[object, tuple[int, Thread | None]] = {}
     for step in trace.explained:
-        for m in map(trace.message, step.received):
-            clients[step.lane, step.thread] = m.source, trace.steps[m.sent].thread
+        for message in map(trace.message, step.received):
+            clients[step.lane, step.thread] = message.source, trace.steps[message.sent].thread
         yield step, _Writer(step.lane, step.thread, clients.get((step.lane, step.thread)))
 
 
@@ -42,31 +44,39 @@ class Overwrites:
     """The writes of a run that follow an earlier write to the same location."""
 
     def __init__(self, trace: TraceData, accesses: Sequence[Sequence[Access]]) -> None:
-        self._trace, self._accesses = trace, accesses
+        assert trace.execution is not None
+        self._trace = trace
+        self._run = trace.execution
+        self._accesses = accesses
         #: The steps and locations in which code writes over what an earlier step has written.
         self._repeated: set[tuple[int, Location]] = set()
         #: Those of them in which one thread writes over the value of another.
         self._contended: set[tuple[int, Location]] = set()
         #: Those in which a thread writes over nothing but its own value.
         self._own: set[tuple[int, Location]] = set()
-        writers = defaultdict[str, dict[Location, _Writer]](dict)
+
+        last_writers = defaultdict[str, dict[Location, _Writer]](dict)
         for step, writer in _list_writers(trace):
             targets = {access.target for access in accesses[step.number] if access.target}
             for target in targets:
-                latest = writers[target.variable]
-                earlier = [one for place, one in latest.items() if place.overlaps(target)]
-                if earlier and all(map(writer.continues, earlier)):
-                    self._own.add((step.number, target))
-                elif earlier and not (step.fault or step.restarted):
-                    self._repeated.add((step.number, target))
-                if (
-                    step.thread
-                    and target in latest
-                    and latest[target].thread not in (None, step.thread)
-                ):
-                    self._contended.add((step.number, target))
+                self._classify(step, writer, target, last_writers[target.variable])
             for target in targets:
-                writers[target.variable][target] = writer
+                last_writers[target.variable][target] = writer
+
+    def _classify(
+        self, step: Step, writer: _Writer, target: Location, last_writers: dict[Location, _Writer]
+    ) -> None:
+        """Record whose value a write replaces, given who last wrote each part of its variable."""
+        write = step.number, target
+        earlier = [other for place, other in last_writers.items() if place.overlaps(target)]
+        if earlier and all(map(writer.continues, earlier)):
+            self._own.add(write)
+        elif earlier and not (step.fault or step.restarted):
+            self._repeated.add(write)
+
+        previous = last_writers.get(target)
+        if step.thread and previous and previous.thread not in (None, step.thread):
+            self._contended.add(write)
 
     def is_own(self, step: Step, change: Change) -> bool:
         """Return whether a thread only repeats its own last write, which can lose no update."""
@@ -75,34 +85,43 @@ class Overwrites:
         return change.was == change.now and (step.number, locate(change.place)) in self._own
 
     def list_unchanged(self, step: Step, watched: Container[str]) -> Iterator[Change]:
-        """Yield the overwrites of a step that leave the value as it is, and that a reader should see.
+        """Yield the writes of a step that leave the value as it is, but may lose an update.
 
-        Those between threads always count. Others count if the property reads their variable, which is
-        then `watched`, or if the slice reads it later and the value is no constant. An update
-        such as `x := max(x, n)` loses nothing.
+        `watched` has the variables that the property reads.
         """
-        assert self._trace.execution is not None
-        system, shown = self._trace.execution.system, set[Location]()
-        graph = self._trace.execution.get_graph()
-        for access in () if step.error else self._accesses[step.number]:
+        if step.error:
+            return
+        seen: set[Location] = set()
+        for access in self._accesses[step.number]:
             target = access.target
-            if target is None or not target.variable or target in shown:
+            if target is None or not target.variable or target in seen:
                 continue
-            variable, write = system.variable(target.variable), (step.number, target)
-            if (
-                variable.storage in HIDDEN
-                or variable.is_hidden
-                or (variable.owner and not target.keys)
-            ):
-                continue
-            is_data = variable.purpose is Purpose.DECLARED and variable.storage is not Storage.GHOST
-            is_blind = is_data and not any(map(target.overlaps, access.sources))
-            is_needed = graph.is_read(Location(variable.name), after=step.number)
-            matters = variable.name in watched or (is_needed and access.sources)
-            is_contended = variable.owner and access.replaces and write in self._contended
-            if is_contended or (write in self._repeated and is_blind and matters):
+            if self._may_lose_update(step, access, target, watched):
+                seen.add(target)
+                variable = self._run.system.variable(target.variable)
                 before, after = self._trace.states[step.number - 1 : step.number + 1]
                 change = describe_location(variable, target.keys, before, after)
-                shown.add(target)
                 if change.was == change.now and change not in step.changes:
                     yield change
+
+    def _may_lose_update(
+        self, step: Step, access: Access, target: Location, watched: Container[str]
+    ) -> bool:
+        """Does a write replace another thread's value, or an earlier value that matters?"""
+        variable = self._run.system.variable(target.variable)
+        if variable.storage in HIDDEN or variable.is_hidden:
+            return False
+        if variable.owner and not target.keys:
+            return False  # the access is only estimated, and does not name the node
+        write = step.number, target
+        if variable.owner and access.replaces and write in self._contended:
+            return True
+
+        is_data = variable.purpose is Purpose.DECLARED and variable.storage is not Storage.GHOST
+        if not is_data or write not in self._repeated:
+            return False
+        if any(map(target.overlaps, access.sources)):
+            return False  # an update such as `x := max(x, n)` loses nothing
+        is_read_later = self._run.get_graph().is_read(Location(variable.name), after=step.number)
+        is_constant = not access.sources
+        return variable.name in watched or (is_read_later and not is_constant)

@@ -21,16 +21,17 @@ class Queue(NamedTuple):
 
 
 def list_queues(system: System, world: World, node: int) -> Iterator[Queue]:
-    """The FIFO queues to a node, by its number among all nodes."""
-    for variable in system.variables:
-        match variable.type:
-            case t.Map(nodes, t.Map(_, t.Seq(t.Message() as of))) if (
-                variable.name in system.channels
-            ):
-                for sender, row in enumerate(world.state[variable.name]):
-                    if row[node]:
-                        kinds = tuple(of.kinds[message[0]].name for message in row[node])
-                        texts = tuple(
-                            Phrase(Shown(of, message, is_named=True)) for message in row[node]
+    """Yield the FIFO queues that have messages for a node, which is given by its lane."""
+    channels = [variable for variable in system.variables if variable.name in system.channels]
+    for channel in channels:
+        match channel.type:
+            case t.Map(node_type, t.Map(_, t.Seq(t.Message() as message_type))):
+                for sender, by_receiver in enumerate(world.state[channel.name]):
+                    if messages := by_receiver[node]:
+                        kinds = tuple(message_type.kinds[case].name for case, *_ in messages)
+                        shown = [
+                            Shown(message_type, message, is_named=True) for message in messages
+                        ]
+                        yield Queue(
+                            Phrase(Shown(node_type, sender)), kinds, tuple(map(Phrase, shown))
                         )
-                        yield Queue(Phrase(Shown(nodes, sender)), kinds, texts)

@@ -1,11 +1,16 @@
-"""Finds two conflicting steps whose other order averts a violation."""
+"""Finds two conflicting steps whose other order averts a violation.
+
+Example: two threads run `let v = n; n := v + 1`, and both read before either writes. The second read is
+the *early* step and the first write is the *late* one. A replay moves the late step first, and if the
+violation is then gone, the two steps are a race on `n`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import product, takewhile
+from itertools import product
 from typing import NamedTuple
 
 from dsmc.reduce.symmetry.detect import are_mirror_images
@@ -33,6 +38,7 @@ class _Pair(NamedTuple):
 
     @property
     def is_overdue(self) -> bool:
+        """Whether the late step was already enabled when the early one was taken."""
         return self.since < self.early.number
 
 
@@ -68,7 +74,7 @@ def _add_late_message(trace: TraceData, replays: Replays, race: Race) -> None:
 
 
 def has_faults(trace: TraceData) -> bool:
-    """A declared fault is the likelier cause, and a search tests whether it is needed."""
+    """Does a run have a declared fault? A search tests whether that is needed, so replays claim less."""
     return any(step.fault for step in trace.steps)
 
 
@@ -79,18 +85,18 @@ def is_same_thread(one: Step, other: Step) -> bool:
 
 def list_leading(trace: TraceData, replays: Replays, number: int, start: int) -> list[int]:
     """Return a step, after those from `start` on that lead to it through threads and messages."""
-    found: list[int] = []
+    leading: list[int] = []
     needed = {number}
     threads = set[tuple[int | None, Thread | None]]()
     for step in reversed(trace.steps[start : number + 1]):
         if step.number in needed or (step.thread and (step.lane, step.thread) in threads):
-            found.append(step.number)
+            leading.append(step.number)
             needed.update(trace.message(n).sent for n in step.received)
             threads.add((step.lane, step.thread))
             if replays.is_livelock and not (step.received or step.thread):
                 # A slow answer is often sent by a timeout, which the request has enabled.
                 needed.add(replays.find_enabling(step.number, step.number - 1))
-    return found[::-1]
+    return leading[::-1]
 
 
 def _reorders_operations(trace: TraceData, moved: list[int], start: int) -> bool:
@@ -106,23 +112,39 @@ def _reorders_operations(trace: TraceData, moved: list[int], start: int) -> bool
 
 
 def _rank(pair: _Pair) -> tuple[int, int]:
-    return pair.since - pair.late.number, pair.late.number - pair.early.number
+    """Put first the pair whose late step has waited longest, and then the one that is closest together."""
+    waiting_time = pair.late.number - pair.since
+    return -waiting_time, pair.late.number - pair.early.number
 
 
 class _Search:
+    """Tests the pairs of conflicting steps in one run."""
+
     def __init__(self, trace: TraceData, replays: Replays) -> None:
-        self._trace, self._replays, self._prints = trace, replays, Footprints(trace)
-        self._triggers = {one.step for one in trace.findings if isinstance(one, Failure)}
+        self._trace = trace
+        self._replays = replays
+        self._footprints = Footprints(trace)
+        self._triggers = {
+            finding.step for finding in trace.findings if isinstance(finding, Failure)
+        }
         self._list_leading = partial(list_leading, trace, replays)
         self._all_pairs = list(self._list_pairs())
-        self._pairs = self._all_pairs
-        for n in (one.step for one in trace.findings if isinstance(one, TurningPoint)):
-            # A race is settled at the decisive step.
-            self._pairs = [p for p in self._pairs if p.early.number <= n <= p.late.number]
-        if replays.is_livelock:
-            self._pairs = list(filter(self._is_late_in_cycle, self._pairs))
-        if trace.missed:
-            self._pairs = list(filter(self._is_late_overwrite, self._pairs))
+        self._pairs = list(filter(self._fits_other_findings, self._all_pairs))
+
+    def _fits_other_findings(self, pair: _Pair) -> bool:
+        """Can a pair be the race, given what else is known about the run?"""
+        for finding in self._trace.findings:
+            if (
+                isinstance(finding, TurningPoint)
+                and not pair.early.number <= finding.step <= pair.late.number
+            ):
+                return False  # a race is settled at the decisive step
+        if self._replays.is_livelock and not self._is_late_in_cycle(pair):
+            return False
+        return not self._trace.missed or self._is_late_overwrite(pair)
+
+    def _list_conflicts(self, pair: _Pair) -> Iterator[Conflict]:
+        return self._footprints.list_conflicts(pair.early.number, pair.late.number)
 
     def _is_late_in_cycle(self, pair: _Pair) -> bool:
         """Does a step of a cycle skip a write that the goal needs, because of what an earlier one wrote?"""
@@ -130,61 +152,81 @@ class _Search:
         if not self._replays.may_change(pair.early.number):
             return False
         read = self._trace.execution.get_graph().list_preventing_reads(pair.late.number)
-        written = self._prints.writes[pair.early.number]
+        written = self._footprints.writes[pair.early.number]
         return any(source.overlaps(target) for source in read for target in written)
 
     def _is_late_overwrite(self, pair: _Pair) -> bool:
         """Does a message overwrite what a newer one of its kind and sender has written?"""
         if not (pair.early.received and pair.late.received):
             return False
-        new, old = (self._trace.message(step.received[0]) for step in (pair.early, pair.late))
-        conflicts = self._prints.list_conflicts(pair.early.number, pair.late.number)
-        overwrites = any(not (one.early_reads or one.late_reads) for one in conflicts)
-        return (
-            overwrites and old.sent < new.sent and (old.kind, old.sender) == (new.kind, new.sender)
-        )
+        new = self._trace.message(pair.early.received[0])
+        old = self._trace.message(pair.late.received[0])
+        if old.sent >= new.sent or old.kind != new.kind or old.sender != new.sender:
+            return False
+        return any(conflict.is_overwrite for conflict in self._list_conflicts(pair))
 
     def find_first(self) -> Race | None:
-        """Most exchanges merely derail a run. One counts if all other steps still follow, or else if
-        the late step was enabled all along since before the early one. The longest wait is preferred.
-        Last comes a check that is stale by the time of its write. A livelock is meant to be derailed.
+        """Return the most convincing race.
+
+        Most swaps avoid the violation only because later steps can no longer happen. So the best swap is
+        one after which all other steps still follow. Next comes one whose late step was overdue, and
+        last a check that is stale by the time of its write. A livelock is meant to be derailed.
         """
-        overdue, checks = [], []
+        overdue = []
+        stale_checks = []
         for pair in sorted(self._pairs, key=_rank):
-            if swap := self._swap(pair):
-                is_plain = not swap.outcome.skipped or self._replays.is_livelock
-                if is_plain and (race := self._confirm(swap)):
-                    return race
-                if swap.outcome.skipped and pair.is_overdue and not has_faults(self._trace):
-                    overdue.append(swap)
-                elif swap.outcome.skipped and self._is_check_then_write(swap):
-                    checks.append(swap)
-        checks.sort(key=lambda swap: swap.pair.late.number)
-        return next(filter(None, map(self._confirm, [*overdue, *checks])), None)
+            swap = self._swap(pair)
+            if swap is None:
+                continue
+            derails = bool(swap.outcome.skipped)
+            is_convincing = not derails or self._replays.is_livelock
+            if is_convincing and (race := self._confirm(swap)):
+                return race
+            if derails and pair.is_overdue and not has_faults(self._trace):
+                overdue.append(swap)
+            elif derails and self._is_check_then_write(swap):
+                stale_checks.append(swap)
+
+        stale_checks.sort(key=lambda swap: swap.pair.late.number)
+        for swap in (*overdue, *stale_checks):
+            if race := self._confirm(swap):
+                return race
+        return None
 
     def _is_check_then_write(self, swap: _Swap) -> bool:
-        """Does the early read lead to a write, by its thread or to that variable, which is then skipped?"""
-        early, variable = swap.pair.early, swap.conflict.location.variable
-        if not swap.conflict.early_reads or (has_faults(self._trace) and not early.thread):
+        """Is the early step a read that leads to a write, which the other order prevents?
+
+        A thread may write anything. Other code must write the variable that it has checked.
+        """
+        check = swap.pair.early
+        if not swap.conflict.early_reads or (has_faults(self._trace) and not check.thread):
             return False
-        for n in (n for n in swap.outcome.skipped if n > swap.pair.late.number):
-            writes = any(early.thread or one.variable == variable for one in self._prints.writes[n])
-            if writes and early.number in self._list_leading(n, early.number):
+        for number in swap.outcome.skipped:
+            if number <= swap.pair.late.number:
+                continue
+            written = {location.variable for location in self._footprints.writes[number]}
+            acts_on_check = (
+                bool(written) if check.thread else swap.conflict.location.variable in written
+            )
+            if acts_on_check and check.number in self._list_leading(number, check.number):
                 return True
         return False
 
     def find_stale_read(self, effect: Race) -> Race:
-        """Return the earliest stale read that leads to a race, or that the race writes back; or else
-        that race.
+        """Return the earliest stale read of which a race is only the effect, or else that race.
+
+        Such a read leads to the steps of the race, or has the value that the race writes back.
         """
         leading = {*self._list_leading(effect.step, 1), *self._list_leading(effect.late, 1)}
-        for pair in sorted(self._pairs, key=lambda p: p.early.number):
-            early, late = pair.early.number, pair.late.number
-            leads = {early, late} <= leading and late < effect.step and pair.is_overdue
-            if not (leads or self._is_written_back(pair, effect)):
+        for pair in sorted(self._pairs, key=lambda pair: pair.early.number):
+            both_lead = pair.early.number in leading and pair.late.number in leading
+            precedes = both_lead and pair.late.number < effect.step and pair.is_overdue
+            if not (precedes or self._is_written_back(pair, effect)):
                 continue
-            only_reads = all(one.early_reads for one in self._prints.list_conflicts(early, late))
-            if only_reads and (swap := self._swap(pair)) and (race := self._confirm(swap)):
+            if not all(conflict.early_reads for conflict in self._list_conflicts(pair)):
+                continue
+            swap = self._swap(pair)
+            if swap and (race := self._confirm(swap)):
                 return race
         return effect
 
@@ -203,19 +245,20 @@ class _Search:
         return None
 
     def _list_torn_reads(self, pair: _Pair) -> list[Conflict]:
-        """Return what the late step reads from the early one, if its thread has read another variable
-        before the early step's thread changed that too.
+        """Return the conflicts in which the late step reads the second half of an update.
+
+        Its thread has read another variable before the early step's thread changed that too.
         """
-        conflicts = self._prints.list_conflicts(pair.early.number, pair.late.number)
-        new = [conflict for conflict in conflicts if conflict.late_reads]
-        if not new or pair.early.lane != pair.late.lane:
+        fresh_reads = [conflict for conflict in self._list_conflicts(pair) if conflict.late_reads]
+        if not fresh_reads or pair.early.lane != pair.late.lane:
             return []
-        old = set()
+        stale_variables = set()
         for reader, writer in product(self._list_so_far(pair.late), self._list_so_far(pair.early)):
             if reader < writer:
-                conflicts = self._prints.list_conflicts(reader, writer)
-                old |= {one.location.variable for one in conflicts if one.early_reads}
-        return [conflict for conflict in new if old - {conflict.location.variable}]
+                for conflict in self._footprints.list_conflicts(reader, writer):
+                    if conflict.early_reads:
+                        stale_variables.add(conflict.location.variable)
+        return [read for read in fresh_reads if stale_variables - {read.location.variable}]
 
     def _list_so_far(self, last: Step) -> Iterator[int]:
         """Yield a step, and the recent ones of its thread since that was started."""
@@ -230,26 +273,27 @@ class _Search:
         writer = self._trace.steps[effect.late]
         if effect.late_reads or not is_same_thread(pair.early, writer):
             return False
-        conflicts = self._prints.list_conflicts(pair.early.number, pair.late.number)
-        is_same_place = any(effect.location.overlaps(one.location) for one in conflicts)
+        conflicts = self._footprints.list_conflicts(pair.early.number, pair.late.number)
+        is_same_place = any(effect.location.overlaps(conflict.location) for conflict in conflicts)
         return is_same_place and pair.early.number < effect.step and pair.late.number < effect.late
 
     def _list_pairs(self) -> Iterator[_Pair]:
-        """The steps are not of one thread, and no fault lies between them. A step that a node takes of
-        its own accord is late only if the node had prepared it in time. A client's new call is never late.
+        """Yield the pairs of conflicting steps in which the second could be called late.
+
+        A step that a node takes of its own accord is late only if the node had prepared it in time.
+        A client's new call is never late.
         """
-        trace, failures = self._trace, list_failures(self._trace)
-        steps = trace.explained[1:] if self._prints.reads else ()
-        for place, late in enumerate(steps):
+        trace = self._trace
+        failures = list_failures(trace)
+        steps = trace.explained[1:] if self._footprints.reads else ()
+        for position, late in enumerate(steps):
             if late.lane is None or late.silent or late.fault or late.number in failures:
                 continue
-            window, rivals = steps[max(0, place - _REACH) : place], []
-            for early in takewhile(lambda step: not step.fault, reversed(window)):
-                is_other = early.lane is not None and not is_same_thread(early, late)
-                conflicts = self._prints.list_conflicts(early.number, late.number)
-                if is_other and not early.silent and any(conflicts):
-                    rivals.append(early)
-            since = self._find_readiness(late) if rivals else 0
+            rivals = self._list_rivals(late, steps[max(0, position - _REACH) : position])
+            if not rivals:
+                continue
+
+            since = self._find_readiness(late)
             is_receipt = any(trace.message(n).sent < late.number for n in late.received)
             is_voluntary = not is_receipt and (late.thread is None or late.starts_thread)
             is_request = any(bar.begun == late.number for bar in trace.operations)
@@ -257,6 +301,18 @@ class _Search:
             for early in rivals:
                 if not is_voluntary or (since < early.number and is_prepared):
                     yield _Pair(early, late, since)
+
+    def _list_rivals(self, late: Step, earlier: Sequence[Step]) -> list[Step]:
+        """Return the steps of other threads that conflict with a step, back to the last fault."""
+        rivals = []
+        for early in reversed(earlier):
+            if early.fault:
+                break
+            if early.lane is None or early.silent or is_same_thread(early, late):
+                continue
+            if any(self._footprints.list_conflicts(early.number, late.number)):
+                rivals.append(early)
+        return rivals
 
     def _find_readiness(self, step: Step) -> int:
         """Return the step since which another one has been enabled, but for its thread's bookkeeping."""
@@ -270,83 +326,129 @@ class _Search:
         """Replay the run with the late step, and those that lead to it, before the early one.
 
         They must stay the same operations, and the late one must still use the place of the conflict.
-        Two equal steps have no other order, and neither have those of interchangeable nodes.
         """
-        trace, replays, start = self._trace, self._replays, pair.early.number
+        start = pair.early.number
         moved = self._list_leading(pair.late.number, start)
-        if start in moved or not replays.is_enabled(moved[0], start):
+        if not self._is_worth_swapping(pair, moved):
             return None
-        if _reorders_operations(trace, moved, start):
+        rest = [n for n in range(start, self._trace.length + 1) if n not in moved]
+        outcome = self._replays.run(start, moved, rest)
+        if outcome is None or not outcome.is_harmless or self._only_mirrors(pair, outcome):
             return None
+
+        moved_step = follow_moved_step(self._trace, self._replays, moved, outcome.paths[0])
+        candidates = suspected or self._list_explaining(pair, moved)
+        if moved_step is None:
+            return None
+        written = {location.variable for location in self._footprints.writes[start]}
+        remaining = [
+            conflict for conflict in candidates if moved_step.has_conflict(conflict, written)
+        ]
+        if not remaining:
+            return None
+        return _Swap(pair, moved, self._choose_conflict(pair, remaining), outcome)
+
+    def _is_worth_swapping(self, pair: _Pair, moved: list[int]) -> bool:
+        """Can the `moved` steps come before the early one, and would that explain anything?"""
+        assert self._trace.execution is not None
+        taken = self._trace.execution.steps
+        start = pair.early.number
+        if start in moved or not self._replays.is_enabled(moved[0], start):
+            return False
+        if _reorders_operations(self._trace, moved, start):
+            return False
         if not self._triggers.isdisjoint(moved):
-            return None  # that a failure should have come sooner explains nothing
-        assert trace.execution is not None
-        if trace.execution.steps[moved[0] - 1].key == trace.execution.steps[start - 1].key:
-            return None
-        reads = all(c.early_reads for c in self._prints.list_conflicts(start, pair.late.number))
-        if reads and moved[1:] and not (pair.early.thread or pair.early.sent):
-            return None  # it acts at once on what it reads, before the late step is even on its way
-        rest = (n for n in range(start, trace.length + 1) if n not in moved)
-        outcome = replays.run(start, moved, rest)
-        if outcome is None or not outcome.is_harmless:
-            return None
-        system, end = trace.execution.system, pair.late.number
-        for state in outcome.paths[0].list_states()[end - start + 1 :][:1]:
-            if are_mirror_images(system, replays.decode(state), trace.states[end]):
-                return None
-        step = follow_moved_step(trace, replays, moved, outcome.paths[0])
-        written = {one.variable for one in self._prints.writes[start]}
-        conflicts = suspected or self._list_explaining(pair, moved)
-        conflicts = [one for one in conflicts if step and step.has_conflict(one, written)]
-        conflict = self._choose_conflict(pair, conflicts)
-        return conflict and _Swap(pair, moved, conflict, outcome)
+            return False  # that a failure should have come sooner explains nothing
+        if taken[moved[0] - 1].key == taken[start - 1].key:
+            return False  # two equal steps have no other order
+
+        # A read is not stale if its step acts on it at once, before the late step is even on its way.
+        only_reads = all(conflict.early_reads for conflict in self._list_conflicts(pair))
+        acts_at_once = not (pair.early.thread or pair.early.sent)
+        return not (only_reads and acts_at_once and len(moved) > 1)
+
+    def _only_mirrors(self, pair: _Pair, outcome: Outcome) -> bool:
+        """Does the other order lead to the same state, but for the names of interchangeable nodes?"""
+        assert self._trace.execution is not None
+        states = outcome.paths[0].list_states()
+        length = pair.late.number - pair.early.number + 1
+        if length >= len(states):
+            return False
+        swapped = self._replays.decode(states[length])
+        original = self._trace.states[pair.late.number]
+        return are_mirror_images(self._trace.execution.system, swapped, original)
 
     def _confirm(self, swap: _Swap) -> Race | None:
-        """Return the race if the exchanged run goes on without the violation."""
-        if (alternative := self._replays.finish(swap.outcome)) is None:
+        """Return the race if the swapped run goes on without the violation."""
+        alternative = self._replays.finish(swap.outcome)
+        if alternative is None:
             return None
-        early, late, conflict = swap.pair.early.number, swap.pair.late.number, swap.conflict
-        reader = early if conflict.early_reads else late if conflict.late_reads else None
-        is_snapshot = reader is not None and self._prints.is_snapshot(reader, conflict.location)
-        return Race(early, late, *conflict, is_snapshot, tuple(swap.moved[:-1]), alternative)
+        conflict = swap.conflict
+        is_snapshot = False
+        if not conflict.is_overwrite:
+            reader = swap.pair.early if conflict.early_reads else swap.pair.late
+            is_snapshot = self._footprints.is_snapshot(reader.number, conflict.location)
+        return Race(
+            step=swap.pair.early.number,
+            late=swap.pair.late.number,
+            location=conflict.location,
+            reads=conflict.early_reads,
+            late_reads=conflict.late_reads,
+            is_snapshot=is_snapshot,
+            leading=tuple(swap.moved[:-1]),
+            alternative=alternative,
+        )
 
     def _list_explaining(self, pair: _Pair, moved: list[int]) -> list[Conflict]:
-        """Return the conflicts that can explain why the other order helps.
-
-        Either the late step then changes the place, or it finds there a reason to do nothing. The latter
-        is no race with a node's own action, such as an expiry, that a fault has brought about. If the
-        steps that move along have conflicts too, the cause may lie there.
-        """
-        early, start = pair.early, pair.early.number
-        conflicts = list(self._prints.list_conflicts(start, pair.late.number))
+        """Return the conflicts that can explain why the other order helps."""
+        early = pair.early
+        conflicts = list(self._list_conflicts(pair))
+        late_reads = [conflict for conflict in conflicts if conflict.late_reads]
         if self._replays.is_livelock:
-            return [conflict for conflict in conflicts if conflict.late_reads]
-        changed = [locate(c.place) for c in self._replays.list_changes(start, moved) if c.place]
-        found = [c for c in conflicts if any(map(c.location.overlaps, changed))]
-        is_forced = has_faults(self._trace) and not (early.received or early.thread)
-        if not (found or is_forced or all(c.late_reads for c in conflicts)):
-            found = [c for c in conflicts if c.late_reads] or conflicts
-        others = set()
-        for n in moved[:-1]:
-            for passed in set(range(start, n)).difference(moved):
-                others |= {c.location.variable for c in self._prints.list_conflicts(passed, n)}
-        return [c for c in found if not others or c.location.variable in others]
+            return late_reads
 
-    def _choose_conflict(self, pair: _Pair, conflicts: list[Conflict]) -> Conflict | None:
-        """Prefer a row that the early step's operation names, then a stale read, then a variable of the
+        # Usually the late step, once it is moved, changes the place of the conflict.
+        changes = self._replays.list_changes(early.number, moved)
+        changed = [locate(change.place) for change in changes if change.place]
+        explaining = [c for c in conflicts if any(map(c.location.overlaps, changed))]
+
+        # Otherwise it finds there a reason to do nothing. That is no race with a node's own action,
+        # such as an expiry, that a fault has brought about.
+        is_forced = has_faults(self._trace) and not (early.received or early.thread)
+        if not explaining and not is_forced and late_reads != conflicts:
+            explaining = late_reads or conflicts
+
+        # If the steps that move along have conflicts too, the reason may lie in those variables.
+        if contended := self._find_contended_on_the_way(moved, early.number):
+            return [conflict for conflict in explaining if conflict.location.variable in contended]
+        return explaining
+
+    def _find_contended_on_the_way(self, moved: list[int], start: int) -> set[str]:
+        """Return the variables on which the moved steps, except the last, conflict with those they pass."""
+        variables = set()
+        for number in moved[:-1]:
+            for passed in set(range(start, number)).difference(moved):
+                for conflict in self._footprints.list_conflicts(passed, number):
+                    variables.add(conflict.location.variable)
+        return variables
+
+    def _choose_conflict(self, pair: _Pair, conflicts: list[Conflict]) -> Conflict:
+        """Return the conflict to name in the caption of a race.
+
+        Prefer a row that the early step's operation names, then a stale read, then a variable of the
         property. A read is not stale if the late step writes the value that it saw.
         """
-        trace, named = self._trace, {str(term) for term in list_terms(pair.early.title)}
-        watched = {one.place.variable for one in trace.relevant if one.place}
+        trace = self._trace
+        named = {str(term) for term in list_terms(pair.early.title)}
+        watched = {change.place.variable for change in trace.relevant if change.place}
 
-        def rank(conflict: Conflict) -> tuple[bool, ...]:
-            place = describe_value(trace, conflict.location, 0).place
-            keys = place.keys if place and pair.early.operations else ()
+        def list_drawbacks(conflict: Conflict) -> tuple[bool, ...]:
+            seen = describe_value(trace, conflict.location, pair.early.number - 1)
+            written = describe_value(trace, conflict.location, pair.late.number)
+            keys = seen.place.keys if seen.place and pair.early.operations else ()
             is_other_row = any(str(key) not in named for key in keys)
-            ends = (pair.early.number - 1, pair.late.number)
-            seen, written = (describe_value(trace, conflict.location, n).now for n in ends)
-            is_harmless = conflict.early_reads and seen == written
+            is_harmless = conflict.early_reads and seen.now == written.now
             is_unwatched = conflict.location.variable not in watched
             return is_other_row, is_harmless, not conflict.early_reads, is_unwatched
 
-        return min(conflicts, key=rank, default=None)
+        return min(conflicts, key=list_drawbacks)

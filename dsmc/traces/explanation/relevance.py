@@ -65,12 +65,12 @@ def _find_value_sources(run: Execution, watched: set[str]) -> set[str]:
         for target, sources in _list_flows(run.system, action):
             flows[target] |= sources
 
-    found: set[str] = set()
+    reached: set[str] = set()
     waiting = set(watched)
     while waiting:
-        found |= waiting
-        waiting = {source for name in waiting for source in flows[name]} - found
-    return found
+        reached |= waiting
+        waiting = {source for name in waiting for source in flows[name]} - reached
+    return reached
 
 
 def _list_flows(system: y.System, action: y.Action) -> Iterator[tuple[str, set[str]]]:
@@ -136,5 +136,5 @@ def list_conditions(system: y.System, prop: y.Property) -> list[x.Expr]:
     """Return the expressions of a property, or those of its `assert`."""
     if not isinstance(prop, y.Assertion):
         return list(of_property(prop))
-    statements = (one for action in system.actions for one in s.walk(action.body))
+    statements = (statement for action in system.actions for statement in s.walk(action.body))
     return [a.condition for a in statements if isinstance(a, s.Assert) and a.number == prop.number]

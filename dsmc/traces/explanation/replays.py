@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import islice
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.events import Received
@@ -54,8 +53,8 @@ class Alignment(NamedTuple):
 
 
 #: Other code runs at once, just before the next step that is still enabled, or step for step.
-AT_ONCE = Alignment(6, True)
-_ALIGNMENTS = (AT_ONCE, Alignment(6, False), Alignment(1, True))
+AT_ONCE = Alignment(steps=6, keeps_work=True)
+_ALIGNMENTS = (AT_ONCE, Alignment(steps=6, keeps_work=False), Alignment(steps=1, keeps_work=True))
 
 
 class Outcome(NamedTuple):
@@ -92,32 +91,36 @@ class Actor(NamedTuple):
 class Replays:
     """The replays of one trace. They share a budget: every method may raise `Spent`."""
 
-    def __init__(self, trace: TraceData, machine: PythonMachine, number: int) -> None:
+    def __init__(self, trace: TraceData, machine: PythonMachine, property_number: int) -> None:
         assert trace.execution is not None
-        self._trace, self._machine, self._number = trace, machine, number
+        self._trace = trace
         self._run = trace.execution
-        self.continuation = Continuation(machine, number, has_leaps=has_leaps(trace))
-        self.is_about_end, budget = self.continuation.is_about_end, self.continuation.budget
+        self._machine = machine
+        self._property_number = property_number
+        self.continuation = Continuation(machine, property_number, has_leaps=has_leaps(trace))
+        self.is_about_end = self.continuation.is_about_end
+        budget = self.continuation.budget
         self._follower = Follower(
             machine, charge=budget.step, charge_ticks=budget.wait, charge_choices=budget.choose
         )
+
         self._grouped = group_ticks([step for step in self._run.steps if step.target is not None])
-        #: For the number of each tick in a long wait, that wait and the number of its first tick.
-        self._waits: dict[int, tuple[Schedule, int]] = {}
-        first = 1
-        for step in self._grouped:
-            last = first + len(list_targets(step))
-            if isinstance(step, Wait):
-                self._waits |= dict.fromkeys(range(first, last), (step.schedule, first))
-            first = last
+        self._waits = _index_waits(self._grouped)
         #: The states of the original run in this machine, and the properties that it violates.
         self.states, self._violated = self._repeat_original()
         #: Whether the run is a lasso that reaches its goal if it merely goes on in another order.
         #: `can_test` finds that out.
         self.is_livelock = False
 
+    @property
+    def is_out_of_budget(self) -> bool:
+        """Whether a replay has raised `Spent`."""
+        return self.continuation.budget.is_spent
+
     def _repeat_original(self) -> tuple[list[State], set[int]]:
-        states, violated = [self._run.first], set[int]()
+        """Return the states of the unchanged run, and the numbers of the properties that it violates."""
+        states = [self._run.first]
+        violated: set[int] = set()
         for step in self._grouped:
             violated |= self.continuation.find_violated(states[-1], step)
             states += list_targets(step)
@@ -134,12 +137,18 @@ class Replays:
         return replace(schedule, order=schedule.order[number - first :])
 
     def _set_goal(self, states: Sequence[dict[str, Value]]) -> None:
-        system, loop = self._machine.system, self._trace.loop
-        if isinstance(prop := system.properties[self._number], y.Temporal) and loop is not None:
+        """For a lasso, tell the continuation which condition a changed run must reach."""
+        system = self._machine.system
+        prop = system.properties[self._property_number]
+        loop = self._trace.loop
+        if isinstance(prop, y.Temporal) and loop is not None:
             self.continuation.goal = find_goal(system, prop.shown or prop.formula, states, loop)
 
     def can_test(self) -> bool:
-        """A lasso needs a goal that a changed run can be seen to reach."""
+        """Return whether a replay can tell that the violation is gone, and set `is_livelock`.
+
+        A lasso needs a goal that a changed run can be seen to reach.
+        """
         if self._trace.loop is None:
             return True
         if self.continuation.goal is None:
@@ -152,7 +161,7 @@ class Replays:
 
     def renew(self) -> Replays:
         """Return replays of the same run with a fresh budget."""
-        renewed = Replays(self._trace, self._machine, self._number)
+        renewed = Replays(self._trace, self._machine, self._property_number)
         renewed.is_livelock = self.is_livelock
         return renewed
 
@@ -172,16 +181,21 @@ class Replays:
 
         The thread whose step was changed must go on. If it only blocks, the run proves nothing.
         """
-        skipped, found = [self._run.steps[n - 1] for n in outcome.skipped], []
+        start = outcome.start
+        skipped = [self._run.steps[number - 1] for number in outcome.skipped]
+        finished = []
         for path in outcome.paths:
             if self.is_livelock and path.state in self.states:
                 return None  # it is back in the cycle, so only the continuation would escape
             completed = self.continuation.complete(path, skipped)
-            if completed is None or self._is_blocked(outcome.start, completed):
+            if completed is None or self._is_blocked(start, completed):
                 return None
-            found.append(completed)
-        start, steps = outcome.start, found[0].list_steps()
-        waiting = next(filter(None, (self._name_waiting(start, path) for path in found)), "")
+            finished.append(completed)
+
+        waiting = ""
+        for path in finished:
+            waiting = waiting or self._name_waiting(start, path)
+        steps = finished[0].list_steps()
         return Alternative(self._machine.system, start, self.states[start - 1], steps, waiting)
 
     def replace_step(self, start: int, change: Iterable[Item]) -> Confirmation | None:
@@ -193,50 +207,66 @@ class Replays:
         """Like `replace_step`, for one enabled step with several outcomes. Each of them must help."""
         violated = set[int]()
         paths = self._extend([Path(self.states[start - 1])], lambda _: choices, violated)
-        if self._number in violated:
+        if self._property_number in violated:
             return None
         outcome = Outcome(start, paths, skipped=[], is_harmless=violated <= self._violated)
         return self._align(outcome, range(start + 1, self._trace.length + 1))
 
     def _align(self, changed: Outcome, rest: range) -> Confirmation | None:
-        """Other code takes other steps, so it must avert the violation however they are aligned with
-        the rest of the run. Otherwise it may only have changed the interleaving.
+        """Replay the rest of a run after a change that may make a thread run other code.
+
+        That code must avert the violation however its steps are aligned with those of the run.
+        Otherwise it may only have changed the interleaving.
         """
-        found, states = [], [path.state for path in changed.paths]
+        first = None
         for alignment in _ALIGNMENTS:
             outcome = self._resume(changed, rest, alignment)
-            if not (outcome and outcome.is_harmless and (alternative := self.finish(outcome))):
+            if outcome is None or not outcome.is_harmless:
                 return None
-            found.append(Confirmation(alternative, outcome.skipped, states))
-            if not found[0].skipped:
-                break
-        return found[0]
+            alternative = self.finish(outcome)
+            if alternative is None:
+                return None
+            if first is None:
+                first = Confirmation(
+                    alternative, outcome.skipped, [path.state for path in changed.paths]
+                )
+            if not first.skipped:
+                break  # every step still follows, so there is nothing to align
+        return first
 
     def _change(self, start: int, change: Iterable[Item]) -> Outcome | None:
-        paths, violated = [Path(self.states[start - 1])], set[int]()
+        """Take the steps of a change. Return None if one is disabled, or violates the property."""
+        paths = [Path(self.states[start - 1])]
+        violated: set[int] = set()
         for item in change:
             paths = self._extend(paths, partial(self.list_exact, item), violated)
-            if not paths or self._number in violated:
+            if not paths or self._property_number in violated:
                 return None
-        return Outcome(start, paths, [], violated <= self._violated)
+        return Outcome(start, paths, skipped=[], is_harmless=violated <= self._violated)
 
     def _resume(
         self, outcome: Outcome, rest: Iterable[int], alignment: Alignment | None = None
     ) -> Outcome | None:
-        paths, skipped, violated = outcome.paths, [*outcome.skipped], set[int]()
-        numbers, place = list(rest), 0
-        while place < len(numbers):
-            number, wait = numbers[place], self.find_wait(numbers[place])
-            count = len(wait.order) if wait else 1
-            if wait and numbers[place + count - 1 : place + count] == [number + count - 1]:
+        """Go on with those of the original steps that are enabled. Return None if the violation recurs."""
+        paths = outcome.paths
+        skipped = list(outcome.skipped)
+        violated: set[int] = set()
+        numbers = list(rest)
+        position = 0
+        while position < len(numbers):
+            number = numbers[position]
+            wait = self.find_wait(number)
+            if wait and _are_consecutive(numbers, position, len(wait.order)):
+                tried = len(wait.order)
                 paths, taken = self._wait(paths, wait, violated)
             else:
-                count = 1
+                tried = 1
                 paths, taken = self._advance(paths, number, alignment, violated)
-            if self._number in violated:
+            if self._property_number in violated:
                 return None
-            skipped += range(number + taken, number + count)
-            place += count
+            skipped += range(number + taken, number + tried)
+            position += tried
+
         is_harmless = outcome.is_harmless and violated <= self._violated
         return Outcome(outcome.start, paths, skipped, is_harmless)
 
@@ -251,16 +281,24 @@ class Replays:
     def _advance(
         self, paths: list[Path], number: int, alignment: Alignment | None, violated: set[int]
     ) -> tuple[list[Path], bool]:
-        """Take a step of the run, after the work that now comes first. Also return if it was taken."""
+        """Extend runs by a step of the original one, and also return whether it was enabled.
+
+        With an alignment, the step's thread may first take other steps to get there.
+        """
+        repeat = partial(self._list_similar, number)
+        if alignment is None:
+            extended = self._extend(paths, repeat, violated)
+            return extended or paths, bool(extended)
+
         ahead = paths
-        for _ in range(alignment.steps if alignment else 1):
-            if taken := self._extend(ahead, partial(self._list_similar, number), violated):
-                return taken, True
-            detour = alignment and self._extend(ahead, partial(self._find_detour, number), violated)
+        for _ in range(alignment.steps):
+            if extended := self._extend(ahead, repeat, violated):
+                return extended, True
+            detour = self._extend(ahead, partial(self._find_detour, number), violated)
             if not detour:
                 break
             ahead = detour
-        return ahead if alignment and alignment.keeps_work else paths, False
+        return (ahead if alignment.keeps_work else paths), False
 
     def _extend(
         self, paths: list[Path], list_steps: Callable[[State], list[TracedStep]], violated: set[int]
@@ -275,40 +313,53 @@ class Replays:
         return extend_paths(paths, judge_steps)
 
     def _is_blocked(self, start: int, path: Path) -> bool:
-        """Has the thread of a step not moved in a run that leaves the original before that step?"""
-        for original in self._run.steps[start - 1 : start]:
-            actor, origin = find_actor(self._run.system, original), original.action.origin
-            if actor.thread and origin.kind.is_work and not origin.starts:
-                actors = (find_actor(self._machine.system, step) for step in path.list_steps())
-                return actor not in actors
-        return False
+        """Does the running thread that takes step `start` in the original never move in a changed run?"""
+        if start > len(self._run.steps):
+            return False
+        original = self._run.steps[start - 1]
+        origin = original.action.origin
+        actor = find_actor(self._run.system, original)
+        if actor.thread is None or not origin.kind.is_work or origin.starts:
+            return False
+        return all(find_actor(self._machine.system, step) != actor for step in path.list_steps())
 
     def _name_waiting(self, start: int, path: Path) -> str:
         """Return the thread of the changed or the violating step, if the changed run leaves it waiting.
 
-        It must have missed some of its original steps, and wait where it has never passed. Otherwise it
-        is only idle.
+        It must have missed some of its original steps. Otherwise it is only idle.
         """
         if self.continuation.goal:
             return ""
-        system, original = self._machine.system, self._run.steps
-        passed = _collect_code(self._run.system, original[: start - 1])
-        passed |= _collect_code(system, path.list_steps())
-        behind = {who for who, _ in _collect_code(self._run.system, original[start - 1 :]) - passed}
-        steps = (*original[start - 1 : start], *(() if self.is_about_end else original[-1:]))
-        for actor in (find_actor(self._run.system, step) for step in steps):
-            if actor.thread is None or actor not in behind:
-                continue
-            enabled = (
-                s for s in self._machine.steps_from(path.state) if s.action.origin.kind.is_work
-            )
-            if any(find_actor(system, step) == actor for step in enabled):
-                continue
-            for wait in list_waits(system, make_world(system, self._machine.decode(path.state))):
-                thread = replace(wait.thread, parameter=actor.thread.parameter)
-                code = {(actor, identify_code(one.action)) for one in wait.attempts}
-                if Actor(wait.who.node, thread) == actor and passed.isdisjoint(code):
-                    return wait.name
+        original = self._run.steps
+        executed = _collect_code(self._run.system, original[: start - 1])
+        executed |= _collect_code(self._machine.system, path.list_steps())
+        missed = _collect_code(self._run.system, original[start - 1 :]) - executed
+        behind = {actor for actor, _ in missed}
+
+        steps = original[start - 1 : start]
+        if not self.is_about_end:
+            steps += original[-1:]
+        for step in steps:
+            actor = find_actor(self._run.system, step)
+            if actor in behind and (name := self._name_if_stuck(actor, path.state, executed)):
+                return name
+        return ""
+
+    def _name_if_stuck(
+        self, actor: Actor, state: State, executed: set[tuple[Actor, Hashable]]
+    ) -> str:
+        """Return the name of a thread if it cannot move, and waits at code that it has never executed."""
+        system = self._machine.system
+        if actor.thread is None:
+            return ""
+        for step in self._machine.steps_from(state):
+            if step.action.origin.kind.is_work and find_actor(system, step) == actor:
+                return ""
+        for wait in list_waits(system, make_world(system, self.decode(state))):
+            thread = replace(wait.thread, parameter=actor.thread.parameter)
+            code = {(actor, identify_code(attempt.action)) for attempt in wait.attempts}
+            if Actor(wait.who.node, thread) == actor and executed.isdisjoint(code):
+                return wait.name
         return ""
 
     def list_steps(self, state: State, actions: Iterable[y.Action]) -> Iterator[TracedStep]:
@@ -320,35 +371,58 @@ class Replays:
     def list_exact(self, item: Item, state: State) -> list[TracedStep]:
         """Return the steps from a state with the same code, parameters and received message."""
         if isinstance(item, Message):
-            actions = self._machine.system.actions
-            handlers = (a for a in actions if a.origin.receives == item.kind and not a.origin.fault)
-            steps = self.list_steps(state, handlers)
-            return list(islice((step for step in steps if takes_message(step, item)), 1))
+            return self._find_delivery(item, state)
         original = self._run.steps[item - 1] if isinstance(item, int) else item
         if isinstance(original, Wait):
             waits = self._follower.wait(original.schedule, state)
             return [wait for wait in waits if count_ticks(wait) == original.ticks]
+
         self.continuation.spend(1)
-        same = self._follower.repeat(state, *original.key)
-        if not same and isinstance(item, int):  # a label may hold the remaining delay of a message
+        repeats = self._follower.repeat(state, *original.key)
+        if not repeats and isinstance(item, int) and self._trace.steps[item].received:
+            # A parameter may hold the remaining delay of a message, which is another one now.
             received = list(map(self._trace.message, self._trace.steps[item].received))
-            steps = self.list_steps(state, [original.action] if received else [])
-            same = [step for step in steps if all(takes_message(step, m) for m in received)]
-        alike = [step for step in same if has_failure(step) == has_failure(original)]
-        return [step for step in alike if step.events == original.events] or alike or same
+            steps = self.list_steps(state, [original.action])
+            repeats = [step for step in steps if all(takes_message(step, m) for m in received)]
+
+        # Of the choices inside the action, prefer those that look most like the original.
+        same_outcome = [step for step in repeats if has_failure(step) == has_failure(original)]
+        same_events = [step for step in same_outcome if step.events == original.events]
+        return same_events or same_outcome or repeats
+
+    def _find_delivery(self, message: Message, state: State) -> list[TracedStep]:
+        """Return the first step that receives a message without a fault, or no step."""
+        actions = self._machine.system.actions
+        handlers = (a for a in actions if a.origin.receives == message.kind and not a.origin.fault)
+        for step in self.list_steps(state, handlers):
+            if takes_message(step, message):
+                return [step]
+        return []
 
     def _list_similar(self, number: int, state: State) -> list[TracedStep]:
-        """The same step, or else the same handler on whatever its sender has sent instead."""
+        """Return the same step, or else the same handler on whatever its sender has sent instead."""
+        if exact := self.list_exact(number, state):
+            return exact
         original = self._run.steps[number - 1]
         routes = list_routes(original)
-        others = self.list_steps(state, [original.action] if routes else [])
-        return self.list_exact(number, state) or [s for s in others if list_routes(s) == routes]
+        if not routes:
+            return []
+        return [
+            step
+            for step in self.list_steps(state, [original.action])
+            if list_routes(step) == routes
+        ]
 
     def _find_detour(self, number: int, state: State) -> list[TracedStep]:
         """Return an enabled statement of a recorded step's thread, or a receipt on its link, or none."""
-        system, original = self._machine.system, self._run.steps[number - 1]
-        actor, routes = find_actor(self._run.system, original), list_routes(original)
-        kinds = (y.Kind.STEP, y.Kind.HANDLER) if routes else (y.Kind.STEP,) if actor.thread else ()
+        original = self._run.steps[number - 1]
+        actor = find_actor(self._run.system, original)
+        routes = list_routes(original)
+        if not routes and actor.thread is None:
+            return []
+
+        system = self._machine.system
+        kinds = (y.Kind.STEP, y.Kind.HANDLER) if routes else (y.Kind.STEP,)
         role = original.action.origin.role
         actions = (a for a in system.actions if a.origin.role == role and a.origin.kind in kinds)
         for step in self.list_steps(state, actions):
@@ -361,7 +435,10 @@ class Replays:
         return bool(self.list_exact(item, self.states[before - 1]))
 
     def find_enabling(self, item: int | TracedStep, last: int) -> int:
-        """Return the latest step, up to the `last`, before which another one is not enabled; or 0."""
+        """Return the step that enables another, which then stays enabled until step `last`.
+
+        The result is 0 if it is enabled from the start.
+        """
         original = self._run.steps[item - 1] if isinstance(item, int) else item
 
         def is_enabled(before: int) -> bool:
@@ -374,7 +451,8 @@ class Replays:
 
     def list_pending(self, number: int) -> Iterator[TracedStep]:
         """Yield the timeouts and the statements of threads that are enabled beside a step of the run."""
-        kinds, taken = (y.Kind.STEP, y.Kind.TIMEOUT), self._run.steps[number - 1].key
+        kinds = (y.Kind.STEP, y.Kind.TIMEOUT)
+        taken = self._run.steps[number - 1].key
         actions = self._machine.system.actions
         own = (a for a in actions if a.origin.kind in kinds and not a.origin.receives)
         return (step for step in self.list_steps(self.states[number - 1], own) if step.key != taken)
@@ -395,6 +473,24 @@ class Replays:
             before = after
             after = next((step.target for step in self.list_exact(item, before)), before)
         return changes(self._machine.system, *map(self._machine.decode, (before, after)))
+
+
+def _index_waits(steps: Iterable[TracedStep]) -> dict[int, tuple[Schedule, int]]:
+    """Map the number of each tick in a long wait to that wait and the number of its first tick."""
+    waits: dict[int, tuple[Schedule, int]] = {}
+    first = 1
+    for step in steps:
+        end = first + len(list_targets(step))
+        if isinstance(step, Wait):
+            waits |= dict.fromkeys(range(first, end), (step.schedule, first))
+        first = end
+    return waits
+
+
+def _are_consecutive(numbers: list[int], first: int, count: int) -> bool:
+    """Does an ascending list have `count` numbers without a gap, from position `first` on?"""
+    last = first + count - 1
+    return last < len(numbers) and numbers[last] - numbers[first] == count - 1
 
 
 def has_leaps(trace: TraceData) -> bool:

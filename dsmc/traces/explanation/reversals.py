@@ -1,10 +1,16 @@
-"""Finds the decision in the user's code that lets a violation happen, by replays that reverse it."""
+"""Finds the conditions on constants that let a violation happen, by replays that reverse them.
+
+Example: with `CHECK` false, `if s == stamp or not CHECK { valid := true }` accepts a stale message. The
+operand `not CHECK` is a *switch*. Lowering would remove it, so the run is replayed in an instrumented
+system (see `decisions`), in which the switch has the opposite value from some step on.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -57,14 +63,16 @@ class _Machine(PythonMachine):
     def __init__(self, plain: PythonMachine, decisions: list[Switch]) -> None:
         super().__init__(plain.system, plain.sample)
         self.is_sampled = plain.is_sampled
-        self.decisions, self.reversed, self.met = decisions, -1, set[int]()
+        self.decisions = decisions
+        self.reversed: int | None = None
+        self.met: set[int] = set()
         self.redefine(DECIDE, self._decide)
 
     def _decide(self, number: int, _copy: int, value: bool) -> bool:
         if value != self.decisions[number].value:
             return value
         self.met.add(number)
-        return value != (number == self.reversed)
+        return not value if number == self.reversed else value
 
     def has_all_steps(self, state: State | None) -> bool:
         """See `PythonMachine`. The samples of a wide choice know nothing of a reversed decision."""
@@ -73,7 +81,8 @@ class _Machine(PythonMachine):
     def expand(self, state: State, successors: list[State], violated: list[int]) -> tuple[int, int]:
         """See `Machine`. Only the traced code calls `_decide`."""
         steps = self.steps_from(state)
-        violated += [self.error] * any(step.target is None for step in steps)
+        if any(step.target is None for step in steps):
+            violated.append(self.error)
         steps = [step for step in steps if step.target is not None]
         for step in steps:
             violated += list_failed(self.system, step)
@@ -85,43 +94,51 @@ class _Machine(PythonMachine):
 class _Reversals(Replays):
     """Replays a run in the instrumented system, whose threads may have further control points."""
 
-    def __init__(self, trace: TraceData, machine: _Machine, number: int) -> None:
+    def __init__(self, trace: TraceData, machine: _Machine, property_number: int) -> None:
         assert trace.execution is not None
-        self._mutable = machine
+        self._reversible = machine
         self._actions = defaultdict[Hashable, list[y.Action]](list)
         for action in machine.system.actions:
             self._actions[identify_code(action)].append(action)
-        own = {(v.name, v.type) for v in trace.execution.system.variables}
-        same = [v for v in machine.system.variables if (v.name, v.type) in own]
+        original = {(v.name, v.type) for v in trace.execution.system.variables}
+        same = [v for v in machine.system.variables if (v.name, v.type) in original]
         self._shared = [v.name for v in same if v.purpose is not y.Purpose.COUNTER]
         #: The decisions that each step may make. One more step stands for the end of the run.
         self._met: list[set[int]] = [set()]
         #: The steps of this system that repeat each step of the run, apart from long waits.
         self._repeated: dict[int, tuple[TracedStep, ...]] = {}
-        super().__init__(trace, machine, number)
+        super().__init__(trace, machine, property_number)
 
     def _repeat_original(self) -> tuple[list[State], set[int]]:
-        machine, violated = self._mutable, set[int]()
-        first = machine.decode(machine.raw_starts[0][0]) | self._select_shared(0)
-        states = [machine.encode(first)]
-        while (n := len(states)) <= self._trace.length:
-            self._use(-1)
-            start, wait = [Path(states[-1])], self.find_wait(n)
-            paths, taken = self._wait(start, wait, violated) if wait else (start, 0)
-            if taken:
-                states += paths[0].list_states()[-taken:]
-            else:
-                path = self._advance(start, n, AT_ONCE, violated)[0][0]
-                states.append(path.state)
-                self._repeated[n] = path.list_steps()
-            self._met += [set(machine.met), *[set[int]()] * (taken - 1)]
+        """Follow the unchanged run in this system, and note the switches that each step evaluates."""
+        machine = self._reversible
+        any_start, *_ = machine.raw_starts[0]
+        states = [machine.encode(machine.decode(any_start) | self._select_shared(0))]
+        violated: set[int] = set()
+        while len(states) <= self._trace.length:
+            self._set_reversed(None)
+            reached = self._repeat_step(len(states), states[-1], violated)
+            states += reached
+            self._met.append(set(machine.met))
+            self._met += [set[int]()] * (len(reached) - 1)  # the further ticks of a long wait
+
         if self._trace.loop is not None:
             self._set_goal([machine.decode(state) for state in states])
         if self.is_about_end:
-            self._use(-1)
+            self._set_reversed(None)
             expand(machine, states[-1])
             self._met.append(set(machine.met))
         return states, violated
+
+    def _repeat_step(self, number: int, state: State, violated: set[int]) -> Sequence[State]:
+        """Return the state after a step of the run, or after each tick of the long wait that it begins."""
+        if wait := self.find_wait(number):
+            paths, ticks = self._wait([Path(state)], wait, violated)
+            if ticks:
+                return paths[0].list_states()[-ticks:]
+        paths, _ = self._advance([Path(state)], number, AT_ONCE, violated)
+        self._repeated[number] = paths[0].list_steps()
+        return [paths[0].state]
 
     def has_violation(self) -> bool:
         """Does the unchanged run have the violation in this system too?"""
@@ -129,7 +146,7 @@ class _Reversals(Replays):
             return self.can_test() and not self.is_livelock
         if self.is_about_end:
             return self.continuation.complete(Path(self.states[-1])) is None
-        return self._number in self._violated
+        return self._property_number in self._violated
 
     def list_deciding(self, number: int) -> list[int]:
         """Return the steps that may make a decision, the latest first."""
@@ -140,8 +157,8 @@ class _Reversals(Replays):
 
         Return the run if that changes the step and averts the violation.
         """
-        self._use(number)
-        changed = Outcome(start, [Path(self.states[start - 1])], [], True)
+        self._set_reversed(number)
+        changed = Outcome(start, [Path(self.states[start - 1])], skipped=[], is_harmless=True)
         rest = range(start, self._trace.length + 1)
         first = self._resume(changed, rest[:1], AT_ONCE)
         if first is None or (rest and first.paths[0].state == self.states[start]):
@@ -150,8 +167,8 @@ class _Reversals(Replays):
 
     def judge(self, number: int, confirmed: Confirmation) -> Certainty:
         """Return whether every run avoids the violation, once a decision is reversed."""
-        self._use(number)
-        return Search(self._mutable, self._number).judge(Runs(confirmed.changed))
+        self._set_reversed(number)
+        return Search(self._reversible, self._property_number).judge(Runs(confirmed.changed))
 
     def list_computations(self, number: int, alternative: Alternative) -> Iterator[Computation]:
         """Yield what the step computes in which a decision is first reversed.
@@ -159,20 +176,37 @@ class _Reversals(Replays):
         A decision may also keep code from running. So the code that the alternative runs in the same
         state follows.
         """
-        system, start, decode = self._mutable.system, alternative.start, self._mutable.decode
-        shared, changed = self._select_shared(start - 1).items(), reverse_in(system, number)
-        for one, steps in ((system, self._repeated.get(start, ())), (changed, alternative.steps)):
-            tracer, recorder, before = Tracer(one), Recorder(one), decode(alternative.first)
-            for step in steps:
-                if one is changed and any(before[name] != value for name, value in shared):
-                    break
-                accesses = tracer.list_accesses(step, before, after := decode(step.target))
-                yield from (found for _, found in recorder.record(start, before, accesses))
-                before = after
+        system = self._reversible.system
+        yield from self._record(system, alternative, self._repeated.get(alternative.start, ()))
 
-    def _use(self, number: int) -> None:
-        self._mutable.reversed = number
-        self._mutable.met.clear()
+        shared = self._select_shared(alternative.start - 1)
+        in_same_state = []
+        state = alternative.first
+        for step in alternative.steps:
+            if count_differences(self._reversible, state, shared):
+                break
+            in_same_state.append(step)
+            state = step.target
+        yield from self._record(reverse_in(system, number), alternative, in_same_state)
+
+    def _record(
+        self, system: y.System, alternative: Alternative, steps: Sequence[TracedStep]
+    ) -> Iterator[Computation]:
+        """Yield what some steps compute, from the state in which an alternative leaves the run."""
+        tracer = Tracer(system)
+        recorder = Recorder(system)
+        before = self.decode(alternative.first)
+        for step in steps:
+            after = self.decode(step.target)
+            accesses = tracer.list_accesses(step, before, after)
+            for _, computation in recorder.record(alternative.start, before, accesses):
+                yield computation
+            before = after
+
+    def _set_reversed(self, number: int | None) -> None:
+        """Reverse one switch, or none, in all steps that are computed from now on."""
+        self._reversible.reversed = number
+        self._reversible.met.clear()
         self._follower.forget()
 
     def _select_shared(self, number: int) -> dict[str, object]:
@@ -182,25 +216,28 @@ class _Reversals(Replays):
 
     def _list_similar(self, number: int, state: State) -> list[TracedStep]:
         """Return the enabled step of the same code and thread that is most like one of the run."""
-        machine, original = self._mutable, self._run.steps[number - 1]
-        actor, routes = find_actor(self._run.system, original), list_routes(original)
-
-        def rank(step: TracedStep) -> tuple[bool, bool, int]:
-            differences = count_differences(machine, step.target, self._select_shared(number))
-            return step.events != original.events, step.labels != original.labels, differences
-
+        original = self._run.steps[number - 1]
         actions = self._actions[identify_code(original.action)]
-        same = (
-            s for one in actions for s in self._follower.repeat(state, one.name, original.labels)
-        )
-        exact = [step for step in same if step.events == original.events]
-        self.continuation.spend(len(actions) if exact else 0)
-        steps = [
-            step
-            for step in exact or self.list_steps(state, actions)
-            if find_actor(machine.system, step) == actor and list_routes(step) == routes
-        ]
-        return [min(steps, key=rank)] if steps[1:] else steps
+        candidates = []
+        for action in actions:
+            repeats = self._follower.repeat(state, action.name, original.labels)
+            candidates += [step for step in repeats if step.events == original.events]
+        if candidates:
+            self.continuation.spend(len(actions))
+        else:
+            candidates = list(self.list_steps(state, actions))
+
+        actor = find_actor(self._run.system, original)
+        own = [step for step in candidates if find_actor(self._reversible.system, step) == actor]
+        similar = [step for step in own if list_routes(step) == list_routes(original)]
+
+        def measure_difference(step: TracedStep) -> tuple[bool, bool, int]:
+            variables = count_differences(
+                self._reversible, step.target, self._select_shared(number)
+            )
+            return step.events != original.events, step.labels != original.labels, variables
+
+        return [min(similar, key=measure_difference)] if len(similar) > 1 else similar
 
 
 class _Instrumented:
@@ -209,7 +246,9 @@ class _Instrumented:
     def __init__(self, job: Job, names: tuple[str, ...], system: y.System) -> None:
         checked = check_spec(job.files, job.instance)
         # The spec does not declare a guarantee that stands for one clause of another.
-        guarantees = [one for one in system.observed_guarantees if one.property in names]
+        guarantees = [
+            guarantee for guarantee in system.observed_guarantees if guarantee.property in names
+        ]
         variant = derive(job, properties=names, guarantees=guarantees)
         self.decisions = Decisions(variant.program, checked)
 
@@ -295,40 +334,51 @@ def _find_best_switches(
         else:
             others.append(number)
 
-    def list_candidates(numbers: list[int]) -> Iterator[_Candidate]:
-        found = {}
-        for number in numbers:
-            if confirmed := _reverse_latest(trace, replays, number):
-                # A constant without which messages are never sent only sets the workload.
-                sets_workload = any(trace.steps[n].received for n in confirmed.skipped)
-                if not (likely and number in others and sets_workload):
-                    found[number] = confirmed
-
-        for number, confirmed in found.items():
-            if not (switches[number].overruled or len(found) == 1):
-                continue  # where any change of course helps, none is the error
-            step = min(confirmed.alternative.start, trace.length)
-            reversal = Reversal(step, switches[number], confirmed.alternative)
-            may_claim = may_claim_certainty(trace, reversal)
-            certainty = Certainty.UNKNOWN
-            if may_claim or len(switches) > 1:
-                certainty = replays.judge(number, confirmed)
-            if may_claim and certainty is Certainty.CERTAIN:
-                reversal = mark_certain(reversal)
-            yield _Candidate(number, reversal, certainty, number in others, len(confirmed.skipped))
-
-    candidates = list(list_candidates(likely))
+    test = partial(_test_switches, trace, replays, switches)
+    candidates = list(test(likely, is_default=False))
     if not candidates:
-        candidates += list_candidates(others)
+        candidates += test(others, is_default=True)
     elif all(candidate.certainty is Certainty.REFUTED for candidate in candidates):
         with suppress(Spent):
-            candidates += list_candidates(others)
+            candidates += test(others, is_default=True)
     best = min((candidate.rank for candidate in candidates), default=None)
     return [candidate for candidate in candidates if candidate.rank == best]
 
 
+def _test_switches(
+    trace: TraceData,
+    replays: _Reversals,
+    switches: list[Switch],
+    numbers: list[int],
+    *,
+    is_default: bool,
+) -> Iterator[_Candidate]:
+    """Yield a candidate for each of the switches with these numbers whose reversal helps."""
+    has_likelier_rivals = is_default and len(numbers) < len(switches)
+    helpful = {}
+    for number in numbers:
+        if confirmed := _reverse_latest(trace, replays, number):
+            # A constant without which messages are never sent only sets the workload.
+            sets_workload = any(trace.steps[n].received for n in confirmed.skipped)
+            if not (sets_workload and has_likelier_rivals):
+                helpful[number] = confirmed
+
+    for number, confirmed in helpful.items():
+        if len(helpful) > 1 and not switches[number].overruled:
+            continue  # where any change of course helps, none stands out
+        step = min(confirmed.alternative.start, trace.length)
+        reversal = Reversal(step, switches[number], confirmed.alternative)
+        may_claim = may_claim_certainty(trace, reversal)
+        certainty = Certainty.UNKNOWN
+        if may_claim or len(switches) > 1:
+            certainty = replays.judge(number, confirmed)
+        if may_claim and certainty is Certainty.CERTAIN:
+            reversal = mark_certain(reversal)
+        yield _Candidate(number, reversal, certainty, is_default, len(confirmed.skipped))
+
+
 def _reverse_latest(trace: TraceData, replays: _Reversals, switch: int) -> Confirmation | None:
-    """Reverse a switch from the last step on from which that averts the violation."""
+    """Return the run in which a switch is reversed as late as possible, and the violation is gone."""
     for step in replays.list_deciding(switch):
         if confirmed := replays.reverse(switch, step):
             # After a final tick, the spec may have made the decision before time passed.

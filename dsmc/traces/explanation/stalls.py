@@ -27,17 +27,22 @@ def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> St
     assert trace.execution is not None
     run = _Run(machine, replays, trace.execution.steps)
     stalls = run.find_stalls()
-    groups = [[node] for node in stalls] + [list(stalls)] * (len(stalls) > 1)
+    groups = [[node] for node in stalls]
+    if len(stalls) > 1:
+        groups.append(list(stalls))
+
     with suppress(Spent):
         for nodes in groups:
             ticks = stalls[nodes[0]]
-            number, code = next(iter(ticks.items()))
-            plan = run.hurry(number, nodes)
-            outcome = replays.run(number, plan, ()) if plan else None
+            first_tick, code = next(iter(ticks.items()))
+            plan = run.hurry(first_tick, nodes)
+            outcome = replays.run(first_tick, plan, ()) if plan else None
             if outcome and (alternative := replays.finish(outcome)):
                 taken = trace.execution.steps
-                count = sum(count_ticks(taken[n - 1]) for n, one in ticks.items() if one == code)
-                return Stall(number, count, tuple(nodes), code, alternative)
+                count = sum(
+                    count_ticks(taken[n - 1]) for n, ready in ticks.items() if ready == code
+                )
+                return Stall(first_tick, count, tuple(nodes), code, alternative)
     return None
 
 
@@ -49,76 +54,108 @@ def list_neglected(system: y.System) -> list[y.Action]:
 
 
 class _Run:
+    """A run in which time may have passed while a node had work to do."""
+
     def __init__(
         self, machine: PythonMachine, replays: Replays, steps: tuple[TracedStep, ...]
     ) -> None:
-        self._machine, self._replays, self._steps = machine, replays, steps
-        work = [
-            a for a in machine.system.actions if a.origin.kind.is_work and not is_global_tick(a)
-        ]
-        self._neglected, self._ticks = list_neglected(machine.system), Ticks(machine)
-        self._work = sorted(work, key=lambda action: not action.origin.receives)
+        self._machine = machine
+        self._replays = replays
+        self._steps = steps
+        self._ticks = Ticks(machine)
+        self._neglected = list_neglected(machine.system)
+        actions = machine.system.actions
+        work = [a for a in actions if a.origin.kind.is_work and not is_global_tick(a)]
+        self._work = sorted(work, key=lambda action: not action.origin.receives)  # receipts first
 
     def find_stalls(self) -> dict[str, dict[int, y.Origin]]:
         """Return for each node the ticks beside which it could run, each with the first such code."""
-        found = defaultdict[str, dict[int, y.Origin]](dict)
-        for number, step in enumerate(self._steps if self._neglected else (), 1):
+        if not self._neglected:
+            return {}
+        stalls = defaultdict[str, dict[int, y.Origin]](dict)
+        for number, step in enumerate(self._steps, 1):
             if is_global_tick(step.action):
                 state = self._replays.states[number - 1]
-                for one in select_moves(state, self._machine.steps_from(state, self._neglected)):
-                    found[name_node(one)].setdefault(number, one.action.origin)
-        return {node: ticks for node, ticks in found.items() if node}
+                for ready in select_moves(state, self._machine.steps_from(state, self._neglected)):
+                    stalls[name_node(ready)].setdefault(number, ready.action.origin)
+        return {node: ticks for node, ticks in stalls.items() if node}
 
     def hurry(self, start: int, nodes: list[str]) -> list[TracedStep] | None:
         """Return the steps from number `start` on, with all that some nodes can do put before each tick.
 
         The steps that time then waits for are added too. Return None if a tick can no longer occur.
         """
-        state, plan = self._replays.states[start - 1], []
         later = defaultdict[StepKey, deque[int]](deque)
         for number, original in enumerate(self._steps[start - 1 :], start):
             later[original.key].append(number)
-        number, waited = start, 0
+
+        plan = []
+        state = self._replays.states[start - 1]
+        number = start
+        waited = 0  # the ticks of the current leap that have passed
         while number <= len(self._steps):
             original = self._steps[number - 1]
-            if (numbers := later[original.key]) and numbers[0] == number:
-                numbers.popleft()
+            occurrences = later[original.key]
+            if occurrences and occurrences[0] == number:
+                occurrences.popleft()
+
             for _ in range(_MOST_STEPS):
-                step = next(iter(self._replays.list_exact(number, state)), None)
-                if leap := count_leaped(original):
-                    step = self._ticks.leap(state, leap - waited, once=True)
-                if is_global_tick(original.action):
-                    step = self._find_own(state, nodes, later) or step or self._find_work(state)
-                if (
-                    step
-                    and not leap
-                    and is_global_tick(step.action)
-                    and (wait := self._replays.find_wait(number))
-                ):
-                    step = self._replays.continuation.idle(state, step, len(wait.order))
-                if step is not None:
-                    plan.append(step)
-                    state = step.target
-                if step is None or step.action == original.action:
+                step = self._choose_next(state, number, waited, nodes, later)
+                if step is None:
+                    break
+                plan.append(step)
+                state = step.target
+                if step.action == original.action:
                     break
             else:
                 return None
-            if step is None and is_global_tick(original.action):
-                return None
-            if step and leap:  # a timer that the other steps have set may divide it
+
+            if step is None:
+                if is_global_tick(original.action):
+                    return None
+                number += 1  # it has been taken early, or is disabled
+            elif leap := count_leaped(
+                original
+            ):  # a timer that the other steps have set may divide it
                 waited = (waited + count_ticks(step)) % leap
-                number += not waited
+                if waited == 0:
+                    number += 1
             else:
-                number += count_ticks(step) if step else 1
+                number += count_ticks(step)
         return plan
+
+    def _choose_next(
+        self,
+        state: State,
+        number: int,
+        waited: int,
+        nodes: list[str],
+        later: dict[StepKey, deque[int]],
+    ) -> TracedStep | None:
+        """Return step `number` of the run, or if that is a tick, the next work that comes before it."""
+        original = self._steps[number - 1]
+        step = next(iter(self._replays.list_exact(number, state)), None)
+        leap = count_leaped(original)
+        if leap:
+            step = self._ticks.leap(state, leap - waited, once=True)
+        if is_global_tick(original.action):
+            step = self._find_own(state, nodes, later) or step or self._find_work(state)
+
+        if step is None or leap or not is_global_tick(step.action):
+            return step
+        wait = self._replays.find_wait(number)
+        return self._replays.continuation.idle(state, step, len(wait.order)) if wait else step
 
     def _find_own(
         self, state: State, nodes: list[str], later: dict[StepKey, deque[int]]
     ) -> TracedStep | None:
-        """Return a step of the nodes. A thread chooses as it does `later`, and uses up that step."""
+        """Return an enabled step of the nodes: the one that the original run takes soonest.
+
+        `later` has the numbers at which that run has yet to take each step. The chosen one is removed.
+        """
         steps = select_moves(state, self._replays.list_steps(state, self._neglected))
         own = (step for step in steps if name_node(step) in nodes)
-        step = min(own, key=lambda one: next(iter(later[one.key]), inf), default=None)
+        step = min(own, key=lambda candidate: next(iter(later[candidate.key]), inf), default=None)
         if step and later[step.key]:
             later[step.key].popleft()
         return step

@@ -15,19 +15,22 @@ Test = ast.IfStatement | ast.WhileStatement | ast.ForStatement
 
 
 def list_accesses(trace: TraceData) -> list[list[Access]]:
-    """Return the accesses of each step, the start included. The ticks of a stretch share them, and a
-    routine step has none.
+    """Return the accesses of each step, the start included.
+
+    The ticks of a stretch share them, and a routine step has none.
     """
     run = trace.execution
     assert run is not None
     tracer = Tracer(run.system)
     states = (*trace.states, None)
-    found: dict[int, list[Access]] = {0: []}
-    for n in (step.number for step in trace.explained[1:]):
-        step = run.steps[n - 1]
-        accesses = tracer.list_accesses(step, trace.states[n - 1], states[n], run.get_picked(n))
-        found[n] = list(name_receivers(run.system, step.action.origin, accesses))
-    return [found.get(step.number, []) for step in trace.steps]
+    by_step: dict[int, list[Access]] = {0: []}
+    for number in (step.number for step in trace.explained[1:]):
+        step = run.steps[number - 1]
+        accesses = tracer.list_accesses(
+            step, trace.states[number - 1], states[number], run.get_picked(number)
+        )
+        by_step[number] = list(name_receivers(run.system, step.action.origin, accesses))
+    return [by_step.get(step.number, []) for step in trace.steps]
 
 
 def find_test(trace: TraceData, step: Step) -> Test | None:
@@ -44,7 +47,7 @@ def has_effects(step: Step) -> bool:
     """Does the step do something that a diagram draws on its lanes?"""
     messages = (step.sent, step.received, step.lost, step.dropped)
     status = (step.crashed, step.restarted, step.cut)
-    calls = not all(one.is_bookkeeping for one in step.operations)
+    calls = not all(operation.is_bookkeeping for operation in step.operations)
     return any((*messages, *status, calls, step.said, step.emits, step.fault, step.error))
 
 

@@ -6,7 +6,9 @@ The step that leaves the last state with an escape is the decisive one.
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
@@ -29,58 +31,78 @@ class _UndecidedError(Exception):
 
 
 def find_turning_point(
-    trace: TraceData, machine: PythonMachine, number: int, replays: Replays
+    trace: TraceData, machine: PythonMachine, property_number: int, replays: Replays
 ) -> TurningPoint | None:
     """Return the decisive step of a trace, if the searches prove one."""
-    prop = machine.system.properties[number]
-    states, goal = replays.states, replays.continuation.goal
+    prop = machine.system.properties[property_number]
+    states = replays.states
+    goal = replays.continuation.goal
     if isinstance(prop, y.Temporal):
         assert trace.loop is not None
         if goal is None:
             return None
-
-        def reaches_goal(found: Expansion) -> bool | None:
-            return replays.continuation.reaches_goal(found.state) or None
-
-        search = _Search(machine, reaches_goal, cycles_escape=False)
+        search = _Search(machine, partial(_judge_goal, replays), cycles_escape=False)
         states = states[: trace.loop + 1]
     else:
+        search = _Search(machine, partial(_judge_end, prop, property_number), cycles_escape=True)
 
-        def ends_well(found: Expansion) -> bool | None:
-            if list(found.judge_end(number.__eq__)):
-                return False
-            count = found.work if isinstance(prop, y.Quiescent) else found.faultless
-            return set(found.successors[:count]) <= {found.state} or None
-
-        search = _Search(machine, ends_well, cycles_escape=True)
     try:
-        last = next((n for n in reversed(range(len(states))) if search.escapes(states[n])), None)
+        backwards = reversed(range(len(states)))
+        last_chance = next((number for number in backwards if search.escapes(states[number])), None)
     except (_UndecidedError, RangeError):
         return None
-    if last is None or last == len(states) - 1:
+    if last_chance is None or last_chance == len(states) - 1:
         return None
-    return TurningPoint(last + 1, goal.text if goal else "", search.has_ignored_faults)
+    return TurningPoint(last_chance + 1, goal.text if goal else "", search.has_ignored_faults)
+
+
+class _Prospect(enum.Enum):
+    """What a state means for the search for an escape."""
+
+    ESCAPE = enum.auto()
+    VIOLATION = enum.auto()
+    OPEN = enum.auto()
+
+
+def _judge_goal(replays: Replays, expansion: Expansion) -> _Prospect:
+    """A run escapes a violation of liveness when the awaited condition is true."""
+    return (
+        _Prospect.ESCAPE if replays.continuation.reaches_goal(expansion.state) else _Prospect.OPEN
+    )
+
+
+def _judge_end(prop: y.Property, property_number: int, expansion: Expansion) -> _Prospect:
+    """A run escapes a deadlock or a violation at rest when it ends without one."""
+    if list(expansion.judge_end(lambda number: number == property_number)):
+        return _Prospect.VIOLATION
+    count = expansion.work if isinstance(prop, y.Quiescent) else expansion.faultless
+    has_ended = all(successor == expansion.state for successor in expansion.successors[:count])
+    return _Prospect.ESCAPE if has_ended else _Prospect.OPEN
 
 
 class _Search:
-    """A depth-first search for an escape. `judge` says whether a state is one, or None to go on."""
+    """A depth-first search for an escape, along steps without faults."""
 
     def __init__(
         self,
         machine: PythonMachine,
-        judge: Callable[[Expansion], bool | None],
+        judge: Callable[[Expansion], _Prospect],
         *,
         cycles_escape: bool,
     ) -> None:
-        self._machine, self._judge, self._cycles_escape = machine, judge, cycles_escape
+        self._machine = machine
+        self._judge = judge
+        self._cycles_escape = cycles_escape
         self._seen: set[State] = set()
-        self._left, self._last_work = TRANSITIONS, measure_work() + SOLVING
+        self._transitions_left = TRANSITIONS
+        self._work_limit = measure_work() + SOLVING
         #: Whether a fault is enabled in a state from which no escape was found.
         self.has_ignored_faults = False
 
     def escapes(self, start: State) -> bool:
         """Is there an escape from a state? Earlier calls must have found none."""
-        has_faults, passed = False, []
+        has_faults = False
+        passed = []
         path: dict[State, None] = {}
         stack: list[Iterator[State]] = [iter([start])]
         while stack:
@@ -92,25 +114,33 @@ class _Search:
             elif state in path and self._cycles_escape:
                 return True
             elif state not in self._seen:
-                found = self._expand(state)
-                if verdict := self._judge(found):
+                expansion = self._expand(state)
+                prospect = self._judge(expansion)
+                if prospect is _Prospect.ESCAPE:
                     return True
-                has_faults |= found.faultless < len(found.successors)
-                onward = found.successors[: found.faultless] if verdict is None else []
-                passed += [state] if verdict is None else []
-                path[state] = None
-                stack.append(iter([one for one in onward if one != state]))
+                has_faults |= expansion.faultless < len(expansion.successors)
+                if prospect is _Prospect.OPEN:
+                    passed.append(state)
+                    path[state] = None
+                    successors = expansion.successors[: expansion.faultless]
+                    stack.append(iter([target for target in successors if target != state]))
+
         if not all(map(self._machine.has_all_steps, passed)):
             raise _UndecidedError
         self.has_ignored_faults |= has_faults
         return False
 
     def _expand(self, state: State) -> Expansion:
+        """Return the successors of a state, and charge them to the budget. Raises `_UndecidedError`."""
         poll()
         self._seen.add(state)
-        found = expand(self._machine, state)
-        self._left -= (len(found.successors) + 1) * weigh_state(self._machine, state)
-        is_cut_off = self._machine.error in found.violated or not is_within(self._machine, state)
-        if is_cut_off or self._left < 0 or measure_work() > self._last_work:
+        expansion = expand(self._machine, state)
+        self._transitions_left -= (len(expansion.successors) + 1) * weigh_state(
+            self._machine, state
+        )
+        is_cut_off = self._machine.error in expansion.violated or not is_within(
+            self._machine, state
+        )
+        if is_cut_off or self._transitions_left < 0 or measure_work() > self._work_limit:
             raise _UndecidedError
-        return found
+        return expansion

@@ -25,6 +25,7 @@ from dsmc.traces.explanation.why import Names, is_bound, make_world
 from dsmc.traces.record.accesses import (
     Access,
     Location,
+    Path,
     Tracer,
     Values,
     list_reads,
@@ -108,14 +109,21 @@ def list_interrupted(trace: TraceData, step: Step, accesses: Sequence[Access]) -
     for path in Tracer(system).list_paths(whole.body, before, names, picked):
         has_same_branches = done_code <= {access.span for access in path.accesses}
         if has_same_branches and set(done_events) <= set(path.events):
-            unwritten = _list_changes(system, path.accesses, at_stop.state, path.state)
-            # A crash may leave the same value, as when the disk keeps a write without its `sync`.
-            lacking = _list_changes(system, path.accesses, trace.states[step.number], path.state)
-            rest = {position: unwritten[position] for position in unwritten.keys() & lacking}
+            rest = _list_unwritten(system, path, at_stop.state, trace.states[step.number])
             rest |= _list_further_events(system, path.accesses, done_events)
             remainders.append([rest[position] for position in sorted(rest)])
     # A path that picks other values than the step did differs from it in more.
     return min(remainders, key=len, default=[])
+
+
+def _list_unwritten(
+    system: y.System, whole: Path, at_stop: Values, after_crash: Values
+) -> dict[int, Effect]:
+    """Return the writes of a whole step that its interrupted form lacks, by their positions."""
+    unwritten = _list_changes(system, whole.accesses, at_stop, whole.state)
+    # A crash may leave the same value, as when the disk keeps a write without its `sync`.
+    lacking = _list_changes(system, whole.accesses, after_crash, whole.state)
+    return {position: write for position, write in unwritten.items() if position in lacking}
 
 
 def _has_names(step: TracedStep, action: y.Action) -> bool:
@@ -128,11 +136,15 @@ def _index_events(system: y.System, accesses: Sequence[Access]) -> dict[int, Eve
     """Return the sends, history events and stops among some accesses, by their positions."""
     events: dict[int, Event] = {}
     for position, access in enumerate(accesses):
-        at = access.evaluation
+        evaluation = access.evaluation
         # Each operand of a mark is an access, and the first stands for all.
-        if at and isinstance(mark := at.statement, s.Mark) and at.expr is mark.args[0]:
-            world = make_step_world(system.functions_by_name, at.state)
-            values = tuple(evaluate(arg, world, at.names) for arg in mark.args)
+        if (
+            evaluation
+            and isinstance(mark := evaluation.statement, s.Mark)
+            and evaluation.expr is mark.args[0]
+        ):
+            world = make_step_world(system.functions_by_name, evaluation.state)
+            values = tuple(evaluate(arg, world, evaluation.names) for arg in mark.args)
             event = Event(mark.kind, values, tuple(arg.type for arg in mark.args), mark.text)
             if isinstance(event, Sent | Recorded | Stopped):
                 events[position] = event
@@ -146,13 +158,13 @@ def _list_further_events(
     further = {}
     unmatched = Counter(done)
     for position, event in _index_events(system, accesses).items():
-        at = accesses[position].evaluation
+        evaluation = accesses[position].evaluation
         if unmatched[event]:
             unmatched[event] -= 1
         elif isinstance(event, Sent):
             further[position] = Effect(sent=event)
-        elif at and at.statement and is_written(at.statement.span):
-            further[position] = Effect(at.statement.span)
+        elif evaluation and evaluation.statement and is_written(evaluation.statement.span):
+            further[position] = Effect(evaluation.statement.span)
     return further
 
 
@@ -236,7 +248,7 @@ def _list_attempts_at(system: y.System, world: World, wait: Wait, point: int) ->
 
 
 def _may_change(assignment: s.Assign, world: World, names: Names) -> bool:
-    """Only a constant is known to keep its value until the thread gets there."""
+    """May an assignment change its target? Only a constant is known before the thread gets there."""
     if not isinstance(assignment.value, x.Lit):
         return True
     return bool(assignment.value.value != _try_evaluate(assignment.place.value, world, names))

@@ -56,66 +56,76 @@ def list_waits(
     A thread does not wait if one of its next actions is `enabled`, by its name and that of the node.
     """
     counters = Purpose.COUNTER.select(system.variables).values()
-    totals = Counter[t.Role | None]()
-    firsts = []
+    threads_per_node = Counter[t.Role | None]()
+    first_numbers = []
     for counter in counters:
-        firsts.append(totals[counter.owner])
-        totals[counter.owner] += count_threads(counter)
+        first_numbers.append(threads_per_node[counter.owner])
+        threads_per_node[counter.owner] += count_threads(counter)
     # Locks name their holders by numbers that run through all processes of a node.
-    has_locks = any(is_lock(of) for v in system.variables for of in t.inside(v.type))
-    is_numbered = has_locks and any(total > 1 for total in totals.values())
+    has_locks = any(is_lock(part) for v in system.variables for part in t.inside(v.type))
+    is_numbered = has_locks and any(total > 1 for total in threads_per_node.values())
     waits = []
-    for counter, first in zip(counters, firsts, strict=True):
+    for counter, first in zip(counters, first_numbers, strict=True):
         for wait in _list_threads(system, world, counter, first if is_numbered else None):
-            if not any((one.action.name, wait.who.node) in enabled for one in wait.attempts):
+            if not any(
+                (attempt.action.name, wait.who.node) in enabled for attempt in wait.attempts
+            ):
                 waits.append(wait)
     return waits
 
 
 def _list_threads(
-    system: System, world: World, counter: Variable, first: int | None
+    system: System, world: World, counter: Variable, first_number: int | None
 ) -> Iterator[Wait]:
+    """Yield the running threads of one process. Locks may number them from a `first_number` on."""
     role = counter.owner
     assert role is not None
-    up = world.state.get(f"{role.name}.{UP}")
-    start = (
-        evaluate(counter.start.value, world, {})
-        if counter.is_hidden and counter.start.value
-        else _STOPPED
-    )
-    idle = start[0] if isinstance(start, tuple) else start
-    every = list_threads(system, role)
-    for node, held in enumerate(world.state[counter.name]):
-        points = held if isinstance(held, tuple) else (held,)
-        for thread, point in enumerate(points):
-            if point in (_STOPPED, idle) or not (up is None or up[node]):
+    is_up = world.state.get(f"{role.name}.{UP}")
+    idle = _find_idle_point(world, counter)
+    all_threads = list_threads(system, role)
+    for node, value in enumerate(world.state[counter.name]):
+        if is_up is not None and not is_up[node]:
+            continue
+        points = value if isinstance(value, tuple) else (value,)
+        for number, point in enumerate(points):
+            if point in (_STOPPED, idle):
                 continue
-            is_numbered = first is not None or len(points) > 1
-            who = Holder(Phrase(Shown(role, node)), (first or 0) + thread if is_numbered else None)
-            attempts = list(list_attempts(system, world, counter, node, thread))
+            attempts = list(list_attempts(system, world, counter, node, number))
             holders = []
             for attempt in attempts:
                 for condition in attempt.false:
                     holders += list_blockers(world, condition, attempt.names)
-            own = Thread(counter.subject, "", thread, counter.process_title)
-            name = fill("{} ({})", who.node, name_thread(own, every)) if every[1:] else who.node
-            yield Wait(who, counter, point, attempts, holders, name, own, Node(role, node))
+
+            name = Phrase(Shown(role, node))
+            is_numbered = first_number is not None or len(points) > 1
+            who = Holder(name, (first_number or 0) + number if is_numbered else None)
+            thread = Thread(counter.subject, "", number, counter.process_title)
+            if len(all_threads) > 1:
+                name = fill("{} ({})", name, name_thread(thread, all_threads))
+            yield Wait(who, counter, point, attempts, holders, name, thread, Node(role, node))
+
+
+def _find_idle_point(world: World, counter: Variable) -> t.Value:
+    """Return the point at which a thread has no work. One with a hidden counter is idle at its start."""
+    if not (counter.is_hidden and counter.start.value):
+        return _STOPPED
+    start = evaluate(counter.start.value, world, {})
+    return start[0] if isinstance(start, tuple) else start
 
 
 def list_attempts(
     system: System, world: World, counter: Variable, node: int, thread: int
 ) -> Iterator[Attempt]:
     """Yield the steps that begin where a thread is."""
-    for action, at in _index_actions(system).get(counter.name, ()):
+    for action, counter_tests in _index_actions(system).get(counter.name, ()):
         names: Names = {action.origin.node: node}
         for param in action.params:
             if isinstance(param.type, t.Int) and param.name not in (PLACE, action.origin.node):
                 names[param.name] = thread
-        if all(decide(one, world, names) for one in at):
-            rest = [one for one in x.conjuncts(action.guard) if one not in at]
-            yield Attempt(
-                action, names, rest, [e for e in rest if decide(e, world, names) is False]
-            )
+        if all(decide(test, world, names) for test in counter_tests):
+            conditions = [test for test in x.conjuncts(action.guard) if test not in counter_tests]
+            false = [test for test in conditions if decide(test, world, names) is False]
+            yield Attempt(action, names, conditions, false)
 
 
 @cache_on_node
@@ -145,8 +155,9 @@ def find_cycle(waits: Sequence[Wait]) -> list[Holder]:
     holders = {wait.who: wait.holders for wait in waits}
     for first in holders:
         path = [first]
-        while following := holders.get(path[-1]):
-            if following[0] in path:
-                return [*path[path.index(following[0]) :], following[0]]
-            path.append(following[0])
+        while blockers := holders.get(path[-1]):
+            blocker = blockers[0]
+            if blocker in path:
+                return [*path[path.index(blocker) :], blocker]
+            path.append(blocker)
     return []

@@ -30,7 +30,8 @@ from dsmc.traces.record.picks import Picked
 Values = Mapping[str, Value]
 Reading = s.If | s.While | s.For | s.Assert | s.Pick | s.Choose | s.Mark
 #: A step with more paths or loop iterations is taken to access every variable in its code.
-_MAX_PATHS, _MAX_ROUNDS = 200, 100
+_MAX_PATHS = 200
+_MAX_ROUNDS = 100
 
 
 class Location(NamedTuple):
@@ -98,16 +99,18 @@ def make_step_world(functions: Mapping[str, FunctionLike], state: Values) -> Wor
 
 
 def list_reads(e: x.Expr, world: World, names: Values) -> set[Location]:
-    """Return the state that an expression's value depends on. A quantifier depends only on its witness,
-    if it has one.
+    """Return the state that an expression's value depends on.
+
+    A quantifier depends only on its witness, if it has one.
     """
-    found: set[Location] = set()
+    reads: set[Location] = set()
     with suppress(RangeError, RecursionError):
-        found.update(_read(e, world, names))
-    return found
+        reads.update(_read(e, world, names))
+    return reads
 
 
 def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
+    """Yield the locations that an evaluation reads. Of `m[i][j]`, that is only the entry."""
     keys: list[x.Expr] = []
     while isinstance(e, x.Apply) and e.op is Op.GET:
         keys.insert(0, e.args[1])
@@ -118,7 +121,9 @@ def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
         case x.Global(name):
             yield Location(name, tuple(evaluate(key, world, names) for key in keys))
         case x.Apply(op, (first, second)) if OPS[op].lazy:
-            if (yield from _read_condition(first, world, names)) != (op is Op.OR):
+            is_true = yield from _read_condition(first, world, names)
+            short_circuits = is_true if op is Op.OR else not is_true
+            if not short_circuits:
                 yield from _read(second, world, names)
         case x.Cond(condition, yes, no):
             is_true = yield from _read_condition(condition, world, names)
@@ -131,9 +136,8 @@ def _read(e: x.Expr, world: World, names: Values) -> Iterator[Location]:
                 yield from _read(arg, world, names)
             function = world.functions[name]
             pairs = zip(function.parameters, args, strict=True)
-            yield from _read(
-                function.body, world, {p: evaluate(a, world, names) for (p, _), a in pairs}
-            )
+            arguments = {parameter: evaluate(arg, world, names) for (parameter, _), arg in pairs}
+            yield from _read(function.body, world, arguments)
         case x.Fold():
             yield from _read_fold(restrict_quantifier(e, world.functions), world, names)
         case _:
@@ -145,8 +149,10 @@ def _read_condition(e: x.Expr, world: World, names: Values) -> Generator[Locatio
     """Like `_read`, but also return the value. Each operand of a long conjunction is evaluated once."""
     match e:
         case x.Apply(Op.AND | Op.OR as op, (first, second)):
-            if (yield from _read_condition(first, world, names)) == (op is Op.OR):
-                return op is Op.OR
+            is_true = yield from _read_condition(first, world, names)
+            short_circuits = is_true if op is Op.OR else not is_true
+            if short_circuits:
+                return is_true
             return (yield from _read_condition(second, world, names))
         case x.Apply(Op.NOT, (operand,)):
             return not (yield from _read_condition(operand, world, names))
@@ -161,28 +167,34 @@ class _Choice(NamedTuple):
     reads: tuple[Location, ...]
 
 
-def _read_fold(e: x.Fold, world: World, names: Values) -> Iterator[Location]:
-    bindings, reads = [_Choice(names, ())], list[Location]()
-    for binder in e.binders:
-        inner = []
-        for outer in bindings:
-            domain = tuple(_read(binder.domain, world, outer.names))
-            reads += domain
+def _read_fold(fold: x.Fold, world: World, names: Values) -> Iterator[Location]:
+    """Yield what a quantifier or sum reads: for its witness if it has one, or else for all elements."""
+    choices = [_Choice(names, reads=())]
+    reads: list[Location] = []
+    for binder in fold.binders:
+        extended = []
+        for outer in choices:
+            domain_reads = tuple(_read(binder.domain, world, outer.names))
+            reads += domain_reads
             for value in members(binder.domain.type, evaluate(binder.domain, world, outer.names)):
                 bound = {**outer.names, binder.name: value}
-                tested = tuple(_read(binder.where, world, bound))
-                reads += tested
+                filter_reads = tuple(_read(binder.where, world, bound))
+                reads += filter_reads
                 if evaluate(binder.where, world, bound):
-                    inner.append(_Choice(bound, (*outer.reads, *domain, *tested)))
-        bindings = inner
-    if e.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS):
-        wanted = e.quantifier is x.Quantifier.EXISTS
-        found = (one for one in bindings if bool(evaluate(e.body, world, one.names)) == wanted)
-        if witness := next(found, None):
-            bindings, reads = [witness], list(witness.reads)
+                    extended.append(_Choice(bound, (*outer.reads, *domain_reads, *filter_reads)))
+        choices = extended
+
+    if fold.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS):
+        deciding_value = fold.quantifier is x.Quantifier.EXISTS
+        for witness in choices:
+            if bool(evaluate(fold.body, world, witness.names)) == deciding_value:
+                yield from witness.reads
+                yield from _read(fold.body, world, witness.names)
+                return
+
     yield from reads
-    for one in bindings:
-        yield from _read(e.body, world, one.names)
+    for choice in choices:
+        yield from _read(fold.body, world, choice.names)
 
 
 def _list_parts(of: Type, value: Value) -> Iterator[tuple[Type, Value]]:
@@ -198,14 +210,14 @@ def _list_parts(of: Type, value: Value) -> Iterator[tuple[Type, Value]]:
 
 def _find_chosen_place(init: s.Block, pick: s.Pick) -> s.Place | None:
     """Return the place whose initial value a `pick` chooses, unless other code changes it."""
-    assignments = [one for one in s.walk(init) if isinstance(one, s.Assign)]
-    for one in assignments:
-        value = one.value
+    assignments = [statement for statement in s.walk(init) if isinstance(statement, s.Assign)]
+    for statement in assignments:
+        value = statement.value
         if isinstance(value, x.Convert) and isinstance(pick.type, t.Int):
             value = value.of if isinstance(value.type, t.Int) else value
-        if value == x.Local(pick.name, pick.type) and one.span == pick.span:
-            is_only = sum(other.place.base == one.place.base for other in assignments) == 1
-            return one.place if is_only else None
+        if value == x.Local(pick.name, pick.type) and statement.span == pick.span:
+            is_only = sum(other.place.base == statement.place.base for other in assignments) == 1
+            return statement.place if is_only else None
     return None
 
 
@@ -218,7 +230,8 @@ class Tracer(Interpreter[Path]):
         super().__init__(_MAX_ROUNDS)
         self._functions = system.functions_by_name
         self._ignored = {*system.channels, *(o.variable for o in system.observers)}
-        self._variables, self._init = system.variables, system.init
+        self._variables = system.variables
+        self._init = system.init
         #: What the current step has reported or written.
         self._results: list[tuple[Type, Value]] = []
         #: The values that its wide choices are known to have.
@@ -233,8 +246,10 @@ class Tracer(Interpreter[Path]):
         action = step.action
         if after:
             is_wanted = self._expect(step.events, before, after)
-            if (found := self._trace(step, before, picked, is_wanted)) is not None:
-                return found
+            if (accesses := self._trace(step, before, picked, is_wanted)) is not None:
+                return accesses
+
+        # No path is known, so assume that each write depends on everything that the code reads.
         read = looked_at([*head_of(action), *s.all_exprs(action.body)], self._functions)
         sources = frozenset(Location(name) for name in read if name not in self._ignored)
         targets = sorted(s.assigned(action.body) - self._ignored)
@@ -242,7 +257,8 @@ class Tracer(Interpreter[Path]):
 
     def list_initial(self, events: Sequence[Event], first: Values) -> Sequence[Access]:
         """Return the accesses of the initialisation that has some events and leads to a first state."""
-        self._picked, self._first = (), first
+        self._picked = ()
+        self._first = first
         blank = Path({v.name: t.default(v.type) for v in self._variables}, {})
         return self._follow(self._init, blank, self._expect(events, blank.state, first)) or ()
 
@@ -254,15 +270,22 @@ class Tracer(Interpreter[Path]):
     def _expect(
         self, events: Sequence[Event], before: Values, after: Values
     ) -> Callable[[Path], bool]:
-        """Note the results of a step, and return the test whether a path has them."""
+        """Return a test whether a path has the events and the next state of a step.
+
+        Also remember the values in these, as candidates for the step's wide choices.
+        """
         self._results = [pair for event in events for pair in event.typed_values]
-        self._results += (
-            (v.type, after[v.name]) for v in self._variables if after[v.name] != before[v.name]
-        )
+        for variable in self._variables:
+            if after[variable.name] != before[variable.name]:
+                self._results.append((variable.type, after[variable.name]))
         compared = after.keys() - self._ignored
-        return lambda end: (
-            end.events == tuple(events) and all(end.state[v] == after[v] for v in compared)
-        )
+
+        def is_expected(end: Path) -> bool:
+            return end.events == tuple(events) and all(
+                end.state[name] == after[name] for name in compared
+            )
+
+        return is_expected
 
     def _trace(
         self,
@@ -272,7 +295,9 @@ class Tracer(Interpreter[Path]):
         is_wanted: Callable[[Path], bool],
     ) -> list[Access] | None:
         """Return the accesses of the head of a step, and of the first wanted path through its body."""
-        action, self._picked, self._first = step.action, picked, None
+        self._picked = picked
+        self._first = None
+        action = step.action
         start = Path(before, {name: value for name, value, _ in step.labels})
         if (body := self._follow(action.body, start, is_wanted)) is None:
             return None
@@ -331,18 +356,22 @@ class Tracer(Interpreter[Path]):
 
     def assign(self, statement: s.Assign, at: Path) -> Path:
         """Record and execute an assignment."""
-        place, name = statement.place, statement.place.base.name
+        place = statement.place
+        name = place.base.name
         new = self._evaluate(statement.value, at)
         value = update_variable(place, at.state[name], new, lambda e: self._evaluate(e, at))
         after = at._replace(state={**at.state, name: value})
         if name in self._ignored:
             return after
+
+        # A location has only map keys, so a write to `m[k].field` changes a part of `m[k]`.
         keys = [step.key for step in place.path if isinstance(step, s.Key)]
         depth = next((n for n, p in enumerate(place.path) if isinstance(p, s.Part)), len(keys))
         target = Location(name, tuple(self._evaluate(key, at) for key in keys[:depth]))
         sources = frozenset().union(*(self._find_sources(e, at) for e in (statement.value, *keys)))
         evaluation = Evaluation(statement.value, at.state, at.names)
-        access = Access(sources, target, depth == len(place.path), evaluation, span=statement.span)
+        replaces = depth == len(place.path)
+        access = Access(sources, target, replaces, evaluation, span=statement.span)
         return after._replace(accesses=(*at.accesses, access))
 
     def bind(self, name: str, value: x.Expr, at: Path, span: Span = NOWHERE) -> Path:
@@ -354,8 +383,9 @@ class Tracer(Interpreter[Path]):
         return at._replace(names=names, accesses=(*at.accesses, access))
 
     def list_elements(self, statement: s.Pick | s.For, at: Path) -> Sequence[Value]:
-        """Return the elements of the domain. For a `pick`, its value if that is known, and else for a
-        wide one those among the step's results.
+        """Return the values to try for the variable of a loop or a `pick`.
+
+        A wide `pick` has too many. Unless its value is known, those among the step's results are tried.
         """
         domain = statement.domain
         if isinstance(statement, s.For):
@@ -366,19 +396,27 @@ class Tracer(Interpreter[Path]):
             return values
         parts = [part for result in self._results for part in _list_parts(*result)]
         if not (ends := ends_of(domain)):
-            return list(dict.fromkeys(value for of, value in parts if of == statement.type))
+            return list(
+                dict.fromkeys(value for part_type, value in parts if part_type == statement.type)
+            )
         low, high = (self._evaluate(end, at) for end in ends)
-        numbers = (value for of, value in parts if isinstance(of, t.Int) and low <= value <= high)
+        numbers = (
+            value
+            for part_type, value in parts
+            if isinstance(part_type, t.Int) and low <= value <= high
+        )
         return list(dict.fromkeys((*numbers, low, high)))
 
     def _find_known(self, pick: s.Pick, at: Path) -> Sequence[Value]:
         """Return the value of this execution of a `pick`, if it is known. An initial one is in the state."""
         if self._first is not None and (place := _find_chosen_place(self._init, pick)):
             return [evaluate(place.value, make_step_world(self._functions, self._first), at.names)]
-        values = [one.value for one in self._picked if one.statement is pick]
-        evaluations = (one.evaluation for one in at.accesses if values and one.evaluation)
-        count = sum(one.statement is pick for one in evaluations)
-        return values[count - 1 : count]
+        values = [picked.value for picked in self._picked if picked.statement is pick]
+        if not values:
+            return []
+        evaluations = (access.evaluation for access in at.accesses if access.evaluation)
+        executions = sum(evaluation.statement is pick for evaluation in evaluations)
+        return values[executions - 1 : executions]
 
     def require(self, condition: x.Expr, at: Path) -> Path | None:
         """Record a condition that holds."""
@@ -403,7 +441,9 @@ class Tracer(Interpreter[Path]):
     def _find_sources(self, e: x.Expr, at: Path) -> frozenset[Location]:
         read = list_reads(e, self._make_world(at), at.names)
         names = (Location("", (name,)) for name in x.free_names(e))
-        return frozenset((*names, *(one for one in read if one.variable not in self._ignored)))
+        return frozenset(
+            (*names, *(source for source in read if source.variable not in self._ignored))
+        )
 
     def _evaluate(self, e: x.Expr, at: Path) -> Value:
         return evaluate(e, self._make_world(at), at.names)

@@ -53,11 +53,13 @@ def find_chain(
     candidates = list(filter(weigh, find_between(trace, start, end)))
     chain: list[Message] = []
     while lane != first_lane or not chain:
-        received = [m for m in candidates if m.receiver == lane and (m.ended or 0) <= step]
+        at_lane = [m for m in candidates if m.receiver == lane]
+        received = [m for m in at_lane if (m.ended or 0) <= step]
         if not received or (step, lane) == start:
             break
         best = max(received, key=lambda m: (weigh(m), m.ended, m.number))
         chain.append(best)
         candidates = [m for m in candidates if m.number < best.number]
-        step, lane = best.sent, best.source
+        step = best.sent
+        lane = best.source
     return chain[::-1]

@@ -29,7 +29,9 @@ def rebuild_machine(run: Execution) -> PythonMachine:
 def share_choices(machine: PythonMachine, path: Sequence[State]) -> None:
     """Let a machine, and those for related systems, make the choices along a path of its system."""
     machine.admit(path)
-    for here, there in pairwise((None, *path)) if machine.is_sampled else ():
+    if not machine.is_sampled:
+        return
+    for here, there in pairwise((None, *path)):
         if not machine.is_wait(here, there):
             machine.aim(here, machine.decode(there))
 
@@ -37,7 +39,9 @@ def share_choices(machine: PythonMachine, path: Sequence[State]) -> None:
 def offer_arguments(machine: PythonMachine, step: TracedStep) -> None:
     """Offer the arguments of a step, which may be of another instance, to the action of the same name."""
     given = {name: (value, of) for name, value, of in step.labels}
-    for action in (one for one in machine.system.actions if one.name == step.action.name):
+    for action in machine.system.actions:
+        if action.name != step.action.name:
+            continue
         chosen = []
         for param in action.params:
             if param.name in given and is_wide_domain(param.domain):
@@ -49,13 +53,14 @@ def offer_arguments(machine: PythonMachine, step: TracedStep) -> None:
 
 def translate_state(machine: PythonMachine, trace: TraceData, number: int) -> dict[str, Value]:
     """Return the values after a step of a trace, as far as the machine's variables can have them."""
-    types, found = dict(trace.variables), {}
+    types = dict(trace.variables)
+    translated = {}
     values: Mapping[str, Value] = trace.states[number] if number < len(trace.states) else {}
     for variable in machine.system.variables:
         if (name := variable.name) in values and name in types:
             with suppress(RangeError):
-                found[name] = _translate(values[name], types[name], variable.type)
-    return found
+                translated[name] = _translate(values[name], types[name], variable.type)
+    return translated
 
 
 def _translate(value: Value, source: Type, target: Type) -> Value:
@@ -68,13 +73,15 @@ def _translate(value: Value, source: Type, target: Type) -> Value:
         case t.Role() | t.Symbols(), t.Role(_, size) | t.Symbols(_, size) if value < size:
             return value
         case t.Map(key, of), t.Map(other, to) if key == other:
-            return tuple(_translate(one, of, to) for one in value)
+            return tuple(_translate(element, of, to) for element in value)
         case (t.Seq(of), t.Seq(to)) | (t.Bag(of), t.Bag(to)):
-            return tuple(_translate(one, of, to) for one in value)
+            return tuple(_translate(element, of, to) for element in value)
         case (t.Option() | t.Tuple() | t.Record() | t.Message(), _) if type(source) is type(target):
             assert isinstance(target, t.VARIANTS)
             if len(t.cases(source)) == len(t.cases(target)):
-                old, new = t.field_types(source, value[0]), t.field_types(target, value[0])
-                if len(old) == len(new):
-                    return (value[0], *map(_translate, value[1:], old, new))
+                case, *fields = value
+                old_types = t.field_types(source, case)
+                new_types = t.field_types(target, case)
+                if len(old_types) == len(new_types):
+                    return (case, *map(_translate, fields, old_types, new_types))
     raise RangeError("the types differ")

@@ -60,7 +60,7 @@ def quote_statements(block: Block, condition: Span = NOWHERE) -> str:
 
     A statement that also contains the `condition` of the block is not quoted as a whole.
     """
-    spans = [one.span for one in block if is_written(one.span)]
+    spans = [statement.span for statement in block if is_written(statement.span)]
     ends = []
     for span in (*spans[:1], *spans[-1:]):
         whole = find_enclosing(span)
@@ -71,28 +71,34 @@ def quote_statements(block: Block, condition: Span = NOWHERE) -> str:
 def write_expression(e: x.Expr, code: str = "") -> str:
     """Return the `code` of an expression, by default all of it, with the `old( )` that is around it."""
     code = code or write_span(e.span)
-    reads = [part.old for part in x.walk(e) if isinstance(part, x.Global)]
-    if not (code and reads and all(reads)):
+    are_reads_old = [part.old for part in x.walk(e) if isinstance(part, x.Global)]
+    if not (code and are_reads_old and all(are_reads_old)):
         return code
-    is_wrapped = any(isinstance(one, ast.OldValue) for one in list_enclosing(e.span))
+    is_wrapped = any(isinstance(node, ast.OldValue) for node in list_enclosing(e.span))
     return code if not is_wrapped and _says_old(e.span) else fill("old({})", code)
 
 
 def _says_old(span: Span) -> bool:
     """Does some code contain `old`, or a name that a `let` has defined by it?"""
-    blocks = (one for one in list_enclosing(span) if isinstance(one, ast.ValueWithLocals))
-    lets = (let for one in blocks for let in one.locals if let.value.span.end <= span.start)
-    past = {let.name.text for let in lets if _says_old(let.value.span)}
-    return any(
-        isinstance(one, ast.OldValue) or (isinstance(one, ast.Name) and one.span.text in past)
-        for one in list_syntax(span)
-    )
+    old_names = set()
+    for block in list_enclosing(span):
+        if isinstance(block, ast.ValueWithLocals):
+            for let in block.locals:
+                if let.value.span.end <= span.start and _says_old(let.value.span):
+                    old_names.add(let.name.text)
+
+    for node in list_syntax(span):
+        if isinstance(node, ast.OldValue) or (
+            isinstance(node, ast.Name) and node.span.text in old_names
+        ):
+            return True
+    return False
 
 
 def list_enclosing(span: Span) -> list[Node]:
     """Return the syntax that contains a span and is longer, the outermost first."""
     nodes = list_syntax(span._replace(start=0, end=len(span.source.text)))
-    return [one for one in nodes if is_inside(span, one.span) and one.span != span]
+    return [node for node in nodes if is_inside(span, node.span) and node.span != span]
 
 
 def reads_old_state(e: x.Expr) -> bool:
@@ -122,7 +128,7 @@ def write_statement(origin: Origin) -> str:
 
 def write_title(origin: Origin, text: str = "") -> str:
     """Return `origin.title` as a phrase. A `text` takes the place of the code."""
-    variants = (one.value for one in origin.variants)
+    variants = (variant.value for variant in origin.variants)
     return Phrase(join(": ", [*origin.labels, text or write_code(origin)]), *variants)
 
 
@@ -163,7 +169,7 @@ def find_either(choice: Choose) -> ast.Either | None:
 def jumps(block: ast.Block) -> bool:
     """Does a block leave the code around it?"""
     leaving = ast.ReturnStatement | ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
-    return any(isinstance(one, leaving) for one in block.items)
+    return any(isinstance(statement, leaving) for statement in block.items)
 
 
 def is_inside(part: Span, whole: Span) -> bool:

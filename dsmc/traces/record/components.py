@@ -50,29 +50,33 @@ def _keeps_shared(system: System, before: Values, after: Values | None) -> bool:
 
 def describe_operations(operations: Iterable[Operation]) -> str:
     """Return the operations instance by instance: `db: begin, commit; jobs: publish 1`."""
-    found: dict[str, list[str]] = {}
-    for one in operations:
-        found.setdefault(one.instance, []).append(one.text)
-    return join("; ", [Phrase(Instance(name), join(", ", texts)) for name, texts in found.items()])
+    by_instance: dict[str, list[str]] = {}
+    for operation in operations:
+        by_instance.setdefault(operation.instance, []).append(operation.text)
+    return join(
+        "; ", [Phrase(Instance(name), join(", ", texts)) for name, texts in by_instance.items()]
+    )
 
 
 def list_failures(trace: TraceData) -> dict[int, str]:
     """Return the failures that components allow without a declared fault, by the number of the step."""
-    return {
-        step.number: text
-        for step in trace.steps
-        if step.operations
-        if (text := describe_operations(one for one in step.operations if one.is_failure))
-    }
+    failures = {}
+    for step in trace.steps:
+        if not step.operations:
+            continue
+        if failed := [operation for operation in step.operations if operation.is_failure]:
+            failures[step.number] = describe_operations(failed)
+    return failures
 
 
 def list_component_faults(trace: TraceData) -> dict[str, list[tuple[int, str]]]:
     """Return the step and the text of each `emit fault` of a run, by instance."""
-    found: dict[str, list[tuple[int, str]]] = {}
+    faults: dict[str, list[tuple[int, str]]] = {}
     for step in trace.steps:
-        for one in (one for one in step.operations if one.is_fault):
-            found.setdefault(one.instance, []).append((step.number, one.text))
-    return found
+        for operation in step.operations:
+            if operation.is_fault:
+                faults.setdefault(operation.instance, []).append((step.number, operation.text))
+    return faults
 
 
 def is_operation(trace: TraceData, message: Message) -> bool:

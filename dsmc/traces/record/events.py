@@ -73,12 +73,15 @@ class Entry(Frozen):
     @property
     def value(self) -> Value:
         """The arguments as observers see them, without the destinations of a message."""
-        return self.args[0] if len(self.args) == 1 or self.method == "send" else self.args or None
+        if len(self.args) == 1 or self.method == "send":
+            return self.args[0]
+        return self.args or None
 
     @property
     def phrase(self) -> str:
         """What the client did: `votes yes`, `invokes reg.write(1)`."""
-        name, values = f"{self.history}.{self.method}", join(", ", self.texts)
+        name = f"{self.history}.{self.method}"
+        values = join(", ", self.texts)
         match self.kind:
             case "begin":
                 return fill("invokes {}({})", name, values) if values else f"invokes {name}"
@@ -89,12 +92,12 @@ class Entry(Frozen):
             case "unknown":
                 return f"the outcome of {name} is unknown"
             case _:
-                return self._fill(0)
+                return self._describe(is_label=False)
 
     @property
     def label(self) -> str:
         """A single event in as few words as possible."""
-        return self._fill(1)
+        return self._describe(is_label=True)
 
     @property
     def is_effect(self) -> bool:
@@ -106,18 +109,22 @@ class Entry(Frozen):
         actor = trace.steps[self.step].lane if self.is_effect else None
         return self.lane if actor is None else actor
 
-    def _fill(self, form: int) -> str:
-        template = (_WORDS.get(self.method) or _WORDS[self.method, bool(self.value)])[form]
+    def _describe(self, *, is_label: bool) -> str:
+        """Return a single event as a phrase for the text, or as a short label for a diagram."""
         texts = list(self.texts)
         if self.method == "send" and len(texts) > 1:
-            template = _MULTICAST[form]
+            phrase, label = _MULTICAST
+        else:
+            phrase, label = _WORDS.get(self.method) or _WORDS[self.method, bool(self.value)]
+
         if self.method in _KEYED and words.key(texts[0]) != texts[0]:
             texts[0] = Phrase("key ", texts[0])
         if self.method == "read_where":
+            _, value, *_ = self.args
             wanted = self.args[-1]
-            matches = isinstance(wanted, frozenset) and self.args[1] in wanted
+            matches = isinstance(wanted, frozenset) and value in wanted
             texts[2:] = ["a match" if matches else "no match"]
-        return fill(template, *texts)
+        return fill(label if is_label else phrase, *texts)
 
 
 @words.use_spec_notation()
@@ -149,10 +156,11 @@ def restore_refusal(entry: Entry, action: Action) -> Entry:
     """Return an abort as `refuse` if its action can abort in no other way. Histories see only an abort."""
     if entry.method != "abort":
         return entry
-    marks = (one for one in s.walk(action.body) if isinstance(one, s.Mark) and one.kind == DOES)
-    spans = (mark.span for mark in marks if mark.text == f"{entry.history}.abort")
-    members = (
-        next((n for n in list_syntax(one) if isinstance(n, ast.Member)), None) for one in spans
-    )
-    is_stated = {one and one.name.text for one in members} == {REFUSE}
-    return replace(entry, method=REFUSE) if is_stated else entry
+    spellings = set()
+    for mark in s.walk(action.body):
+        if isinstance(mark, s.Mark) and mark.kind == DOES and mark.text == f"{entry.history}.abort":
+            methods = (
+                node.name.text for node in list_syntax(mark.span) if isinstance(node, ast.Member)
+            )
+            spellings.add(next(methods, None))
+    return replace(entry, method=REFUSE) if spellings == {REFUSE} else entry

@@ -25,7 +25,8 @@ class _UndefinedError(RangeError):
 
     def __init__(self, message: str, expr: x.Expr, at: Path) -> None:
         super().__init__(message)
-        self.expr, self.at = expr, at
+        self.expr = expr
+        self.at = at
 
 
 class FailureTracer(Tracer):
@@ -37,7 +38,8 @@ class FailureTracer(Tracer):
 
     def list_until_error(self, before: Values, picked: Sequence[Picked]) -> list[Access]:
         """Return the accesses of a path with the step's error; nothing if none is found."""
-        step, action = self._step, self._step.action
+        step = self._step
+        action = step.action
         start = Path(before, {name: value for name, value, _ in step.labels})
         if len(start.names) < len(action.params) + len(action.names):  # it fails to bind one
             return []
@@ -53,13 +55,15 @@ class FailureTracer(Tracer):
         try:
             yield from super().execute(statement, at)
         except _UndefinedError as error:
-            step, end = self._step, error.at
+            step = self._step
+            end = error.at
             has_events = end.events[: len(step.events)] == step.events
             if has_events and step.reason == error.reason:
-                yield self._record(error.expr, end, controls=True)._replace(has_failed=True), _STEP
+                failed = self._record(error.expr, end, controls=True)._replace(has_failed=True)
+                yield failed, _STEP
 
     def _find_sources(self, e: x.Expr, at: Path) -> frozenset[Location]:
-        """Take them from the code, because an evaluation may recurse without end."""
+        """Return all that the code of an expression mentions. Evaluating it may recurse without end."""
         variables = {*looked_at([e], self._functions)} - self._ignored
         names = (Location("", (name,)) for name in x.free_names(e))
         return frozenset((*names, *map(Location, variables)))

@@ -71,10 +71,13 @@ class Follower:
         charge_ticks: Callable[[int], None] = lambda _: None,
         charge_choices: Callable[[int], None] = lambda _: None,
     ) -> None:
+        self.machine = machine
+        self._identify = identify
+        self._charge = charge
         self._charge_choices = charge_choices
-        self._ticks, self._charge_ticks = Ticks(machine), charge_ticks
+        self._charge_ticks = charge_ticks
+        self._ticks = Ticks(machine)
         self._waits: dict[tuple[State, Schedule], Wait | None] = {}
-        self.machine, self._identify, self._charge = machine, identify, charge
         self._actions = {action.name: action for action in machine.system.actions}
         self._known: dict[tuple[State, str], dict[Hashable, list[RawStep]]] = {}
         #: An action may have thousands of steps from a state, so only those that are taken are decoded.
@@ -102,43 +105,51 @@ class Follower:
         if (state, schedule) not in self._waits:
             wait = self._waits[state, schedule] = self._ticks.wait(state, schedule)
             self._charge_ticks(len(wait.states) if wait else 0)
-        return list(filter(None, [self._waits[state, schedule]]))
+        wait = self._waits[state, schedule]
+        return [wait] if wait else []
 
     def advance(self, paths: Iterable[Path], action: str, identity: Hashable) -> list[Path]:
         """Extend runs by a recorded step, and drop those in which it is not enabled."""
         return extend_paths(paths, lambda state: self.repeat(state, action, identity))
 
     def _group_steps(self, state: State, name: str) -> dict[Hashable, list[RawStep]]:
-        """A step with a range error, or from outside the state constraint, is part of no run."""
+        """Return the steps of an action from a state, by the identity of their parameters."""
         if self.machine.count_samples() != self._samples:
             self.forget()
-        if (groups := self._known.get((state, name))) is None:
+        groups = self._known.get((state, name))
+        if groups is None:
             groups = {}
-            if name in self._actions and is_within(self.machine, state):
-                self._charge(name)
-                poll()
-                before = self.machine.choices_tried
-                steps = self.machine.list_raw_steps(state, by=self._actions[name])
-                self._charge_choices(self.machine.choices_tried - before)
-                for raw in steps:
-                    if (key := raw[:2]) not in self._identities:
-                        self._identities[key] = self._identify(self._decode(raw))
-                    groups.setdefault(self._identities[key], []).append(raw)
+            for raw in self._compute_steps(state, name):
+                action_and_labels = raw[:2]
+                if action_and_labels not in self._identities:
+                    self._identities[action_and_labels] = self._identify(self._decode(raw))
+                groups.setdefault(self._identities[action_and_labels], []).append(raw)
             self._known[state, name] = groups
         return groups
+
+    def _compute_steps(self, state: State, name: str) -> Iterable[RawStep]:
+        """Run an action, and charge for it. No run goes on from outside the state constraint."""
+        if name not in self._actions or not is_within(self.machine, state):
+            return []
+        self._charge(name)
+        poll()
+        choices_before = self.machine.choices_tried
+        steps = self.machine.list_raw_steps(state, by=self._actions[name])
+        self._charge_choices(self.machine.choices_tried - choices_before)
+        return steps
 
 
 def extend_paths(
     paths: Iterable[Path], list_steps: Callable[[State], Iterable[TracedStep]]
 ) -> list[Path]:
     """Extend each run by some steps. Of the runs to one state, keep the first with the fewest faults."""
-    found: dict[State, Path] = {}
+    best: dict[State, Path] = {}
     for path in paths:
         for longer in map(path.extend, list_steps(path.state)):
-            known = found.get(longer.state)
+            known = best.get(longer.state)
             if known is None or longer.faults < known.faults:
-                found[longer.state] = longer
-    return list(found.values())
+                best[longer.state] = longer
+    return list(best.values())
 
 
 def count_differences(machine: PythonMachine, state: State, recorded: Mapping[str, Value]) -> int:
@@ -152,18 +163,20 @@ def encode_arguments(step: TracedStep) -> str:
     return json.dumps([_encode_value(of, value) for _, value, of in step.labels])
 
 
-def _encode_value(of: Type, value: Value) -> object:
-    """Leave out what depends on the instance: the numbering of all nodes and messages, the size of a
-    map, and the remaining delay of a message.
+def _encode_value(value_type: Type, value: Value) -> object:
+    """Return a value as JSON data that does not depend on the instance.
+
+    That leaves out the numbering of all nodes and messages, the size of a map, and the remaining delay
+    of a message.
     """
-    match of:
+    match value_type:
         case t.Enum(_, members):
             return members[value]
         case t.NodeId():
-            role, ordinal = t.node_role(of, value)
+            role, ordinal = t.node_role(value_type, value)
             return [role.name, ordinal]
         case t.Option() | t.Tuple() | t.Record() | t.Message():
-            name, fields = t.cases(of)[value[0]]
+            name, fields = t.cases(value_type)[value[0]]
             pairs = zip(fields, value[1:], strict=True)
             return [name, *(_encode_value(kind, v) for (field, kind), v in pairs if field != DUE)]
         case t.Map(key, element):
@@ -171,7 +184,7 @@ def _encode_value(of: Type, value: Value) -> object:
             given = ((k, v) for k, v in entries if v != t.default(element))
             return [[_encode_value(key, k), _encode_value(element, v)] for k, v in given]
         case t.Seq(element):
-            return [_encode_value(element, one) for one in value]
+            return [_encode_value(element, item) for item in value]
         case t.Set(element) | t.Bag(element):
-            return sorted((_encode_value(element, one) for one in value), key=json.dumps)
+            return sorted((_encode_value(element, item) for item in value), key=json.dumps)
     return value

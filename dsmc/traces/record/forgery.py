@@ -8,23 +8,27 @@ from dsmc.traces.record.changes import Values
 
 
 def find_forger(machine: PythonMachine, step: TracedStep, before: Values, claimed: int) -> int:
-    """A node that would enable the step as the only Byzantine one, preferably the claimed sender."""
-    roles = {lies_of(role).name: role for role in machine.system.roles}
-    roles = {name: role for name, role in roles.items() if name in before}
+    """Return a node that would enable a step as the only Byzantine one, preferably the claimed sender."""
+    roles_by_flag = {lies_of(role).name: role for role in machine.system.roles}
+    roles_by_flag = {flag: role for flag, role in roles_by_flag.items() if flag in before}
     suspects = [
         lane
-        for name, role in roles.items()
-        for lane, is_byzantine in enumerate(before[name], role.first)
+        for flag, role in roles_by_flag.items()
+        for lane, is_byzantine in enumerate(before[flag], role.first)
         if is_byzantine
     ]
 
     def suffices(lane: int) -> bool:
         alone = {
-            name: tuple(role.first + n == lane for n in range(role.size))
-            for name, role in roles.items()
+            flag: tuple(role.first + n == lane for n in range(role.size))
+            for flag, role in roles_by_flag.items()
         }
         enabled = machine.steps_from(machine.encode(before | alone))
-        return any((e.action.name, e.labels) == (step.action.name, step.labels) for e in enabled)
+        return any(
+            (other.action.name, other.labels) == (step.action.name, step.labels)
+            for other in enabled
+        )
 
     suspects.sort(key=lambda lane: lane != claimed)
-    return next(filter(suffices, suspects[:-1]), suspects[-1])
+    *others, last = suspects  # the last one needs no test
+    return next(filter(suffices, others), last)

@@ -18,20 +18,23 @@ from dsmc.traces.record.terms import Shown
 
 
 def list_rewrites(system: System, step: TracedStep, before: Values, after: Values) -> list[Change]:
-    """Return the writes of a node to shared state that leave its value as it is. Such a write may undo
-    what another node did meanwhile.
+    """Return the writes of a node to shared state that leave its value as it is.
+
+    Such a write may undo what another node did meanwhile.
     """
-    shared = {
-        v.name: v for v in system.variables if v.storage is Storage.SHARED and not v.is_hidden
-    }
-    if not step.action.origin.node or shared.keys().isdisjoint(assigned(step.action.body)):
+    shared = {v.name for v in system.variables if v.storage is Storage.SHARED and not v.is_hidden}
+    if not step.action.origin.node or shared.isdisjoint(assigned(step.action.body)):
         return []
+
     accesses = Tracer(system).list_accesses(step, before, after)
-    targets = dict.fromkeys(a.target for a in accesses if a.target and a.replaces)
-    writes = (
-        describe_location(shared[v], keys, before, after) for v, keys in targets if v in shared
-    )
-    return [write for write in writes if write.was == write.now]
+    targets = [access.target for access in accesses if access.target and access.replaces]
+    rewrites = []
+    for target in dict.fromkeys(targets):
+        if target.variable in shared:
+            write = describe_location(system.variable(target.variable), target.keys, before, after)
+            if write.was == write.now:
+                rewrites.append(write)
+    return rewrites
 
 
 def locate(place: Place) -> Location:
@@ -42,17 +45,20 @@ def locate(place: Place) -> Location:
 
 def read_entry(variable: Variable, keys: Sequence[Value], state: Mapping[str, Value]) -> Shown:
     """Return the value of a variable at some map keys."""
-    of, value = variable.type, state[variable.name]
+    entry_type = variable.type
+    value = state[variable.name]
     for key in keys:
-        assert isinstance(of, t.Map)
-        value, of = value[rank(of.key, key)], of.value
-    return Shown(of, value)
+        assert isinstance(entry_type, t.Map)
+        value = value[rank(entry_type.key, key)]
+        entry_type = entry_type.value
+    return Shown(entry_type, value)
 
 
 def describe_value(trace: TraceData, location: Location, number: int) -> Change:
     """Return the name of a location, and its value after a step."""
     assert trace.execution is not None
-    variable, state = trace.execution.system.variable(location.variable), trace.states[number]
+    variable = trace.execution.system.variable(location.variable)
+    state = trace.states[number]
     return replace(describe_location(variable, location.keys, state, state), was="")
 
 
@@ -60,14 +66,18 @@ def describe_location(
     variable: Variable, keys: Sequence[Value], before: Values, after: Values
 ) -> Change:
     """Return the values of a variable at some map keys. A node's variable needs at least the node."""
-    place, of = Place(variable.name, variable.short_name), variable.type
-    old, new = before[variable.name], after[variable.name]
+    place = Place(variable.name, variable.short_name)
+    entry_type = variable.type
+    old = before[variable.name]
+    new = after[variable.name]
     for key in keys:
-        assert isinstance(of, t.Map)
+        assert isinstance(entry_type, t.Map)
         if variable.owner is not None and place.node is None:
             place = place._replace(node=key)
         else:
-            place = place._replace(keys=(*place.keys, Shown(of.key, key)))
-        index = rank(of.key, key)
-        of, old, new = of.value, old[index], new[index]
-    return make_change(variable, place, of, old, new)
+            place = place._replace(keys=(*place.keys, Shown(entry_type.key, key)))
+        index = rank(entry_type.key, key)
+        entry_type = entry_type.value
+        old = old[index]
+        new = new[index]
+    return make_change(variable, place, entry_type, old, new)

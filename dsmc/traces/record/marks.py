@@ -12,7 +12,7 @@ def find_mark(action: Action, event: Event) -> Mark:
     """Return the first mark that can have made an event of the action."""
     for mark in _list_marks(action):
         is_alike = (mark.kind, mark.text) == (event.kind, event.text)
-        if is_alike and tuple(one.type for one in mark.args) == event.types:
+        if is_alike and tuple(argument.type for argument in mark.args) == event.types:
             return mark
     raise AssertionError(f"{action.name} cannot make {event}")
 

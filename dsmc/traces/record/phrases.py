@@ -95,7 +95,7 @@ class Arguments(NamedTuple):
     items: tuple[Argument, ...]
 
     def __str__(self) -> str:
-        listed = ", ".join(f"{one.name} = {one.value}" for one in self.items)
+        listed = ", ".join(f"{argument.name} = {argument.value}" for argument in self.items)
         return f" ({listed})" if listed else ""
 
 
@@ -187,22 +187,22 @@ def list_parts(text: Part) -> tuple[Part, ...]:
 
 def fill(template: str, *items: Part) -> Phrase:
     """Return a template with an item in place of each `{}`."""
-    found: list[Part] = []
+    parts: list[Part] = []
     rest = iter(items)
     for literal, field, _, _ in Formatter().parse(template):
-        found.append(literal)
+        parts.append(literal)
         if field is not None:
-            found.append(next(rest))
-    return Phrase(*found)
+            parts.append(next(rest))
+    return Phrase(*parts)
 
 
 def join(separator: Part, items: Iterable[Part]) -> Phrase:
     """Return the items that are not empty, with a separator between them."""
-    found: list[Part] = []
+    parts: list[Part] = []
     for item in items:
         if item != "":
-            found += [separator, item] if found else [item]
-    return Phrase(*found)
+            parts += [separator, item] if parts else [item]
+    return Phrase(*parts)
 
 
 def join_with_and(items: Sequence[Part]) -> Phrase:
@@ -242,7 +242,9 @@ def map_values(text: str, change: Callable[[Term], Term]) -> Phrase:
             case Equation(value):
                 parts.append(Equation(change(expand(value))))
             case Arguments(items):
-                changed = [Argument(one.name, change(expand(one.value))) for one in items]
+                changed = [
+                    Argument(argument.name, change(expand(argument.value))) for argument in items
+                ]
                 parts.append(Arguments(tuple(changed)))
             case Place(name=name, keys=keys) if keys:
                 parts += [name, *(fill("[{}]", change(expand(key))) for key in keys)]
@@ -261,10 +263,10 @@ def list_terms(text: Part) -> Iterator[Term]:
             case Equation(value):
                 inner = [value]
             case Arguments(items):
-                inner = [one.value for one in items]
+                inner = [item.value for item in items]
             case Place(keys=keys):
                 inner = keys
             case Updates(places):
                 inner = places
-        for one in inner:
-            yield from list_terms(one)
+        for item in inner:
+            yield from list_terms(item)

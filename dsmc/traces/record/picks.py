@@ -42,8 +42,8 @@ class Picked(NamedTuple):
 @cache_on_node
 def list_wide_picks(action: Action) -> list[s.Pick]:
     """Return the `pick` statements of an action that are wide choices."""
-    picks = (one for one in s.walk(action.body) if isinstance(one, s.Pick))
-    return [one for one in picks if is_wide_domain(one.domain)]
+    picks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Pick))
+    return [statement for statement in picks if is_wide_domain(statement.domain)]
 
 
 def find_picked(
@@ -57,7 +57,10 @@ def find_picked(
 
 
 def _retake(machine: PythonMachine, source: State | None, step: TracedStep) -> tuple[Picked, ...]:
-    """If several values give the same step, take the first, as the replay does."""
+    """Take a step again with its wide choices marked, and return them.
+
+    If several values give the same step, take the first, as the replay does.
+    """
     if source is None or not list_wide_picks(step.action):
         return ()
     if machine not in _marking:
@@ -79,23 +82,30 @@ def _read_mark(mark: Chosen, action: Action) -> Picked:
 
 
 def _mark_picks(action: Action) -> Action:
+    """Return an action that reports the value of each wide `pick`, and of the loop variables around it."""
     positions = {id(pick): n for n, pick in enumerate(list_wide_picks(action))}
 
     def mark(block: s.Block) -> Iterator[s.Statement]:
-        for one in block:
-            yield map_blocks(one, lambda inner: tuple(mark(inner)))
-            if isinstance(one, s.Pick) and id(one) in positions:
-                loops = (x.Local(loop.name, loop.type) for loop in _list_loops_around(one, action))
-                values = (x.Local(one.name, one.type), *loops)
-                yield s.Mark(WIDE_PICK, values, str(positions[id(one)]))
+        for statement in block:
+            yield map_blocks(statement, lambda inner: tuple(mark(inner)))
+            if isinstance(statement, s.Pick) and id(statement) in positions:
+                loops = (
+                    x.Local(loop.name, loop.type) for loop in _list_loops_around(statement, action)
+                )
+                values = (x.Local(statement.name, statement.type), *loops)
+                yield s.Mark(WIDE_PICK, values, str(positions[id(statement)]))
 
     return replace(action, body=tuple(mark(action.body))) if positions else action
 
 
 def _list_loops_around(pick: s.Pick, action: Action) -> list[s.For]:
     """Return the spec's `for` loops that contain a pick, the outermost first."""
-    loops = (one for one in s.walk(action.body) if isinstance(one, s.For) and _is_written_loop(one))
-    return [loop for loop in loops if any(one is pick for one in s.walk(loop.body))]
+    loops = (
+        statement
+        for statement in s.walk(action.body)
+        if isinstance(statement, s.For) and _is_written_loop(statement)
+    )
+    return [loop for loop in loops if any(statement is pick for statement in s.walk(loop.body))]
 
 
 def _is_written_loop(loop: s.For) -> bool:

@@ -24,17 +24,25 @@ _CONTEXT = 12
 def find_routine(
     steps: Mapping[int, TracedStep], states: Sequence[Values], loop: int | None
 ) -> set[int]:
-    """Return the numbers of the routine steps among those that a trace records."""
+    """Return the numbers of the routine steps: those far from the first and last step of every kind."""
     if len(steps) <= MOST_EXPLAINED:
         return set()
-    numbers, first, last = list(steps), dict[Hashable, int](), dict[Hashable, int]()
-    for place, n in enumerate(polled(numbers[:-1])):
-        kind = loop is not None and n > loop, classify_step(steps[n], states[n - 1], states[n])
-        first.setdefault(kind, place)
-        last[kind] = place
-    events = sorted({*first.values(), *last.values(), len(numbers) - 1})
-    gaps = (range(start + 1 + _CONTEXT, end - _CONTEXT) for start, end in pairwise(events))
-    return {numbers[place] for gap in gaps if len(gap) > _CONTEXT for place in gap}
+    numbers = list(steps)
+    first: dict[Hashable, int] = {}
+    last: dict[Hashable, int] = {}
+    for position, number in enumerate(polled(numbers[:-1])):
+        is_in_cycle = loop is not None and number > loop
+        kind = is_in_cycle, classify_step(steps[number], states[number - 1], states[number])
+        first.setdefault(kind, position)
+        last[kind] = position
+
+    landmarks = sorted({*first.values(), *last.values(), len(numbers) - 1})
+    routine: set[int] = set()
+    for start, end in pairwise(landmarks):
+        gap = range(start + 1 + _CONTEXT, end - _CONTEXT)
+        if len(gap) > _CONTEXT:
+            routine.update(numbers[position] for position in gap)
+    return routine
 
 
 def classify_step(step: TracedStep, before: Values, after: Values) -> Hashable:

@@ -32,12 +32,13 @@ def find_stretches(
     that starts after step `loop` divides none.
     """
     series = defaultdict[object, list[int]](list)
-    before, wait = first, 0
+    before = first
+    wait_number = 0
     for number, step in enumerate(polled(steps), 1):
         if is_tick := ticks.is_plain_tick(step):
-            series[wait, step.action.name, _subtract(step.target, before)].append(number)
+            series[wait_number, step.action.name, _subtract(step.target, before)].append(number)
         if number == loop or not is_tick:
-            wait += 1
+            wait_number += 1
         before = step.target
     return [numbers[1:-1] for numbers in series.values() if len(numbers) >= ticks.SHORTEST + 2]
 
@@ -53,8 +54,10 @@ def expand_stretches(trace: AnyTrace) -> AnyTrace:
     """Return the trace in which each tick of a stretch has its own number and values."""
     if trace.execution is None or len(trace.recorded) == len(trace.steps):
         return trace
-    system, states = trace.execution.system, trace.states
-    steps, stretches = list(trace.steps), defaultdict[int, list[int]](list)
+    system = trace.execution.system
+    states = trace.states
+    steps = list(trace.steps)
+    stretches = defaultdict[int, list[int]](list)
     for number, step in enumerate(steps):
         if step.number != number:
             stretches[id(step)].append(number)  # an explanation may have marked a single tick
@@ -65,23 +68,23 @@ def expand_stretches(trace: AnyTrace) -> AnyTrace:
 
 
 def _list_ticks(
-    system: System, like: Step, numbers: Sequence[int], states: Sequence[Values]
+    system: System, template: Step, numbers: Sequence[int], states: Sequence[Values]
 ) -> Iterator[Step]:
     """Yield the ticks with these numbers that a step stands for."""
-    locations = (locate(change.place) for change in like.changes if change.place)
+    locations = (locate(change.place) for change in template.changes if change.place)
     entries = [(system.variable(name), keys) for name, keys in locations]
 
     def show_entries(state: Values) -> list[str]:
         return [shown(*read_entry(variable, keys, state)[:2]) for variable, keys in entries]
 
-    incidental = [n for n, change in enumerate(like.changes) if change in like.incidental]
-    copy = build_copier(replace(like, reads=()))
+    incidental = [n for n, change in enumerate(template.changes) if change in template.incidental]
+    copy = build_copier(replace(template, reads=()))
     old = show_entries(states[numbers[0] - 1])
     for number in numbers:
         new = show_entries(states[number])
         changes = tuple(
-            Change(one.name, was, now, one.owner, one.ghost)
-            for one, was, now in zip(like.changes, old, new, strict=True)
+            Change(model.name, was, now, model.owner, model.ghost)
+            for model, was, now in zip(template.changes, old, new, strict=True)
         )
         unused = tuple(changes[n] for n in incidental)
         yield copy(number=number, changes=changes, incidental=unused)

@@ -88,40 +88,43 @@ def expand(shown: Shown | Term) -> Term:
     """Return the structure of a value. It prints as the value does."""
     if isinstance(shown, Term):
         return shown
-    of, value = shown.type, shown.value
-    match of:
+    value_type = shown.type
+    value = shown.value
+    match value_type:
         case t.Option(inner) if value[0]:
             return Term(Form.SOME, "some", (Item(expand(Shown(inner, value[1]))),), shown)
         case t.Option():
             return Term(Form.NONE, "none", (), shown)
-        case t.Record() if element := t.element_of(of):
+        case t.Record() if element := t.element_of(value_type):
             return expand(Shown(t.Set(element), value[1]))
-        case t.Message() if t.is_entry(of) and value[0]:
-            return expand(Shown(t.parts(of)[0], value[1]))
+        case t.Message() if t.is_entry(value_type) and value[0]:
+            return expand(Shown(t.parts(value_type)[0], value[1]))
         case t.Tuple() | t.Record() | t.Message():
-            return _expand_variant(of, shown)
+            return _expand_variant(value_type, shown)
         case t.Map():
-            return _expand_map(of, shown)
+            return _expand_map(value_type, shown)
         case t.Set(inner):
-            elements = sorted(value, key=lambda one: sort_key(inner, one))
-            items = [Item(expand(Shown(inner, one))) for one in elements]
+            elements = sorted(value, key=lambda member: sort_key(inner, member))
+            items = [Item(expand(Shown(inner, member))) for member in elements]
             return Term(Form.SET, "", tuple(items), shown)
         case t.Seq(inner):
-            items = [Item(expand(Shown(inner, one))) for one in value]
+            items = [Item(expand(Shown(inner, member))) for member in value]
             return Term(Form.SEQUENCE, "", tuple(items), shown)
         case t.Bag(inner):
             counts: Counter[Value] = Counter(value)
-            items = [Item(expand(Shown(inner, one)), copies=n) for one, n in counts.items()]
+            items = [Item(expand(Shown(inner, member)), copies=n) for member, n in counts.items()]
             return Term(Form.SEQUENCE, "", tuple(items), shown)
         case _:
             return Term(Form.ATOM, str(shown), (), shown)
 
 
 def _expand_variant(of: t.Tuple | t.Record | t.Message, shown: Shown) -> Term:
+    """Return the structure of a tuple, a record, or a case of an enum or message."""
     case, *values = shown.value
     head, fields = t.cases(of)[case]
     if isinstance(of, t.Record):
-        form, head = Form.RECORD, of.generic or of.name
+        form = Form.RECORD
+        head = of.generic or of.name
     elif isinstance(of, t.Message):
         form = Form.MESSAGE if shown.is_named else Form.CASE
     else:

@@ -56,9 +56,9 @@ def name_node(step: TracedStep) -> str:
 
 def name_thread(thread: Thread, threads: Collection[Thread]) -> str:
     """Return what tells a thread from the other `threads` of its node."""
-    if len({one.process for one in threads}) == 1:
+    if len({other.process for other in threads}) == 1:
         return f"thread {thread.number}"
-    is_only = sum(one.process == thread.process for one in threads) == 1
+    is_only = sum(other.process == thread.process for other in threads) == 1
     return thread.title if is_only else f"{thread.title} {thread.number}"
 
 
@@ -81,21 +81,30 @@ def list_threads(system: System, role: t.Role) -> list[Thread]:
 def name_holders(system: System, text: str) -> str:
     """Return a text in which the threads that hold locks are named like their lanes."""
     parts = list(list_parts(text))
-    for n, part in enumerate(parts):
+    for position, part in enumerate(parts):
         if isinstance(part, ThreadRef):
             (node,) = select(part.node, Shown)
-            of = node.type
-            role = t.node_role(of, node.value)[0] if isinstance(of, t.NodeId) else of
+            node_type = node.type
+            role = (
+                t.node_role(node_type, node.value)[0]
+                if isinstance(node_type, t.NodeId)
+                else node_type
+            )
             assert isinstance(role, t.Role)
             threads = list_threads(system, role)
-            parts[n] = f" ({name_thread(threads[part.number], threads)})" if threads[1:] else ""
+            parts[position] = (
+                f" ({name_thread(threads[part.number], threads)})" if len(threads) > 1 else ""
+            )
     return Phrase(*parts)
 
 
 @lru_cache(maxsize=1024)
 def _list_advanced(action: Action) -> tuple[tuple[str, str], ...]:
-    """Return the variables of nodes that an action tests and assigns, each with the name of its index."""
-    found = []
+    """Return the variables that may be an action's program counter: those that it tests and assigns.
+
+    Each comes with the name of its thread index, as in `pc[node][index]`, or with an empty name.
+    """
+    advanced = []
     for e in (part for head in head_of(action) for part in x.walk(head)):
         match e:
             case x.Apply(Op.GET, (x.Apply(Op.GET, (x.Global(counter), _)), x.Local(index))):
@@ -105,5 +114,5 @@ def _list_advanced(action: Action) -> tuple[tuple[str, str], ...]:
             case _:
                 continue
         if counter in assigned(action.body):
-            found.append((counter, index))
-    return tuple(found)
+            advanced.append((counter, index))
+    return tuple(advanced)

@@ -51,16 +51,20 @@ def counts_down(step: TracedStep) -> bool:
 
 def list_times(run: Execution) -> list[int]:
     """Return the real time at the start and after each step. A drifting timer does not alter it."""
-    return list(accumulate(map(_takes_time, run.steps), initial=0))
+    return list(accumulate(map(_measure_duration, run.steps), initial=0))
 
 
-def _takes_time(step: TracedStep) -> int:
-    is_missed = any((event.kind, event.text) == ("caption", MISSED_TICK) for event in step.events)
-    return count_leaped(step) or int(is_missed or (is_tick(step) and not step.action.origin.node))
+def _measure_duration(step: TracedStep) -> int:
+    """Return the ticks of real time that pass in a step."""
+    if leap := count_leaped(step):
+        return leap
+    is_global_tick = is_tick(step) and not step.action.origin.node
+    is_missed = any(event.kind == "caption" and event.text == MISSED_TICK for event in step.events)
+    return 1 if is_global_tick or is_missed else 0
 
 
 def has_drifting_clocks(system: System) -> bool:
-    """If so, there is no common time, and there are no timers."""
+    """Does each node's clock tick by itself? Then there is no common time, and there are no timers."""
     origins = (action.origin for action in system.actions)
     return any(origin.construct is Construct.TICK and origin.node for origin in origins)
 
@@ -74,14 +78,14 @@ def list_ticking(system: System) -> list[Variable]:
 
 def list_countdowns(trace: TraceData, run: Execution) -> list[Countdown]:
     """Return the countdowns of all timers, in the order in which they begin."""
-    found: list[Countdown] = []
+    countdowns: list[Countdown] = []
     for variable in list_ticking(run.system):
         for keys in product(*map(t.values, _list_key_types(variable.type))):
             left = [count_ticks_left(read_entry(variable, keys, state)) for state in trace.states]
             moves = zip(run.steps, left, left[1:], strict=False)
             if not any(is_tick(step) and old < new for step, old, new in moves):  # not a clock
-                found += _follow(trace, run, variable, keys, left)
-    return sorted(found, key=lambda one: one.begun)
+                countdowns += _list_countdowns_of_entry(trace, run, variable, keys, left)
+    return sorted(countdowns, key=lambda countdown: countdown.begun)
 
 
 def _list_key_types(of: t.Type) -> list[t.Type]:
@@ -94,26 +98,35 @@ def count_ticks_left(timer: Shown) -> int:
     return int(value if isinstance(of, t.Int) else value[0] and value[1])
 
 
-def _follow(
-    trace: TraceData, run: Execution, variable: Variable, keys: tuple[Value, ...], left: list[int]
+def _list_countdowns_of_entry(
+    trace: TraceData,
+    run: Execution,
+    variable: Variable,
+    keys: tuple[Value, ...],
+    ticks_left: list[int],
 ) -> Iterator[Countdown]:
     """Yield the countdowns of one entry. A timer that a crash resets stands still until the restart."""
     running: Countdown | None = None
-    for n, ticks in enumerate(left):
-        if n and counts_down(run.steps[n - 1]):
+    for number, ticks in enumerate(ticks_left):
+        if number and counts_down(run.steps[number - 1]):
             if running and not ticks:
-                yield running._replace(ended=n, ending=Ending.EXPIRED)
+                yield running._replace(ended=number, ending=Ending.EXPIRED)
                 running = None
             continue
-        step, is_set = trace.steps[n], not n or ticks != left[n - 1]
+        step = trace.steps[number]
+        is_set = number == 0 or ticks != ticks_left[number - 1]
         if not (is_set or step.restarted):
             continue
-        change = describe_location(variable, keys, trace.states[max(n - 1, 0)], trace.states[n])
-        runs = ticks > 0 and change.owner not in step.crashed
+        change = describe_location(
+            variable, keys, trace.states[max(number - 1, 0)], trace.states[number]
+        )
+        is_ticking = ticks > 0 and change.owner not in step.crashed
         if running and is_set:
-            yield running._replace(ended=n, ending=Ending.RESTARTED if runs else Ending.CANCELLED)
+            yield running._replace(
+                ended=number, ending=Ending.RESTARTED if is_ticking else Ending.CANCELLED
+            )
             running = None
-        if runs and not running and (is_set or change.owner in step.restarted):
-            running = Countdown(variable, change, ticks, n)
+        if is_ticking and not running and (is_set or change.owner in step.restarted):
+            running = Countdown(variable, change, ticks, number)
     if running:
         yield running

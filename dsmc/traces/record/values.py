@@ -25,8 +25,11 @@ def decode_value(type: Type, value: Value) -> Any:
         case t.Int():
             return value
         case t.Option(of):
-            inner = decode_value(of, value[1]) if value[0] else None
-            return (inner,) if value[0] and isinstance(of, t.Option) else inner
+            is_some, *content = value
+            if not is_some:
+                return None
+            inner = decode_value(of, content[0])
+            return (inner,) if isinstance(of, t.Option) else inner  # `some(none)` is not `none`
         case t.Set(of):
             return frozenset(decode_value(of, v) for v in value)
         case t.Record() if element := t.element_of(type):

@@ -44,6 +44,7 @@ def build_flight_condition(system: y.System, line: y.Take) -> x.Expr:
 
 
 def _search_channel(channel: y.Variable, wanted: Mapping[str, t.Value]) -> x.Expr:
+    """Return the condition that a channel holds a message with the wanted kind, ends and fields."""
     match channel.type:
         case t.Bag(t.Record(_, fields) as record):
             entry = x.Local(own("entry"), record)
@@ -63,22 +64,26 @@ def _search_channel(channel: y.Variable, wanted: Mapping[str, t.Value]) -> x.Exp
 
 
 def _fit_message(parts: Sequence[x.Expr], wanted: Mapping[str, t.Value]) -> x.Expr:
-    sender, to, message = parts
+    """Return the condition that a sender, a receiver and a message are the wanted ones."""
+    sender, receiver, message = parts
     assert isinstance(message.type, t.Message)
-    ends = (
-        _is_node(e, wanted[name]) for name, e in (("from", sender), ("to", to)) if name in wanted
-    )
-    cases = (
-        conj(x.IsCase(message, case), *_fit_fields(message, case, kind, wanted))
-        for case, kind in enumerate(message.type.kinds)
-        if wanted.get("message", kind.name) == kind.name
-    )
+    ends = []
+    if "from" in wanted:
+        ends.append(_is_node(sender, wanted["from"]))
+    if "to" in wanted:
+        ends.append(_is_node(receiver, wanted["to"]))
+
+    cases = []
+    for case, kind in enumerate(message.type.kinds):
+        if wanted.get("message", kind.name) == kind.name:
+            cases.append(conj(x.IsCase(message, case), *_fit_fields(message, case, kind, wanted)))
     return conj(*ends, disj(*cases))
 
 
 def _fit_fields(
     message: x.Expr, case: int, kind: t.MessageKind, wanted: Mapping[str, t.Value]
 ) -> list[x.Expr]:
+    """Return a condition for each field of a message that a line gives a value."""
     return [
         build_fit(x.Field(message, case, index, of), wanted[f".{name}"])
         for index, (name, of) in enumerate(kind.fields)
@@ -87,7 +92,7 @@ def _fit_fields(
 
 
 def _is_node(node: x.Expr, ordinal: int) -> x.Expr:
-    """A line counts all nodes, but the type of a role counts only its own."""
+    """Return that an expression is a given node. A line counts all nodes, but a role only its own."""
     if not isinstance(node.type, t.Role):
         return build_fit(node, ordinal)
     number = ordinal - node.type.first

@@ -11,12 +11,13 @@ from itertools import groupby, takewhile
 from typing import NamedTuple
 
 from dsmc.backends.python.events import MessageEvent
-from dsmc.backends.python.machine import TracedStep
+from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.escaping import can_import
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source
+from dsmc.engine.machine import State
 from dsmc.frontend.compile import compile_job, unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -35,6 +36,7 @@ from dsmc.traces.record.terms import Shown, Term, expand
 from dsmc.traces.record.threads import find_node
 from dsmc.traces.record.timers import is_tick
 from dsmc.traces.scenarios.enact import enact, match_steps
+from dsmc.traces.scenarios.matching import OF_MESSAGES
 
 #: `reproduces` gives up after this many states.
 _STATE_LIMIT = 100_000
@@ -65,30 +67,30 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     """Return a file that imports the spec from `spec_path`. A counterexample must be `impossible`."""
     assert trace.execution is not None
     is_violation = trace.verdict == "violated"
-    name = make_identifier(f"{trace.property_name}_{'regression' if is_violation else 'path'}")
+    suffix = "regression" if is_violation else "path"
+    name = make_identifier(f"{trace.property_name}_{suffix}")
     while any(prop.name == name for prop in trace.execution.system.properties):
         name += "_2"
-    instance = job.instance
-    settings = (
-        instance.faults,
-        instance.network,
-        instance.detector,
-        *instance.explore,
-        *_find_settings(job, trace),
-    )
-    lines = [
-        *([f"## A run that violated {trace.property_name}."] if is_violation else []),
-        f"scenario {name}{' impossible' * is_violation} {{",
-        *_write_script(job, trace),
-        "}\n",
-        f"model {name} {{",
-        *(f"const {ident.text} = {value.span.text}" for ident, value in instance.constants),
-        *(setting.span.text for setting in settings if setting is not None),
-        *_write_expectations(job, trace, name),
-        "}\n",
-    ]
+
+    if is_violation:
+        lines = [f"## A run that violated {trace.property_name}.", f"scenario {name} impossible {{"]
+    else:
+        lines = [f"scenario {name} {{"]
+    lines += [*_write_script(job, trace), "}\n", *_write_model(job, trace, name)]
     header = f'import "{spec_path}"' if can_import(spec_path) else _RENAME
     return f"{header}\n\n" + format_source(name, "\n".join(lines))
+
+
+def _write_model(job: Job, trace: TraceData, name: str) -> list[str]:
+    """Return the lines of a model that checks the scenario in the job's own configuration."""
+    instance = job.instance
+    environment = (instance.faults, instance.network, instance.detector)
+    settings = (*environment, *instance.explore, *_find_settings(job, trace))
+
+    lines = [f"model {name} {{"]
+    lines += [f"const {ident.text} = {value.span.text}" for ident, value in instance.constants]
+    lines += [setting.span.text for setting in settings if setting is not None]
+    return [*lines, *_write_expectations(job, trace, name), "}\n"]
 
 
 def reproduces(job: Job, exported: str) -> bool:
@@ -134,50 +136,64 @@ def _write_expectations(job: Job, trace: TraceData, name: str) -> list[str]:
 
 
 def _write_script(job: Job, trace: TraceData) -> list[str]:
+    """Return the lines of the scenario: its initial state, its steps, and how it ends."""
     assert trace.execution is not None
-    system, state = trace.execution.system, trace.execution.first
-    machine = rebuild_machine(trace.execution)
-    steps = list(zip(trace.execution.steps, trace.steps[1:], strict=True))
-    candidates = [list(_propose(trace, taken, step)) for taken, step in steps]
-    compiled = _compile(job, [line for lines in candidates for line in lines])
-    waits = {step.number: wait for wait in _list_waits(trace) for step in wait}
-    script = _expect(trace, trace.steps[0].changes)
-    script += [
-        _Line(f"expect not {trace.lanes[lane].name}.up", is_expectation=True)
-        for lane in trace.steps[0].crashed
-    ]
-    for (taken, step), lines in zip(steps, candidates, strict=True):
-        if taken.target is None:
-            script.append(_Line(f"# The next step fails: {step.title}"))
-            break
-        if step.number - 1 == trace.loop:
-            script.append(_Line("# The cycle starts here."))
-        if step.number in waits:
-            script += (
-                _write_wait(trace, waits[step.number]) if waits[step.number][-1] is step else ()
-            )
-            state = taken.target
-            continue
-        line, others = _ANY_STEPS, {state}
-        for candidate in filter(compiled.__contains__, lines):
-            take = compiled[candidate]
-            assert isinstance(take, y.Take)
-            matching = match_steps(machine, state, take)
-            targets = {match.target for match in matching if match.target is not None}
-            if taken.target in targets:
-                line, others = candidate, targets
-                break
-        script.append(_Line(f"{line.text}  # {step.title}") if line.is_vague else line)
-        state = taken.target
-        alternatives = map(machine.decode, apart(state, others))
-        script += _expect(trace, chosen(system, trace.states[step.number], alternatives))
+    start = trace.steps[0]
+    script = _expect(trace, start.changes)
+    for lane in start.crashed:
+        script.append(_Line(f"expect not {trace.lanes[lane].name}.up", is_expectation=True))
+    script += _write_steps(job, trace)
+
     invariant = _negate_invariant(job, trace)
     if not invariant:
         stated = set(takewhile(lambda line: line.is_expectation, reversed(script)))
-        final = _expect(trace, chosen(system, trace.states[-1], trace.states))
+        final = _expect(trace, chosen(trace.execution.system, trace.states[-1], trace.states))
         script += [line for line in final if line not in stated]
     valid = _compile(job, [line for line in script if line.is_expectation])
     return [line.text for line in script if line in valid or not line.is_expectation] + invariant
+
+
+def _write_steps(job: Job, trace: TraceData) -> Iterator[_Line]:
+    """Yield a line for each step, and `expect` lines that rule out the other steps which it matches."""
+    run = trace.execution
+    assert run is not None
+    machine = rebuild_machine(run)
+    steps = list(zip(run.steps, trace.steps[1:], strict=True))
+    candidates = [list(_propose(trace, taken, step)) for taken, step in steps]
+    compiled = _compile(job, [line for lines in candidates for line in lines])
+    waits = {step.number: wait for wait in _list_waits(trace) for step in wait}
+
+    state = run.first
+    for (taken, step), lines in zip(steps, candidates, strict=True):
+        if taken.target is None:
+            yield _Line(f"# The next step fails: {step.title}")
+            return
+        if step.number - 1 == trace.loop:
+            yield _Line("# The cycle starts here.")
+
+        wait = waits.get(step.number)
+        if wait is None:
+            valid = {line: compiled[line] for line in lines if line in compiled}
+            line, targets = _choose_line(machine, state, taken.target, valid)
+            yield _Line(f"{line.text}  # {step.title}") if line.is_vague else line
+            other_states = map(machine.decode, apart(taken.target, targets))
+            yield from _expect(trace, chosen(run.system, trace.states[step.number], other_states))
+        elif step is wait[-1]:
+            yield from _write_wait(trace, wait)
+        state = taken.target
+
+
+def _choose_line(
+    machine: PythonMachine, source: State, target: State, candidates: dict[_Line, y.ScriptStep]
+) -> tuple[_Line, set[State]]:
+    """Return the first line that can lead from one state to another, and all states that it leads to."""
+    for line, take in candidates.items():
+        assert isinstance(take, y.Take)
+        matching = match_steps(machine, source, take)
+        targets = {step.target for step in matching if step.target is not None}
+        if target in targets:
+            return line, targets
+    return _ANY_STEPS, {source}
 
 
 def _list_waits(trace: TraceData) -> Iterator[list[Step]]:
@@ -191,9 +207,10 @@ def _list_waits(trace: TraceData) -> Iterator[list[Step]]:
 
 
 def _write_wait(trace: TraceData, wait: list[Step]) -> list[_Line]:
-    """No line stands for many ticks, so a gap does, and the timers after it say how long it is."""
+    """Return the lines for many ticks: a gap, and the values of the timers that say how long it is."""
     assert trace.execution is not None
-    before, after = trace.states[wait[0].number - 1], trace.states[wait[-1].number]
+    before = trace.states[wait[0].number - 1]
+    after = trace.states[wait[-1].number]
     ticks = sum(step.leap or 1 for step in wait)
     gap = _Line(f"{_ANY_STEPS.text}  # {ticks:,} ticks pass")
     return [gap, *_expect(trace, chosen(trace.execution.system, after, [before]))]
@@ -205,42 +222,74 @@ def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[_Line]
     actor = find_node(taken)  # the step's lane may be that of a component
     node = trace.lanes[actor.lane].name if actor else ""
     title = "start" if origin.construct is y.Construct.START else origin.title
+
     is_plain = not (origin.labels or origin.variants)
     is_named = is_plain and (step.thread is None or step.starts_thread)
     if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and is_named:
-        calls = [f"{node}.{title}" if node else title]
-        calls += [f"{host}.1.{title}" for host in origin.hosts]  # if two imports have the step
-        params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
-        arguments = [_write_values(Shown(of, v)) for n, v, of in taken.labels if n in params]
-        for call in calls:
-            if arguments:
-                yield _Line(f"{call}({', '.join(arguments)})")
-            yield _Line(call)
+        yield from _propose_calls(taken, node, title)
     if origin.component_fault:
         yield _Line(title)
-    for event in MessageEvent.among(taken.events):
-        if event.kind in ("receive", "lose", "duplicate", "reorder", "delay"):
-            sender, receiver = (trace.lanes[n].name for n in event.link)
-            message = expand(Shown(event.message_type, event.content))
-            for text in (_write_values(message), message.head):
-                if event.kind == "receive":
-                    yield _Line(f"{receiver} on {text} from {sender}")
-                else:
-                    word = origin.fault if origin.fault in list_faults(Trait.ALTERS) else event.kind
-                    yield _Line(f"{word} {text} from {sender} to {receiver}")
-    if step.cut is not None and (step.cut.groups or not step.cut.pairs):
-        yield _Line(f"partition {step.cut.text}" if step.cut.pairs else "heal")
-    is_environment = step.fault or origin.written_kind in (y.Kind.RECOVERY, y.Kind.FAULT)
-    if node and not is_environment:
+    yield from _propose_message_lines(trace, taken)
+    if step.cut is not None:
+        if not step.cut.pairs:
+            yield _Line("heal")
+        elif step.cut.groups:
+            yield _Line(f"partition {step.cut.text}")
+
+    if step.fault or origin.written_kind in (y.Kind.RECOVERY, y.Kind.FAULT):
+        yield from _propose_fault_lines(trace, step, node, title)
+    elif node:
         if origin.labels:
             yield _Line(f"{node} step {origin.labels[0]}")
         yield _Line(f"{node} step", is_vague=True)
-    elif is_environment:
-        words = ("crash", "byzantine", "fault") if step.fault else ("restart", "tick")
-        nodes = [node] if node else [lane.name for lane in trace.lanes]
-        for word in [title] if title in _STEP_WORDS else words:
-            for name in nodes:
-                yield _Line(f"{word} {name}", is_vague=word == "fault")
+
+
+def _propose_calls(taken: TracedStep, node: str, title: str) -> Iterator[_Line]:
+    """Yield lines such as `Client.1.put(2)`, with and without the arguments."""
+    origin = taken.action.origin
+    calls = [f"{node}.{title}" if node else title]
+    calls += [f"{host}.1.{title}" for host in origin.hosts]  # if two imports have the step
+
+    declared = {param.name for param in taken.action.params if not is_own(param.name)}
+    arguments = []
+    for name, value, value_type in taken.labels:
+        if name in declared and name != origin.node:
+            arguments.append(_write_values(Shown(value_type, value)))
+
+    for call in calls:
+        if arguments:
+            yield _Line(f"{call}({', '.join(arguments)})")
+        yield _Line(call)
+
+
+def _propose_message_lines(trace: TraceData, taken: TracedStep) -> Iterator[_Line]:
+    """Yield lines such as `B on Put(1) from A` or `lose Put from A to B`, with and without the fields."""
+    fault = taken.action.origin.fault
+    for event in MessageEvent.among(taken.events):
+        if event.kind not in OF_MESSAGES:
+            continue
+        sender, receiver = (trace.lanes[lane].name for lane in event.link)
+        message = expand(Shown(event.message_type, event.content))
+        for text in (_write_values(message), message.head):
+            if event.kind == "receive":
+                yield _Line(f"{receiver} on {text} from {sender}")
+            else:
+                verb = fault if fault in list_faults(Trait.ALTERS) else event.kind
+                yield _Line(f"{verb} {text} from {sender} to {receiver}")
+
+
+def _propose_fault_lines(trace: TraceData, step: Step, node: str, title: str) -> Iterator[_Line]:
+    """Yield lines such as `crash A` or `restart A`. For a step of no node, try every node."""
+    if title in _STEP_WORDS:
+        verbs = [title]
+    elif step.fault:
+        verbs = ["crash", "byzantine", "fault"]
+    else:
+        verbs = ["restart", "tick"]
+    nodes = [node] if node else [lane.name for lane in trace.lanes]
+    for verb in verbs:
+        for name in nodes:
+            yield _Line(f"{verb} {name}", is_vague=verb == "fault")
 
 
 def _write_values(text: Part) -> str:
@@ -266,9 +315,9 @@ def _number_nodes(term: Term) -> Term:
 
 def _expect(trace: TraceData, values: Iterable[Change]) -> list[_Line]:
     lines = []
-    for one in values:
-        owner = "" if one.owner is None else Phrase(trace.lanes[one.owner].name, ".")
-        text = fill("expect {}{} == {}", owner, one.name, one.now)
+    for change in values:
+        owner = "" if change.owner is None else Phrase(trace.lanes[change.owner].name, ".")
+        text = fill("expect {}{} == {}", owner, change.name, change.now)
         lines.append(_Line(_write_values(text), is_expectation=True))
     return lines
 

@@ -59,24 +59,29 @@ class Guidance(NamedTuple):
 
 def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
     """Search symbolically, and let a sampled machine make the choices of the run that is found."""
-    script = _Script(machine.system, scenario).build()
+    system = machine.system
+    script = _Script(system, scenario).build()
     scripted = machine.for_system(script) if machine.is_sampled else build_machine(script)
+
+    # Property n of the scripted system says that a run takes the first n lines.
     last = len(scenario.steps)
     prefixes = frozenset(range(last))
-    found = _search(scripted, Goal(prefixes | {last}, probes=prefixes, untraced=prefixes))
-    furthest, runs = max(found.hit - {scripted.error}, default=0), found.runs
+    result = _search(scripted, Goal(prefixes | {last}, probes=prefixes, untraced=prefixes))
+    furthest = max(result.hit - {scripted.error}, default=0)
+    runs = result.runs
     if furthest in prefixes:  # a run to every prefix would take quadratic time
         runs = _search(scripted, Goal(frozenset({furthest}))).runs
+
+    observers = {observer.variable for observer in system.observers}
+    names = [variable.name for variable in system.variables if variable.name not in observers]
     path = runs[furthest].states if furthest in runs else ()
-    names = {v.name for v in machine.system.variables} - {
-        o.variable for o in machine.system.observers
-    }
-    states = [{n: v for n, v in scripted.decode(state).items() if n in names} for state in path]
-    if last in found.hit:
+    states = [{name: values[name] for name in names} for values in map(scripted.decode, path)]
+
+    if last in result.hit:
         doubt = "none of the values that were tried for its wide choices follows it"
-    elif not isinstance(found.end, Exhausted) or found.refused:
-        doubt = next(iter(found.refused.values()), found.statistics.stopped)
-    elif scripted.error in found.hit:
+    elif not isinstance(result.end, Exhausted) or result.refused:
+        doubt = next(iter(result.refused.values()), result.statistics.stopped)
+    elif scripted.error in result.hit:
         doubt = "a range error ends some runs that might follow the scenario"
     else:
         doubt = ""
@@ -84,17 +89,18 @@ def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
 
 
 def _search(scripted: PythonMachine, goal: Goal) -> SearchResult:
-    found = search(scripted, goal, SearchConfig(engine="symbolic"), Limits(_MOST_STATES))
-    if cause_of(found.statistics.stopped) in _FINAL:
-        raise_stop(found.statistics.stopped)
-    return found
+    result = search(scripted, goal, SearchConfig(engine="symbolic"), Limits(_MOST_STATES))
+    if cause_of(result.statistics.stopped) in _FINAL:
+        raise_stop(result.statistics.stopped)
+    return result
 
 
 class _Script:
     """Builds the system whose property n is that some run takes the first n lines of a scenario."""
 
     def __init__(self, system: y.System, scenario: y.Scenario) -> None:
-        self._system, self._lines = system, scenario.steps
+        self._system = system
+        self._lines = scenario.steps
         #: Where a wait can have very many ticks, a `...` takes delay steps.
         is_long = measure_longest_wait(system) > MOST_TICKS
         self._delayed = add_long_delays(system) if is_long else None
@@ -133,14 +139,17 @@ class _Script:
         return apply(Op.GT, read(self._counter), x.Lit(number, self._counter.type))
 
     def _list_actions(self, number: int, line: y.ScriptStep) -> Iterator[y.Action]:
-        system, here = self._system, self._is_at(number)
+        """Yield the actions that are enabled while the script is at a line."""
+        system = self._system
+        here = self._is_at(number)
 
         def place(action: y.Action) -> y.Action:
             return replace(action, guard=conj(here, action.guard), body=self._strip(action.body))
 
         def skip(condition: x.Expr) -> y.Action:
             origin = y.Origin(y.Kind.ACTION, "skip")
-            guard, body = conj(here, condition), (self._move_to(number + 1),)
+            guard = conj(here, condition)
+            body = (self._move_to(number + 1),)
             return y.Action(own("skip"), (), (), guard, body, y.Fairness.NONE, origin)
 
         match line:
@@ -158,7 +167,8 @@ class _Script:
 
     def _restrict(self, action: y.Action, number: int, line: y.Take) -> Iterator[y.Action]:
         """Yield the forms of an action whose steps take a line."""
-        wanted, system = dict(line.labels), self._system
+        system = self._system
+        wanted = dict(line.labels)
         is_after_gap = number > 0 and isinstance(self._lines[number - 1], y.AnySteps)
         if line.sort == "message" or (is_after_gap and _is_part(line)):
             yield self._match(action, number, partial(build_part_condition, system, line=line))
@@ -175,7 +185,10 @@ class _Script:
     def _match(
         self, action: y.Action, number: int, fits: Callable[[s.Mark], x.Expr] | None = None
     ) -> y.Action:
-        """Take a line at a mark that `fits`, or else at the start. Later marks may take later lines."""
+        """Return an action that also moves the script past line `number`.
+
+        It does so at a mark that `fits`, or else at its start. Its later marks may take further lines.
+        """
         later = self._list_later_lines(action, number)
 
         def list_ways(mark: s.Mark) -> Iterator[s.Block]:
@@ -188,23 +201,25 @@ class _Script:
                     yield s.Require(conj(is_next, test)), self._move_to(own_number + 1)
 
         # An `expect` between two parts of a step is about the state after the whole step.
-        passed = enumerate(self._lines[: max(later, default=0)])
-        end = [s.Require(self._has_passed(number))] if fits else []
-        end += (
-            s.Require(disj(x.negation(self._has_passed(n)), line.expr))
-            for n, line in passed
-            if n > number and isinstance(line, y.Expectation)
-        )
+        final_checks = [s.Require(self._has_passed(number))] if fits else []
+        for between in range(number + 1, max(later, default=0)):
+            line = self._lines[between]
+            if isinstance(line, y.Expectation):
+                final_checks.append(
+                    s.Require(disj(x.negation(self._has_passed(between)), line.expr))
+                )
 
         def match_lines(statement: s.Statement) -> s.Block:
             if isinstance(statement, s.Mark) and (ways := tuple(list_ways(statement))):
                 return (s.Choose((*ways, ())), statement)
             if statement == s.Leave():
-                return (*end, statement)
+                return (*final_checks, statement)
             return (statement,)
 
         start = () if fits else (self._move_to(number + 1),)
-        return replace(action, body=(*start, *rewrite_block(action.body, match_lines), *end))
+        return replace(
+            action, body=(*start, *rewrite_block(action.body, match_lines), *final_checks)
+        )
 
     def _list_later_lines(self, action: y.Action, number: int) -> list[int]:
         """Return the numbers of the lines after one that further parts of its step may take."""
@@ -228,7 +243,7 @@ def _is_part(line: y.Take) -> bool:
 
 
 def _list_marks(action: y.Action, *kinds: str) -> list[s.Mark]:
-    return [one for one in s.walk(action.body) if isinstance(one, s.Mark) and one.kind in kinds]
+    return [mark for mark in s.walk(action.body) if isinstance(mark, s.Mark) and mark.kind in kinds]
 
 
 def _may_be_fault(action: y.Action) -> bool:

@@ -68,7 +68,7 @@ def find_matches(
     `after_gap`: the previous line is `...`. `loosely`: a partition may also cut off unlisted nodes.
     """
     system = machine.system
-    is_any_fault = (line.sort, line.name) == ("fault", "fault") and line.role
+    is_any_fault = line.sort == "fault" and line.name == "fault" and bool(line.role)
     # A crash line alone means a crash between steps: it must not stand for the code before the crash.
     can_be_inner = line.sort == "message" or (after_gap and line.name in ("crash", "outage"))
     actions = [a for a in system.actions if can_be_inner or is_any_fault or may_fit(line, a)]
@@ -126,7 +126,7 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
         for name in system.channels
         for event in _list_in_flight(system.variable(name), values[name])
     )
-    return any(_has_labels(_message_labels(event), line) for event in events)
+    return any(_has_labels(_label_message(event), line) for event in events)
 
 
 def has_free_copies(system: y.System, line: y.Take) -> bool:
@@ -138,18 +138,23 @@ def has_free_copies(system: y.System, line: y.Take) -> bool:
 def _list_in_flight(variable: y.Variable, channel: Value) -> Iterator[MessageEvent]:
     """Yield the messages of a channel in the form of their events."""
     match variable.type:
-        case t.Bag(t.Record(_, ((_, senders), (_, receivers), *fields))):
+        case t.Bag(t.Record(_, ((_, senders), (_, receivers), *fields))):  # unordered
             kind = t.Message((t.MessageKind(variable.subject, tuple(fields)),))
-            first, second = (e.first if isinstance(e, t.Role) else 0 for e in (senders, receivers))
-            for _, sender, to, *content in channel:
-                values = (first + sender, second + to, (0, *content))
-                yield MessageEvent("", values, (senders, receivers, kind))
-        case t.Map(nodes, t.Map(_, t.Seq(messages))):
-            for sender, row in enumerate(channel):
-                for to, queue in enumerate(row):
-                    yield from (
-                        MessageEvent("", (sender, to, m), (nodes, nodes, messages)) for m in queue
-                    )
+            for _, sender, receiver, *content in channel:
+                link = _get_first_lane(senders) + sender, _get_first_lane(receivers) + receiver
+                yield MessageEvent("", (*link, (0, *content)), (senders, receivers, kind))
+        case t.Map(nodes, t.Map(_, t.Seq(messages))):  # a queue for each link
+            for sender, queues in enumerate(channel):
+                for receiver, queue in enumerate(queues):
+                    for message in queue:
+                        yield MessageEvent(
+                            "", (sender, receiver, message), (nodes, nodes, messages)
+                        )
+
+
+def _get_first_lane(node_type: t.Type) -> int:
+    """Return the number, among all nodes, of the node that a type numbers 0."""
+    return node_type.first if isinstance(node_type, t.Role) else 0
 
 
 def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]:
@@ -160,26 +165,39 @@ def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]
 
 
 def _may_commit(system: y.System, line: y.Take, action: y.Action) -> bool:
-    marks = [st for st in s.walk(action.body) if isinstance(st, s.Mark)]
-    wanted, origin = dict(line.labels), action.origin
+    """Judging by its code alone, can an action be the fault or recovery that a line names?"""
+    marks = [statement for statement in s.walk(action.body) if isinstance(statement, s.Mark)]
+    wanted = dict(line.labels)
     if line.name == "fault":
-        role, kinds = find_role(system, line), {mark.kind for mark in marks}
-        receivers = (mark.args[1] for mark in marks if mark.kind == "receive")
-        is_reached = any(_may_be(action, node, role.first + wanted[SELF]) for node in receivers)
-        is_near = origin.role in ("", line.role) or origin.fault == OMIT_SEND or "outage" in kinds
-        return bool(origin.fault or kinds.intersection(THROWING)) and (is_near or is_reached)
+        return _may_strike_node(system, line, action, marks)
     if not may_fit(line, action):
         return False
     if SELF in wanted:
         node = x.Lit(wanted[SELF], find_role(system, line))
         return simplify(x.substitute(action.guard, {SELF: node})) != x.FALSE
+
     messages = [mark.args for mark in marks if mark.kind in OF_MESSAGES]
-    return not ("message" in wanted and messages) or any(
+    if "message" not in wanted or not messages:
+        return True
+    return any(
         _find_kind(message) in ("", wanted["message"])
         and _may_be(action, sender, wanted.get("from"))
         and _may_be(action, receiver, wanted.get("to"))
         for sender, receiver, message in messages
     )
+
+
+def _may_strike_node(system: y.System, line: y.Take, action: y.Action, marks: list[s.Mark]) -> bool:
+    """Can an action with these marks be any fault of the node in a line such as `fault Server.1`?"""
+    origin = action.origin
+    kinds = {mark.kind for mark in marks}
+    if not origin.fault and kinds.isdisjoint(THROWING):
+        return False
+    if origin.role in ("", line.role) or origin.fault == OMIT_SEND or "outage" in kinds:
+        return True
+    lane = find_role(system, line).first + dict(line.labels)[SELF]
+    receipts = [mark.args for mark in marks if mark.kind == "receive"]
+    return any(_may_be(action, receiver, lane) for _, receiver, _ in receipts)
 
 
 def _may_be(action: y.Action, node: x.Expr, ordinal: int | None) -> bool:
@@ -188,7 +206,7 @@ def _may_be(action: y.Action, node: x.Expr, ordinal: int | None) -> bool:
         return True
     while isinstance(node, x.Convert):
         node = node.of
-    value = x.Lit(ordinal - (node.type.first if isinstance(node.type, t.Role) else 0), node.type)
+    value = x.Lit(ordinal - _get_first_lane(node.type), node.type)
 
     def bind(e: x.Expr) -> x.Expr:
         return value if e == node else x.map_children(bind, e)
@@ -220,7 +238,7 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
     if isinstance(event, Received):
         if line.sort != "message":
             return False
-        known = _message_labels(event)
+        known = _label_message(event)
         known[SELF] = known["to"] - find_role(system, line).first
         return known["message"] == line.name and _has_labels(known, line)
     word = "outage" if event.kind == "outage" else "crash"
@@ -238,28 +256,34 @@ def find_role(system: y.System, line: y.Take) -> t.Role:
 
 
 def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
-    """Is the fault in the node's own step or handler, in its role, or on a link or message to it?"""
-    origin, labels = step.action.origin, _labels(step)
-    role, node = find_role(system, line), dict(line.labels)[SELF]
+    """Does the fault of a step strike the node that a line names: its code, or a message or link to it?"""
+    role = find_role(system, line)
+    node = dict(line.labels)[SELF]
+    lane = role.first + node
     if any(event.kind in STOPPING and _is_part(system, event, line) for event in step.events):
         return True
-    throws = [n for n, event in enumerate(step.events) if event.kind in THROWING]
+    throws = [position for position, event in enumerate(step.events) if event.kind in THROWING]
     receipts = Received.among(step.events[: max(throws, default=0)])
-    if any(receipt.receiver == role.first + node for receipt in receipts):
+    if any(receipt.receiver == lane for receipt in receipts):
         return True  # the throw may be in its synchronous handler
-    if origin.fault == OMIT_SEND and labels["from"] == role.first + node:
+
+    origin = step.action.origin
+    labels = _collect_labels(step)
+    if origin.fault == OMIT_SEND and labels["from"] == lane:
         return True
     if origin.hosts:
         return role.name in origin.hosts and bool(labels.get(HOST, node) == node)
     if origin.role:
         return origin.role == role.name and bool(labels.get(origin.node, node) == node)
-    return role.first + node in {labels.get("to"), *(to for _, _, to in labels.get("cut", ()))}
+    cut_off = {receiver for _, _, receiver in labels.get("cut", ())}
+    return lane in cut_off or bool(labels.get("to") == lane)
 
 
 def _is_global_tick(line: y.Take, origin: y.Origin) -> bool:
-    """Clocks without drift tick together, and a detector stabilises, in a step of no node."""
-    called = _CALLED.get(origin.text, origin.text)
-    return line.sort == "fault" and line.name == called in ("tick", "stabilise") and not origin.role
+    """Does a line name a step of no node, in which all clocks tick or the detector stabilises?"""
+    if line.sort != "fault" or line.name not in ("tick", "stabilise") or origin.role:
+        return False
+    return line.name == _CALLED.get(origin.text, origin.text)
 
 
 def may_fit(line: y.Take, action: y.Action) -> bool:
@@ -288,15 +312,14 @@ def may_fit(line: y.Take, action: y.Action) -> bool:
 
 
 def _fits(line: y.Take, step: TracedStep, loosely: bool) -> bool:
-    """Is a step of an action that fits the one that the script asks for?"""
+    """Does a step have the node, arguments and message that a line names? Its action already fits."""
     if _is_global_tick(line, step.action.origin):
         return True
     wanted = dict(line.labels)
-    known = _labels(step) if line.sort == "fault" else _parameters(step)
+    known = _collect_labels(step) if line.sort == "fault" else _collect_parameters(step)
     if step.action.origin.hosts and SELF in wanted:
-        known[SELF] = known.get(
-            HOST, wanted[SELF]
-        )  # without that parameter, it stands for any host
+        # Without that parameter, the step stands for any host.
+        known[SELF] = known.get(HOST, wanted[SELF])
     if line.sort == "fault" and wanted.get("cut") and "cut" in known:
         cut = restrict_cut(known["cut"], list_ends(wanted["cut"])) if loosely else known["cut"]
         return ("cut", cut) in line.labels
@@ -309,21 +332,21 @@ def _has_labels(known: dict[str, Value], line: y.Take) -> bool:
     )
 
 
-def _labels(step: TracedStep) -> dict[str, Value]:
-    """Everything that a line about a fault can say of a step. Its later receipts are parts of their own."""
-    found: dict[str, Value] = {}
+def _collect_labels(step: TracedStep) -> dict[str, Value]:
+    """Return what a line about a fault can name: a step's parameters, and its first message or cut."""
+    of_event: dict[str, Value] = {}
     for event in reversed(step.events):
         if isinstance(event, MessageEvent) and event.kind in OF_MESSAGES:
-            found = _message_labels(event)
+            of_event = _label_message(event)
         elif isinstance(event, Partitioned):
-            found = {"cut": event.cut}
-    return _parameters(step) | found
+            of_event = {"cut": event.cut}
+    return _collect_parameters(step) | of_event
 
 
-def _parameters(step: TracedStep) -> dict[str, Value]:
+def _collect_parameters(step: TracedStep) -> dict[str, Value]:
     return {name: value for name, value, _ in step.labels}
 
 
-def _message_labels(event: MessageEvent) -> dict[str, Value]:
+def _label_message(event: MessageEvent) -> dict[str, Value]:
     fields = {f".{name}": field.value for name, field in event.fields.items()}
     return fields | {"from": event.sender, "to": event.receiver, "message": event.name}

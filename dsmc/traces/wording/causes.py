@@ -48,7 +48,8 @@ _MOST_LISTED = 3
 
 def state_causes(trace: AnyTrace) -> AnyTrace:
     """Return the trace with a sentence for each finding and absence, and with its `culprits`."""
-    sentences, culprits = list[str](), []
+    sentences: list[str] = []
+    culprits = []
     for one in sorted(trace.findings, key=lambda one: isinstance(one, Stall)):
         if isinstance(one, TurningPoint):
             trace = _state_turning_point(trace, one)

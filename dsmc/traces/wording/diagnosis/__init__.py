@@ -13,10 +13,10 @@ from dsmc.histories import words
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
 from dsmc.ir.history import BROKEN, REQUEST, History
-from dsmc.ir.system import Property, Purpose, Quiescent, System
+from dsmc.ir.system import Observer, Property, Purpose, Quiescent, System
 from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.data import AnyTrace, Tag
-from dsmc.traces.record.events import DOES, Story, list_entries
+from dsmc.traces.record.events import DOES, Entry, Story, list_entries
 from dsmc.traces.record.operations import Recording, list_transactions
 from dsmc.traces.wording.diagnosis.of_database import diagnose_database
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
@@ -38,50 +38,89 @@ _OF_EVENTS = ("broadcast", "commit", "replicas", "saga")
 def diagnose(
     trace: AnyTrace, system: System, prop: Property, story: Story, claims: Sequence[Claim]
 ) -> AnyTrace:
-    """The trace with its bars, tags and diagnosis."""
+    """Return the trace with the operations and events of its histories, and their anomaly if any."""
+    observers = [observer for observer in system.observers if observer.refines is None]
+    for observer in observers:
+        if trace.name in observer.properties:
+            return _diagnose_safety(trace, system, prop, observer, story)
+
     entries = list(list_entries(story))
-    observers = [o for o in system.observers if o.refines is None]
-    observer = next((o for o in observers if trace.name in o.properties), None)
     histories = {entry.history: History(entry.history, "", ()) for entry in entries}
-    histories |= {o.history.name: o.history for o in observers}
-    if observer is not None:
-        broken = (
-            n for n, state in enumerate(trace.states) if state.get(observer.variable) == BROKEN
-        )
-        story = story[: next(broken, len(story)) + 1]
-        if observer.history.is_database:
-            return diagnose_database(trace, observer, story)
-        own = [e for e in list_entries(story) if e.history == observer.history.name]
-        own = [e for e in own if (e.kind, e.method) != (DOES, REQUEST)]  # no observer sees it
-        kind = observer.history.object if observer.history.definition is None else ""
-        if kind == "transactions" and judges_recoveries(observer.promise.guarantee):
-            return diagnose_recovery(trace, system, prop, observer, story, own)
-        if observer.promise.guarantee == NO_UNCOMMITTED_READ:
-            return diagnose_events(trace, observer, story, own, is_at_rest=True)
-        if kind == "transactions":
-            return diagnose_transactions(trace, observer, story, own)
-        if kind in _OF_EVENTS:
-            return diagnose_events(
-                trace, observer, story, own, is_at_rest=isinstance(prop, Quiescent)
-            )
-        return diagnose_operations(trace, observer, story)
-    temporal = {v.subject for v in Purpose.PROGRESS.select(system.variables).values()}
+    histories |= {observer.history.name: observer.history for observer in observers}
+    liveness_guarantees = {v.subject for v in Purpose.PROGRESS.select(system.variables).values()}
     for history in histories.values():
-        if trace.loop is not None and f"{history.name}.{trace.name}" in temporal:
-            subject = f"{history.name}.{trace.name}"
-            request = find_request(subject, claims)
-            # The formula of `convergent` is about its own flags, and not about the run.
-            reasons = trace.reasons[0 if request else len(describe_claims(claims)) :]
-            if request and is_refused_before_partition(trace, subject, request):
-                # What the partition blocks shows only that the rest of the run is fair.
-                reasons = tuple(describe_claims(claims))
-            trace = replace(trace, reasons=(*reasons, *list_refusals(trace, subject, entries)))
-            return diagnose_liveness(trace, Recording(history, story), request)
-    recordings = [Recording(history, story) for history in histories.values()]
+        if trace.loop is not None and f"{history.name}.{trace.name}" in liveness_guarantees:
+            return _diagnose_lasso(trace, history, story, entries, claims)
+    return _add_histories(trace, list(histories.values()), story, entries)
+
+
+def _diagnose_safety(
+    trace: AnyTrace, system: System, prop: Property, observer: Observer, story: Story
+) -> AnyTrace:
+    """Diagnose the violation that an observer has found, in the way that suits its kind of history."""
+    for number, state in enumerate(trace.states):
+        if state.get(observer.variable) == BROKEN:
+            story = story[: number + 1]
+            break
+    history = observer.history
+    if history.is_database:
+        return diagnose_database(trace, observer, story)
+
+    entries = []
+    for entry in list_entries(story):
+        is_request = entry.kind == DOES and entry.method == REQUEST  # no observer sees it
+        if entry.history == history.name and not is_request:
+            entries.append(entry)
+
+    built_in = history.object if history.definition is None else ""
+    guarantee = observer.promise.guarantee
+    if built_in == "transactions" and judges_recoveries(guarantee):
+        return diagnose_recovery(trace, system, prop, observer, story, entries)
+    if guarantee == NO_UNCOMMITTED_READ:
+        return diagnose_events(trace, observer, story, entries, is_at_rest=True)
+    if built_in == "transactions":
+        return diagnose_transactions(trace, observer, story, entries)
+    if built_in in _OF_EVENTS:
+        return diagnose_events(
+            trace, observer, story, entries, is_at_rest=isinstance(prop, Quiescent)
+        )
+    return diagnose_operations(trace, observer, story)
+
+
+def _diagnose_lasso(
+    trace: AnyTrace,
+    history: History,
+    story: Story,
+    entries: Sequence[Entry],
+    claims: Sequence[Claim],
+) -> AnyTrace:
+    """Diagnose a violation of `available` or `convergent`, and keep only the reasons that bear on it."""
+    subject = f"{history.name}.{trace.name}"
+    request = find_request(subject, claims)
+    about_formula = tuple(describe_claims(claims))  # the reasons begin with these
+    if request is None:
+        # The formula of `convergent` is about its own flags, and not about the run.
+        reasons = trace.reasons[len(about_formula) :]
+    elif is_refused_before_partition(trace, subject, request):
+        # What the partition blocks shows only that the rest of the run is fair.
+        reasons = about_formula
+    else:
+        reasons = trace.reasons
+    trace = replace(trace, reasons=(*reasons, *list_refusals(trace, subject, entries)))
+    return diagnose_liveness(trace, Recording(history, story), request)
+
+
+def _add_histories(
+    trace: AnyTrace, histories: Sequence[History], story: Story, entries: Sequence[Entry]
+) -> AnyTrace:
+    """Add the bars and labels of all histories to a run that is not about a guarantee."""
+    recordings = [Recording(history, story) for history in histories]
     bars = [bar for recording in recordings for bar in recording.bars]
-    for name in histories:
-        bars += [tx.bar for tx in list_transactions(e for e in entries if e.history == name)]
+    for history in histories:
+        own = [entry for entry in entries if entry.history == history.name]
+        bars += [transaction.bar for transaction in list_transactions(own)]
+
     tags = [tag for recording in recordings for tag in recording.list_tags()]
     tags += [Tag(e.step, e.find_lane(trace), e.label) for e in entries if e.kind == DOES]
-    chain = tuple(dict.fromkeys(m.number for m in find_inversion(trace, entries)))
-    return replace(trace, operations=tuple(bars), tags=tuple(tags), chain=chain)
+    chain = dict.fromkeys(message.number for message in find_inversion(trace, entries))
+    return replace(trace, operations=tuple(bars), tags=tuple(tags), chain=tuple(chain))

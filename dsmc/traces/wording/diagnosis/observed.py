@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import chain
+from typing import NamedTuple
 
 from dsmc.backends.observing import build_event, plain
 from dsmc.backends.python.events import Recorded
@@ -17,30 +19,45 @@ from dsmc.traces.record.events import DOES, Entry, Story
 from dsmc.traces.record.phrases import Name, fill
 
 
-def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEvent | None, int]:
-    """The memory before the violating event, that event, and how many of the history's events
-    were seen. If no event violates the guarantee, the final memory and None.
-    """
-    checker, history = numbered(observer).remembers, observer.history
-    of_nodes = ("crash", RECOVERED) if RECOVERED in observer.promise.words else ("crash",)
+class Observation(NamedTuple):
+    """How far an observer follows a run."""
+
+    #: Its state before the violating event, or else at the end.
+    memory: ObserverState
+    violating: HistoryEvent | None
+    #: How many events of its history it has seen, including the violating one.
+    events_seen: int
+
+
+def observe(observer: Observer, story: Story) -> Observation:
+    """Feed the events of a run to an observer, until one violates its guarantee."""
+    checker = numbered(observer).remembers
+    history = observer.history
+    node_events = ("crash", RECOVERED) if RECOVERED in observer.promise.words else ("crash",)
     has_crashes = sees_crashes(history, observer.promise)
-    memory, count = checker.initial, 0
-    for event in (event for events in story for event in events):
-        of, method = split_qualified(event.text)
-        if isinstance(event, Recorded) and event.kind in of_nodes and has_crashes:
-            what = HistoryEvent(event.kind, (plain(*event.node), 0))
-        elif event.kind == FAULT and any(one.kind == FAULT for one in observer.occasions):
-            what = HistoryEvent(FAULT, (None, 0))
-        elif event.kind == DOES and of == history.name:
-            what, count = build_event(history, DOES, method, event.types, event.values), count + 1
+    has_faults = any(occasion.kind == FAULT for occasion in observer.occasions)
+
+    memory = checker.initial
+    events_seen = 0
+    for event in chain.from_iterable(story):
+        history_name, method = split_qualified(event.text)
+        if isinstance(event, Recorded) and event.kind in node_events and has_crashes:
+            observed = HistoryEvent(event.kind, (plain(*event.node), 0))
+        elif event.kind == FAULT and has_faults:
+            observed = HistoryEvent(FAULT, (None, 0))
+        elif event.kind == DOES and history_name == history.name:
+            events_seen += 1
             if method == RECOVER and not judges_recoveries(observer.promise.guarantee):
                 continue
+            observed = build_event(history, DOES, method, event.types, event.values)
         else:
             continue
-        if (after := checker.step(memory, what)) is VIOLATED:
-            return memory, what, count
+
+        after = checker.step(memory, observed)
+        if after is VIOLATED:
+            return Observation(memory, observed, events_seen)
         memory = after
-    return memory, None, count
+    return Observation(memory, None, events_seen)
 
 
 def list_events(entries: Iterable[Entry]) -> tuple[str, ...]:

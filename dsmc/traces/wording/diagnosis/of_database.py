@@ -112,33 +112,38 @@ def _group_transactions(entries: Sequence[_Entry]) -> dict[int, _Transaction]:
 
 def _explain(edge: Edge, before: _Transaction, after: _Transaction) -> Dependency:
     """Return a dependency in words, with the steps of its two statements."""
-    row, commit = edge.row, before.entries[-1]
+    row = edge.row
+    commit = before.entries[-1]
 
-    def find_seeing(method: str) -> _Entry:
+    def find_access_after_commit(method: str) -> _Entry:
         accesses = after.select(method, row)
         return next((entry for entry in accesses if entry.step > commit.step), accesses[-1])
 
     match _find_kind(edge, before, after):
         case Kind.RW:
             kind = graph.RW
-            source, target = before.select("read", row)[0], after.select("write", row)[-1]
+            source = before.select("read", row)[0]
+            target = after.select("write", row)[-1]
             because = f"{before.name}'s read of {row} missed {after.name}'s {_name_write(target)}"
         case Kind.EXISTENCE_RW:
             kind = graph.PREDICATE
-            source, target = before.select("search", row)[0], after.select("write", row)[-1]
+            source = before.select("search", row)[0]
+            target = after.select("write", row)[-1]
             because = f"{before.name}'s search missed {after.name}'s {_name_write(target)} of {row}"
         case Kind.WR | Kind.EXISTENCE_WR:
             kind = graph.WR
             source = before.select("write", row)[-1]
-            target = find_seeing("read" if edge.kind is Kind.WR else "search")
+            target = find_access_after_commit("read" if edge.kind is Kind.WR else "search")
             because = f"{after.name} saw {before.name}'s {_name_write(source)} of {row}"
         case Kind.WW:
             kind = graph.WW
-            source, target = before.select("write", row)[-1], after.select("write", row)[0]
+            source = before.select("write", row)[-1]
+            target = after.select("write", row)[0]
             because = f"{after.name} overwrote {before.name}'s {_name_write(source)} of {row}"
         case _:
             kind = graph.SESSION if edge.kind is Kind.SESSION else graph.REAL_TIME
-            source, target = commit, after.entries[0]
+            source = commit
+            target = after.entries[0]
             because = f"{after.name} began after {before.name} had committed"
     return Dependency(before.name, after.name, kind, row, because, (source.step, target.step))
 
@@ -147,7 +152,8 @@ def _find_kind(edge: Edge, before: _Transaction, after: _Transaction) -> Kind:
     """Return the kind of an edge. For a lost update, tell whether a read or a search missed the write."""
     if edge.kind is not Kind.SAME_READ:
         return edge.kind
-    reads, searches = before.select("read", edge.row), before.select("search", edge.row)
+    reads = before.select("read", edge.row)
+    searches = before.select("search", edge.row)
     if not reads:
         return Kind.EXISTENCE_RW
     commit = after.entries[-1]
@@ -162,6 +168,7 @@ def _name_write(write: _Entry) -> str:
 
 
 def _name_anomaly(cycle: Edges) -> str:
+    """Return the textbook name of a cycle of dependencies."""
     kinds = [edge.kind for edge in cycle]
     has_one_row = len({edge.row for edge in cycle}) == 1
     if Kind.EXISTENCE_RW in kinds:
@@ -191,5 +198,6 @@ def _list_name_tags(transactions: Sequence[_Transaction]) -> Iterator[Tag]:
 
 
 def _draw_bar(transaction: _Transaction) -> Bar:
-    first, last = transaction.entries[0], transaction.entries[-1]
+    first = transaction.entries[0]
+    last = transaction.entries[-1]
     return Bar(first.lane, transaction.name, first.step, last.step, CITED)

@@ -19,75 +19,100 @@ from dsmc.traces.record.causality import find_chain, find_future
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
-from dsmc.traces.wording.diagnosis.observed import list_events, observe
+from dsmc.traces.wording.diagnosis.observed import Observation, list_events, observe
 from dsmc.traces.wording.waiting import explain_standstill
+
+#: The observers that can name a wrong event, and those that can name a missing one.
+_NAMING_EVENTS = (Broadcast, PerKey, AtomicCommit, AllOrCompensated, SagaOnce, StrongConvergence)
+_NAMING_OMISSIONS = (Broadcast, AtomicCommit, AllOrCompensated, Converged, UncommittedReads)
 
 
 def diagnose_events(
     trace: AnyTrace, observer: Observer, story: Story, entries: Sequence[Entry], *, is_at_rest: bool
 ) -> AnyTrace:
-    """The trace with the anomaly that the observer finds."""
-    checker = numbered(observer).remembers
-    memory, what, count = observe(observer, story)
-    entries, breach = entries[:count], None
-    if what is None:
-        if isinstance(
-            checker, Broadcast | AtomicCommit | AllOrCompensated | Converged | UncommittedReads
-        ):
-            breach = checker.find_omission(memory)
-    elif isinstance(
-        checker, Broadcast | PerKey | AtomicCommit | AllOrCompensated | SagaOnce | StrongConvergence
-    ):
-        breach = checker.find_breach(memory, what)
+    """Return the trace with its anomaly: an event that is wrong, or one that never happens."""
+    observation = observe(observer, story)
+    entries = entries[: observation.events_seen]
+    breach = _find_breach(observer, observation, entries)
     if breach is None:
         return replace(trace, reasons=list_events(entries))
-    cited = [e for e in entries if _is_cited(e, breach)]
-    if breach.name == "spurious compensation" and len(cited) > 1:
-        assert isinstance(checker, AllOrCompensated)
-        assert what is not None
-        breach = replace(
-            breach, name="duplicate compensation", clause=checker.describe_repetition(memory, what)
-        )
-    culprit = entries[-1] if what is not None else None
-    tags = [
-        Tag(
-            e.step,
-            e.find_lane(trace),
-            e.label,
-            CULPRIT if e is culprit else CITED if e in cited else "",
-        )
-        for e in entries
-    ]
-    lanes: dict[object, int] = {lane.name: n for n, lane in enumerate(trace.lanes)}
-    missed = []
+    culprit = None if observation.violating is None else entries[-1]
+    cited = [entry for entry in entries if _is_cited(entry, breach)]
+    tags = [_tag_entry(trace, entry, cited, culprit) for entry in entries]
+
+    missed: list[Message] = []
+    details: list[str] = []
     if breach.absent is not None:
-        lane = lanes.get(breach.absent[0])
-        tags.append(Tag(None, lane, breach.absent[1], CULPRIT))
-        sends = (e for e in entries if e.method == "send" and e.value in breach.awaited)
-        missed = [m for send in sends for m in _find_carriers(trace, send, lane)]
-    details = tuple(_explain(trace, missed))
-    if is_at_rest and what is None and breach.absent is not None:  # say why nothing else happens
-        assert trace.execution is not None
-        system = trace.execution.system
-        world = make_world(system, trace.states[-1])
-        lines = explain_standstill(system, world, str(breach.absent[0]))
-        blocked = [Phrase("  ", line) for line in lines]
-        details += ("No further step has to run:", *blocked) if blocked else ()
+        node, label = breach.absent
+        lane = next((number for number, lane in enumerate(trace.lanes) if lane.name == node), None)
+        tags.append(Tag(None, lane, label, CULPRIT))
+        for entry in entries:
+            if entry.method == "send" and entry.value in breach.awaited:
+                missed += _find_carriers(trace, entry, lane)
+        details += [_describe_fate(trace, message) for message in missed]
+        if is_at_rest and culprit is None:
+            details += _explain_rest(trace, str(node))
+    if culprit is None and not missed:
+        missed = [message for message in trace.messages if message.fate == "lost"]
+
     events = list_events(entries)
     if observer.history.object == "saga" and observer.history.delegated:
-        events = tuple(_describe_effect(trace, e) for e in entries)
-        details += _find_timeout(trace, culprit) if culprit and culprit.method == "step" else ()
-    if what is None and not missed:
-        missed = [m for m in trace.messages if m.fate == "lost"]
-    causes = (e for e in cited if what is not None or e.method == "deliver")
+        events = tuple(_describe_effect(trace, entry) for entry in entries)
+        if culprit and culprit.method == "step":
+            details += _find_timeout(trace, culprit)
+
+    chain = []
+    for entry in cited:
+        if culprit or entry.method == "deliver":
+            chain += _find_causes(trace, entry, entries)
     return replace(
         trace,
         reasons=(*events, Phrase(Prose(breach.sentence))),
-        diagnosis=Diagnosis(breach.name, breach.sentence, details, breach.clause),
+        diagnosis=Diagnosis(breach.name, breach.sentence, tuple(details), breach.clause),
         tags=tuple(tags),
-        chain=tuple(m.number for e in causes for m in _find_causes(trace, e, entries)),
-        missed=tuple(m.number for m in missed),
+        chain=tuple(message.number for message in chain),
+        missed=tuple(message.number for message in missed),
     )
+
+
+def _find_breach(
+    observer: Observer, observation: Observation, entries: Sequence[Entry]
+) -> Breach | None:
+    """Ask an observer what is wrong with the violating event, or else what is lacking at the end."""
+    checker = numbered(observer).remembers
+    memory = observation.memory
+    violating = observation.violating
+    if violating is None:
+        return checker.find_omission(memory) if isinstance(checker, _NAMING_OMISSIONS) else None
+    if not isinstance(checker, _NAMING_EVENTS):
+        return None
+
+    breach = checker.find_breach(memory, violating)
+    if breach is None or breach.name != "spurious compensation":
+        return breach
+    if sum(_is_cited(entry, breach) for entry in entries) <= 1:
+        return breach
+    assert isinstance(checker, AllOrCompensated)
+    clause = checker.describe_repetition(memory, violating)
+    return replace(breach, name="duplicate compensation", clause=clause)
+
+
+def _tag_entry(
+    trace: TraceData, entry: Entry, cited: Sequence[Entry], culprit: Entry | None
+) -> Tag:
+    emphasis = CITED if entry in cited else ""
+    if entry is culprit:
+        emphasis = CULPRIT
+    return Tag(entry.step, entry.find_lane(trace), entry.label, emphasis)
+
+
+def _explain_rest(trace: TraceData, node: str) -> list[str]:
+    """Return lines that say why a node does nothing more at the end of a run."""
+    assert trace.execution is not None
+    system = trace.execution.system
+    world = make_world(system, trace.states[-1])
+    lines = [Phrase("  ", line) for line in explain_standstill(system, world, node)]
+    return ["No further step has to run:", *lines] if lines else []
 
 
 def _describe_effect(trace: TraceData, entry: Entry) -> str:
@@ -132,23 +157,31 @@ def _find_causes(trace: TraceData, entry: Entry, entries: Sequence[Entry]) -> li
 
 
 def find_inversion(trace: TraceData, entries: Sequence[Entry]) -> Iterator[Message]:
-    """Yield the causal path to a delivery in the last step, from each broadcast that its sender had
-    delivered and its receiver has not.
+    """Yield the messages that show how a delivery in the last step violates causal order, if it does.
+
+    Its sender had delivered some broadcasts that its receiver has not. The path leads from those to it.
     """
-    deliveries = [e for e in entries if e.method == "deliver"]
-    for last in (e for e in deliveries if e.step == trace.length):
-        known = {e.value for e in deliveries if e.node == last.node}
-        for n, send in enumerate(entries):
-            if (send.method, send.value) == ("send", last.value):
-                earlier = (e for e in entries[:n] if e in deliveries and e.node == send.node)
-                if skipped := [e for e in earlier if e.value not in known]:
-                    yield from (
-                        m for e in (*skipped, last) for m in _find_causes(trace, e, entries)
-                    )
+    deliveries = [entry for entry in entries if entry.method == "deliver"]
+    for last in deliveries:
+        if last.step != trace.length:
+            continue
+        known = {entry.value for entry in deliveries if entry.node == last.node}
+        for position, send in enumerate(entries):
+            if send.method != "send" or send.value != last.value:
+                continue
+            at_sender = [entry for entry in entries[:position] if entry.node == send.node]
+            skipped = [
+                entry
+                for entry in at_sender
+                if entry.method == "deliver" and entry.value not in known
+            ]
+            if skipped:
+                for delivery in (*skipped, last):
+                    yield from _find_causes(trace, delivery, entries)
 
 
 def _find_carriers(trace: TraceData, send: Entry, lane: int | None) -> list[Message]:
-    """The messages to a node that a broadcast led to directly, if none of them has arrived.
+    """Return the messages that should have brought a broadcast to a node, if none of them has arrived.
 
     They are the sender's next messages, and those that a step sends on receiving one of these.
     If none is addressed to the node, the result is those that stopped on the way.
@@ -156,24 +189,28 @@ def _find_carriers(trace: TraceData, send: Entry, lane: int | None) -> list[Mess
     if send.lane is None:
         return []
     future = find_future(trace, (send.step, send.lane))
-    steps, stopped = {m.sent for m in future[:1]}, list[Message]()
-    while steps:
-        sent = [m for m in future if m.sent in steps]
-        if carriers := [m for m in sent if m.receiver == lane]:
-            return [] if any(m.fate == "received" for m in carriers) else carriers
-        stopped = stopped or [m for m in sent if m.fate != "received"]
-        steps = {m.ended for m in sent if m.fate == "received" and m.ended} - steps
+    sending_steps = {future[0].sent} if future else set()
+    stopped: list[Message] = []
+    while sending_steps:
+        hop = [message for message in future if message.sent in sending_steps]
+        if carriers := [message for message in hop if message.receiver == lane]:
+            has_arrived = any(message.fate == "received" for message in carriers)
+            return [] if has_arrived else carriers
+        if not stopped:
+            stopped = [message for message in hop if message.fate != "received"]
+        receipts = {
+            message.ended for message in hop if message.fate == "received" and message.ended
+        }
+        sending_steps = receipts - sending_steps
     return stopped
 
 
-def _explain(trace: TraceData, missed: Sequence[Message]) -> Iterator[str]:
-    for m in missed:
-        fate = (
-            "is still in flight"
-            if m.ended is None
-            else fill("was {} in {}", m.fate, StepRef(m.ended))
-        )
-        sender, receiver = trace.lanes[m.source].name, trace.lanes[m.receiver].name
-        yield fill(
-            "The {} that {} sent to {} in {} {}.", m.kind, sender, receiver, StepRef(m.sent), fate
-        )
+def _describe_fate(trace: TraceData, message: Message) -> str:
+    """Return a sentence on what became of a message that has not arrived."""
+    fate = "is still in flight"
+    if message.ended is not None:
+        fate = fill("was {} in {}", message.fate, StepRef(message.ended))
+    sender = trace.lanes[message.source].name
+    receiver = trace.lanes[message.receiver].name
+    template = "The {} that {} sent to {} in {} {}."
+    return fill(template, message.kind, sender, receiver, StepRef(message.sent), fate)

@@ -60,9 +60,10 @@ def list_refusals(trace: TraceData, subject: str, entries: Sequence[Entry]) -> I
     name = f"{subject}.denied"
     if name not in trace.states[0]:
         return
-    for number in dict.fromkeys(one.step for one in entries if one.method == "abort"):
+    for number in dict.fromkeys(entry.step for entry in entries if entry.method == "abort"):
         flags = trace.states[number][name]
-        if flags != trace.states[number - 1][name] if number else any(map(any, flags)):
+        is_new = flags != trace.states[number - 1][name] if number else any(map(any, flags))
+        if is_new:
             yield fill("the abort in {} is a refusal, which is not a response", StepRef(number))
 
 
@@ -76,10 +77,13 @@ def diagnose_liveness(trace: AnyTrace, recording: Recording, request: Request | 
     bar = recording.bars[cited[-1]]
     future = [] if bar.lane is None else find_future(trace, (bar.begun, bar.lane))
     last = trace.length if bar.ended is None else bar.ended
+    tags = trace.tags
+    if bar.ended is None:
+        tags += (Tag(None, bar.lane, "no response", CULPRIT),)
     return replace(
         trace,
         diagnosis=Diagnosis(breach.name, breach.sentence),
-        tags=trace.tags + (Tag(None, bar.lane, "no response", CULPRIT),) * (bar.ended is None),
+        tags=tags,
         missed=tuple(m.number for m in future if m.fate != "received" and m.sent <= last),
     )
 
@@ -87,42 +91,46 @@ def diagnose_liveness(trace: AnyTrace, recording: Recording, request: Request | 
 def _find_unanswered(
     trace: TraceData, recording: Recording, request: Request | None
 ) -> Breach | None:
+    """Name the operation of a waiting client that is refused or never answered."""
     if request is None:
         return None
-    for one, bar in zip(recording.operations, recording.bars, strict=True):
-        is_own = one.session in (request.client, "") and one.status is not Status.OK
-        if is_own and (bar.ended is None or bar.ended >= request.since):
-            outcome = "is refused" if one.status is Status.FAIL else "is never answered"
+    for operation, bar in zip(recording.operations, recording.bars, strict=True):
+        is_unanswered = (
+            operation.session in (request.client, "") and operation.status is not Status.OK
+        )
+        if is_unanswered and (bar.ended is None or bar.ended >= request.since):
+            outcome = "is refused" if operation.status is Status.FAIL else "is never answered"
             last = trace.length if bar.ended is None else bar.ended
             cuts = [step.cut for step in trace.steps[: last + 1] if step.cut is not None]
             during = f" during the partition {cuts[-1].text!s}" if cuts and cuts[-1].pairs else ""
-            call = f"{one.session or 'the client'}'s {recording.methods[one.id]}"
+            call = f"{operation.session or 'the client'}'s {recording.methods[operation.id]}"
             clause = f"{call} {outcome}{during}"
-            return Breach("unavailability", clause, (one.id,))
+            return Breach("unavailability", clause, (operation.id,))
     return None
 
 
 def _find_divergence(trace: TraceData, recording: Recording) -> Breach | None:
-    reads = [
-        one
-        for one, bar in zip(recording.operations, recording.bars, strict=True)
-        if one.status is Status.OK  # no update begins in the cycle, so none ends in it
-        if bar.ended is not None and bar.ended > (trace.loop or 0)
-    ]
-    for one, other in combinations(reads, 2):
-        if not _disagree(one, other):
+    """Name two reads in the cycle of a run that keep disagreeing."""
+    reads = []
+    for operation, bar in zip(recording.operations, recording.bars, strict=True):
+        ends_in_cycle = bar.ended is not None and bar.ended > (trace.loop or 0)
+        if ends_in_cycle and operation.status is Status.OK:  # no update begins or ends in the cycle
+            reads.append(operation)
+
+    for first, second in combinations(reads, 2):
+        if not _disagree(first, second):
             continue
-        if {one.f, other.f} <= {"read", "get"}:
-            first, second = (
-                f"{read.session or 'the client'} keeps reading {words.value(read.result)}"
-                for read in (one, other)
-            )
-            clause = f"{first}, and {second}"
+        if {first.f, second.f} <= {"read", "get"}:
+            clause = f"{_describe_reading(first)}, and {_describe_reading(second)}"
         else:
-            first, second = (str(recording.describe_call(read.id)) for read in (one, other))
-            clause = f"{first} keeps contradicting {second}"
-        return Breach("divergence", f"after the last update, {clause}", (one.id, other.id))
+            calls = [str(recording.describe_call(read.id)) for read in (first, second)]
+            clause = " keeps contradicting ".join(calls)
+        return Breach("divergence", f"after the last update, {clause}", (first.id, second.id))
     return None
+
+
+def _describe_reading(read: Operation) -> str:
+    return f"{read.session or 'the client'} keeps reading {words.value(read.result)}"
 
 
 def _disagree(one: Operation, other: Operation) -> bool:

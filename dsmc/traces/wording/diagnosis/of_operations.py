@@ -25,44 +25,46 @@ from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, list_t
 
 
 def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> AnyTrace:
-    """The trace with its operations and their anomaly."""
-    asked, modifiers = observer.promise.guarantee, observer.promise.words
-    recording = Recording(observer.history, story, spans_restarts=RECOVERED in modifiers)
-    spec = specification(observer.history)
-    verdict = decide(
-        guarantee(asked, modifiers), Operations(tuple(recording.operations)), spec, Budget()
-    )
+    """Return the trace with its operations, their anomaly, and the messages that link them."""
+    history = observer.history
+    promise = observer.promise
+    recording = Recording(history, story, spans_restarts=RECOVERED in promise.words)
+    spec = specification(history)
+    model = guarantee(promise.guarantee, promise.words)
+    verdict = decide(model, Operations(tuple(recording.operations)), spec, Budget())
     listed = tuple(map(words.named, recording.operations))
     if not isinstance(verdict, Violated):
         return replace(trace, reasons=listed, operations=tuple(recording.bars))
-    if observer.history.definition is not None:  # it may share its name with a built-in object
+
+    if history.definition is not None:  # it may share its name with a built-in object
         spec = replace(spec, name="")
-    breach = name_anomaly(asked, recording.operations, spec, verdict)
+    breach = name_anomaly(promise.guarantee, recording.operations, spec, verdict)
     *cited, culprit = recording.emphasise(breach)
-    read, details, missed = recording.bars[culprit], tuple[str, ...](), list[Message]()
+
+    details: tuple[str, ...] = ()
+    missed: list[Message] = []
     if not breach.is_specific:
         details = verdict.sentences
     elif cited and recording.operations[cited[0]].f != "read":
-        details, missed = _explain_gap(trace, recording.bars[cited[0]], read)
-    chain = []
-    for earlier, later in pairwise((*cited, culprit)):
-        chain += _find_link(trace, observer.history, recording, earlier, later)
-    if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and cited[1:]:
+        details, missed = _explain_gap(trace, recording.bars[cited[0]], recording.bars[culprit])
+    if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and len(cited) > 1:
         path = join(", then ", map(recording.describe_call, (*cited, culprit)))
         details += (fill("The causal path: {}.", path),)
+
+    chain = []
+    for earlier, later in pairwise((*cited, culprit)):
+        chain += _find_link(trace, history, recording, earlier, later)
+    chain += _find_round_trips(trace, recording.bars[culprit])
+
+    clause = breach.clause if breach.is_specific else ""
     return replace(
         trace,
         reasons=(*listed, *verdict.sentences),
-        diagnosis=Diagnosis(
-            breach.name,
-            breach.sentence,
-            details,
-            clause=breach.clause if breach.is_specific else "",
-        ),
+        diagnosis=Diagnosis(breach.name, breach.sentence, details, clause),
         operations=tuple(recording.bars),
         tags=tuple(recording.list_tags(numbered=not breach.is_specific)),
-        chain=tuple(dict.fromkeys(m.number for m in (*chain, *_find_round_trips(trace, read)))),
-        missed=tuple(m.number for m in missed),
+        chain=tuple(dict.fromkeys(message.number for message in chain)),
+        missed=tuple(message.number for message in missed),
     )
 
 
@@ -80,10 +82,9 @@ def _find_link(
         return _find_value_path(trace, history, recording, earlier, later)
     if operation.f == "read":
         for write in recording.operations:
-            is_candidate = write.f == "write" and write.object == operation.object
-            if is_candidate and (
-                path := _find_value_path(trace, history, recording, write.id, earlier)
-            ):
+            if write.f != "write" or write.object != operation.object:
+                continue
+            if path := _find_value_path(trace, history, recording, write.id, earlier):
                 return path
         return []
     if bar.lane is None or bar.ended is None:
@@ -125,31 +126,41 @@ def _find_round_trips(trace: TraceData, bar: Bar) -> list[Message]:
 
 
 def _explain_gap(trace: TraceData, update: Bar, read: Bar) -> tuple[tuple[str, ...], list[Message]]:
-    """Who can know of an update and where a later operation looked, and the messages that would have
-    connected them. A message need not carry the update, so nothing is said about its content.
+    """Explain why a read has missed an update.
+
+    Return a sentence if the two have reached disjoint sets of nodes, and the undelivered messages that
+    would have connected them. A message need not carry the update, so nothing is said about its content.
     """
     if update.lane is None or read.lane is None or not trace.messages:
         return (), []
-    trips = _find_round_trips(trace, read)
-    asked = {m.receiver for m in trips if m.receiver != read.lane or m.source == read.lane}
+    consulted = _find_contacts(read.lane, _find_round_trips(trace, read))
     future = find_future(trace, (update.begun, update.lane))
+    received = [message for message in future if message.fate == "received"]
+    reached = _find_contacts(update.lane, received)
+
     last = trace.length if update.ended is None else update.ended
     undelivered = [m for m in future if m.fate != "received" and m.sent <= last]
-    missed = [m for m in undelivered if m.receiver in {*asked, read.lane} - {update.lane}]
-    received = [m for m in future if m.fate == "received"]
-    reached = {m.receiver for m in received if m.receiver != update.lane or m.source == m.receiver}
-    if read.lane in {*reached, update.lane} or reached & asked or not (reached or asked or missed):
+    reading_side = {*consulted, read.lane} - {update.lane}
+    missed = [message for message in undelivered if message.receiver in reading_side]
+
+    could_know = read.lane in {*reached, update.lane} or not reached.isdisjoint(consulted)
+    has_messages = bool(reached or consulted or missed)
+    if could_know or not has_messages or _uses_shared_state(trace, update.begun):
         return (), missed
-    if _uses_shared_state(trace, update.begun):
-        return (), missed
-    writer, reader = trace.lanes[update.lane].name, trace.lanes[read.lane].name
+
+    writer = trace.lanes[update.lane].name
+    reader = trace.lanes[read.lane].name
     informed = reached - {update.lane}
-    went = Phrase("only ", _list_nodes(trace, informed)) if informed else "no other node"
-    is_relayed = not informed <= {m.receiver for m in received if m.source == update.lane}
-    heard = Phrase(went, " heard from ", writer, ", directly or not" * is_relayed)
-    looked = Phrase("only ", _list_nodes(trace, asked)) if asked else "no other node"
+    heard = fill("{} heard from {}", _name_only(trace, informed), writer)
+    if not informed <= {message.receiver for message in received if message.source == update.lane}:
+        heard = Phrase(heard, ", directly or not")
     template = "After {} began its update, {}, and {} consulted {}."
-    return (fill(template, writer, heard, reader, looked),), missed
+    return (fill(template, writer, heard, reader, _name_only(trace, consulted)),), missed
+
+
+def _find_contacts(client: int, messages: Iterable[Message]) -> set[int]:
+    """Return the receivers of some messages. The client counts only if it sends one to itself."""
+    return {m.receiver for m in messages if m.receiver != client or m.source == client}
 
 
 def _uses_shared_state(trace: TraceData, start: int) -> bool:
@@ -161,5 +172,6 @@ def _uses_shared_state(trace: TraceData, start: int) -> bool:
     return any(state[name] != first[name] for state in later for name in shared)
 
 
-def _list_nodes(trace: TraceData, lanes: Iterable[int]) -> str:
-    return join_with_and([trace.lanes[lane].name for lane in sorted(lanes)])
+def _name_only(trace: TraceData, lanes: Iterable[int]) -> str:
+    names = [trace.lanes[lane].name for lane in sorted(lanes)]
+    return Phrase("only ", join_with_and(names)) if names else "no other node"

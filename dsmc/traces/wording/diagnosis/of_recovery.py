@@ -38,12 +38,13 @@ def diagnose_recovery(
     entries: Sequence[Entry],
 ) -> AnyTrace:
     """Return the trace with its transactions, and with the events that contradict each other."""
-    _, violating, count = observe(observer, story)
-    entries = entries[:count]
+    _, violating, events_seen = observe(observer, story)
+    entries = entries[:events_seen]
     transactions = list_transactions(entries)
     owners = _find_owners(entries, transactions)
     events = _list_recorded(observer.history, story, entries, owners)
-    if violating is None:
+
+    if violating is None:  # no event is wrong, so the rows of the final state are
         if not isinstance(prop, Quiescent):
             return replace(trace, reasons=list_events(entries))
         world = make_world(system, trace.states[-1])

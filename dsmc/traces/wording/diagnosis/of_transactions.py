@@ -3,22 +3,34 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
+from dsmc.histories.model import Value
 from dsmc.histories.naming.transactions import name_anomaly
 from dsmc.histories.observing.transacting import TransactionObserver
 from dsmc.histories.verdict import Violated
 from dsmc.ir.system import Observer, Purpose
 from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.record.anomaly import find_anomaly, include_reader
-from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Dependency, Diagnosis, Tag, TraceData
+from dsmc.traces.record.data import (
+    CITED,
+    CULPRIT,
+    Anomaly,
+    AnyTrace,
+    Dependency,
+    Diagnosis,
+    Tag,
+    TraceData,
+)
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.operations import Transaction, list_transactions
 from dsmc.traces.record.phrases import list_terms
 from dsmc.traces.wording.diagnosis.observed import list_events, observe
 
-_READS, _WRITES = ("read", "read_where"), ("write",)
+_READS = ("read", "read_where")
+_WRITES = ("write",)
 #: The accesses at the two ends of each kind of dependency.
 _ENDS = {
     "ww": (_WRITES, _WRITES),
@@ -28,95 +40,117 @@ _ENDS = {
 }
 
 
+class _Evidence(NamedTuple):
+    """What a diagram highlights of an anomaly."""
+
+    #: The emphasis of the accesses that take part in it.
+    marks: dict[Entry, str]
+    #: Each stale read, with the same event at the step that has served its value.
+    served: dict[Entry, Entry]
+    cycle: Anomaly | None = None
+
+
 def diagnose_transactions(
     trace: AnyTrace, observer: Observer, story: Story, entries: Sequence[Entry]
 ) -> AnyTrace:
-    """The trace with its transactions, their anomaly and its dependency cycle."""
+    """Return the trace with its transactions, their anomaly and its dependency cycle."""
     checker = numbered(observer).remembers
     assert isinstance(checker, TransactionObserver)
-    memory, what, count = observe(observer, story)
-    entries = entries[:count]
-    history, verdict = (None, None) if what is None else checker.check(memory, what)
+    memory, violating, events_seen = observe(observer, story)
+    entries = entries[:events_seen]
+    history, verdict = (None, None) if violating is None else checker.check(memory, violating)
     if history is None or not isinstance(verdict, Violated):
         return replace(trace, reasons=list_events(entries))
+
     transactions = {tx.name: tx for tx in list_transactions(entries)}
     shown = include_reader(verdict)
     involved = [transactions[name] for name in map(str, shown.involved) if name in transactions]
-    served: dict[Entry, Entry] = {}
     if cycle := find_anomaly(history, shown):
-        ends = [_find_ends(edge, transactions) for edge in cycle.dependencies]
-        marks = {entry: CITED for pair in ends for entry in pair}
-        for edge, pair in zip(cycle.dependencies, ends, strict=True):
-            if pair and edge.kind in ("rw", "predicate rw"):
-                marks[pair[0]] = CULPRIT
-                served[pair[0]] = _find_reply(trace, pair[0], transactions[edge.before])
-        cycle = replace(
-            cycle,
-            transactions=tuple(
-                (name, _list_labels(transactions[name]) if name in transactions else accesses)
-                for name, accesses in cycle.transactions
-            ),
-            dependencies=tuple(
-                replace(edge, steps=tuple(served.get(e, e).step for e in pair))
-                for edge, pair in zip(cycle.dependencies, ends, strict=True)
-            ),
-        )
+        evidence = _locate_cycle(trace, cycle, transactions)
     else:
-        marks = _mark_dirty_read(involved)
+        evidence = _Evidence(_mark_dirty_read(involved), served={})
+
+    bars = []
+    tags = []
+    for tx in transactions.values():
+        bars.append(replace(tx.bar, emphasis=CITED if tx in involved else ""))
+        for entry in tx.entries:
+            emphasis = evidence.marks.get(entry, "")
+            tags.append(Tag(entry.step, entry.lane, tx.label_entry(entry), emphasis))
+    for read, reply in evidence.served.items():
+        if reply != read:
+            tags.append(Tag(reply.step, reply.lane, f"serves {read.node}'s read", CULPRIT))
+
     breach = replace(name_anomaly(shown), name=name_anomaly(verdict).name)
-    tags = [
-        Tag(e.step, e.lane, tx.label_entry(e), marks.get(e, ""))
-        for tx in transactions.values()
-        for e in tx.entries
-    ]
-    tags += [
-        Tag(reply.step, reply.lane, f"serves {read.node}'s read", CULPRIT)
-        for read, reply in served.items()
-        if reply != read
-    ]
     return replace(
         trace,
         reasons=(*list_events(entries), *verdict.sentences),
         diagnosis=Diagnosis(breach.name, breach.sentence),
-        anomaly=cycle,
-        operations=tuple(
-            replace(tx.bar, emphasis=CITED * (tx in involved)) for tx in transactions.values()
-        ),
+        anomaly=evidence.cycle,
+        operations=tuple(bars),
         tags=tuple(tags),
     )
 
 
+def _locate_cycle(
+    trace: TraceData, cycle: Anomaly, transactions: dict[str, Transaction]
+) -> _Evidence:
+    """Find the accesses at the ends of each dependency, and give the cycle their steps and labels."""
+    edges = [(edge, _find_ends(edge, transactions)) for edge in cycle.dependencies]
+    marks = {entry: CITED for _, ends in edges for entry in ends}
+    served = {}
+    for edge, ends in edges:
+        if ends and edge.kind in ("rw", "predicate rw"):
+            stale_read, _ = ends
+            marks[stale_read] = CULPRIT
+            served[stale_read] = _find_reply(trace, stale_read, transactions[edge.before])
+
+    dependencies = []
+    for edge, ends in edges:
+        steps = tuple(served.get(entry, entry).step for entry in ends)
+        dependencies.append(replace(edge, steps=steps))
+    boxes = []
+    for name, accesses in cycle.transactions:
+        labels = _list_labels(transactions[name]) if name in transactions else accesses
+        boxes.append((name, labels))
+    return _Evidence(marks, served, Anomaly(cycle.name, tuple(boxes), tuple(dependencies)))
+
+
 def _find_reply(trace: TraceData, read: Entry, transaction: Transaction) -> Entry:
-    """Move a read to the step that sent its value, if exactly one message since the transaction's
-    previous event has carried that value, and the read uses what its receipt has stored.
+    """Return a read as an event of the step that sent its value, or unchanged if that step is unclear.
+
+    Exactly one message since the transaction's previous event must have carried the value, and the
+    read must use what its receipt has stored.
     """
+    _, value, *_ = read.texts
     since = max((e.step for e in transaction.entries if e.step < read.step), default=read.step)
-    steps = (step for step in trace.steps[since + 1 : read.step + 1] if step.received)
-    received = (
-        trace.message(n) for s in steps if _feeds(trace, s.number, read.step) for n in s.received
-    )
-    replies = [
-        m
-        for m in received
-        if m.receiver == read.lane and read.texts[1] in map(str, list_terms(m.text))
-    ]
-    return (
-        replace(read, step=replies[0].sent, lane=replies[0].source) if len(replies) == 1 else read
-    )
+    replies = []
+    for step in trace.steps[since + 1 : read.step + 1]:
+        if step.received and _feeds(trace, step.number, read.step):
+            for message in map(trace.message, step.received):
+                if message.receiver == read.lane and value in map(str, list_terms(message.text)):
+                    replies.append(message)
+    if len(replies) != 1:
+        return read
+    return replace(read, step=replies[0].sent, lane=replies[0].source)
 
 
 def _feeds(trace: TraceData, earlier: int, later: int) -> bool:
     """Return whether a step is the later one, or writes data that it reads."""
-    assert trace.execution is not None
-    tracer, steps = Tracer(trace.execution.system), trace.execution.steps
-    states = (*trace.states, None)  # a step that fails has no state after it
-    first, second = (
-        tracer.list_accesses(steps[n - 1], trace.states[n - 1], states[n]) for n in (earlier, later)
-    )
-    no_data = {"", *Purpose.COUNTER.select(trace.execution.system.variables)}
-    targets = [one.target for one in first if one.target and one.target.variable not in no_data]
-    sources = (source for access in second for source in access.sources)
-    return earlier == later or any(one.overlaps(other) for one in sources for other in targets)
+    if earlier == later:
+        return True
+    run = trace.execution
+    assert run is not None
+    tracer = Tracer(run.system)
+    after = (*trace.states, None)  # a step that fails has no state after it
+    writer = tracer.list_accesses(run.steps[earlier - 1], trace.states[earlier - 1], after[earlier])
+    reader = tracer.list_accesses(run.steps[later - 1], trace.states[later - 1], after[later])
+
+    counters = Purpose.COUNTER.select(run.system.variables)
+    targets = [access.target for access in writer if access.target]
+    data = [target for target in targets if target.variable and target.variable not in counters]
+    sources = (source for access in reader for source in access.sources)
+    return any(source.overlaps(target) for source in sources for target in data)
 
 
 def _list_labels(transaction: Transaction) -> tuple[str, ...]:
@@ -124,34 +158,53 @@ def _list_labels(transaction: Transaction) -> tuple[str, ...]:
     return (*(entry.label for entry in transaction.entries[1:]), *outcome)
 
 
+def _get_key(access: Entry) -> Value:
+    return access.args[0]
+
+
+def _get_value(access: Entry) -> Value:
+    return access.args[1]
+
+
 def _find_ends(edge: Dependency, transactions: dict[str, Transaction]) -> tuple[Entry, ...]:
-    """The two conflicting accesses of a dependency; nothing if it has none."""
+    """Return the two conflicting accesses of a dependency, or nothing if it has none."""
 
     def select(name: str, methods: tuple[str, ...]) -> list[Entry]:
         entries = transactions[name].entries if name in transactions else ()
-        return [e for e in entries if e.method in methods and str(e.args[0]) == edge.key]
+        return [e for e in entries if e.method in methods and str(_get_key(e)) == edge.key]
 
-    first, second = _ENDS.get(edge.kind, ((), ()))
-    sources, targets = select(edge.before, first), select(edge.after, second)
+    source_methods, target_methods = _ENDS.get(edge.kind, ((), ()))
+    sources = select(edge.before, source_methods)
+    targets = select(edge.after, target_methods)
     if not sources or not targets:
         return ()
-    if edge.kind == "wr":
-        seen = (read for read in targets if read.args[1] == sources[-1].args[1])
-        return sources[-1], next(seen, targets[-1])
-    if edge.kind == "rw":
-        sources = [read for read in sources if read.args[1] != targets[-1].args[1]] or sources
-    return sources[-1 if edge.kind == "ww" else 0], targets[-1]
+    match edge.kind:
+        case "ww":
+            return sources[-1], targets[-1]
+        case "wr":
+            write = sources[-1]
+            seeing = (read for read in targets if _get_value(read) == _get_value(write))
+            return write, next(seeing, targets[-1])
+        case "rw":
+            write = targets[-1]
+            stale = (read for read in sources if _get_value(read) != _get_value(write))
+            return next(stale, sources[0]), write
+    return sources[0], targets[-1]
 
 
 def _mark_dirty_read(involved: Sequence[Transaction]) -> dict[Entry, str]:
-    """The reads of the first transaction, and what the others wrote or did to invalidate them."""
-    reads = [e for tx in involved[:1] for e in tx.entries if e.method in _READS]
-    others = [e for tx in involved[1:] for e in tx.entries]
+    """Mark the reads of the first transaction, and the writes and aborts that invalidate them."""
+    if not involved:
+        return {}
+    reader, *writers = involved
+    reads = [entry for entry in reader.entries if entry.method in _READS]
+    others = [entry for writer in writers for entry in writer.entries]
+    writes = [entry for entry in others if entry.method == "write"]
     if others:
-        written = {e.args for e in others if e.method == "write"}
-        reads = [e for e in reads if e.args[:2] in written]
-    keys = {e.args[0] for e in reads}
-    cited = (
-        e for e in others if e.method == "abort" or (e.method == "write" and e.args[0] in keys)
-    )
+        written = {write.args for write in writes}
+        reads = [read for read in reads if (_get_key(read), _get_value(read)) in written]
+
+    keys = set(map(_get_key, reads))
+    cited = [write for write in writes if _get_key(write) in keys]
+    cited += [entry for entry in others if entry.method == "abort"]
     return dict.fromkeys(cited, CITED) | dict.fromkeys(reads, CULPRIT)
