@@ -22,9 +22,11 @@ if TYPE_CHECKING:
 
 
 #: The emphasis of evidence for an anomaly, and of the event or operation that is wrong.
-CITED, CULPRIT = "cited", "culprit"
+CITED = "cited"
+CULPRIT = "culprit"
 #: The emphasis of a change that the property reads, and of one that the headline cites.
-STATE, WITNESS = "state", "witness"
+STATE = "state"
+WITNESS = "witness"
 
 
 class Lane(Frozen):
@@ -94,9 +96,9 @@ class Message(Frozen):
         """
         if self.forger is None:
             return ""
-        return (
-            "arbitrary" if self.forger == self.sender else "replayed" if self.replayed else "forged"
-        )
+        if self.forger == self.sender:
+            return "arbitrary"
+        return "replayed" if self.replayed else "forged"
 
     @property
     def source(self) -> int:
@@ -205,90 +207,142 @@ class Culprit(Frozen):
     decision: str = ""
 
 
-class Step(Frozen):
-    """One step. Number 0 is the start: what happened in the making of the initial state.
+class StepBasics(Frozen):
+    """What every step has: who takes it, and what it does to messages and variables."""
 
-    `lane` is the acting node's, None if no node acts. `fault` names the fault that the step
-    commits; `sort` says what sort of step it is (`handler`, `timeout`, `crash`, `partition`, …).
-    `sent`, `received`, `lost`, `dropped` are numbers of messages, `crashed` and `restarted` of
-    lanes. `cut` is what is cut off from now on, None if that did not change. `said` is what clients
-    asked and got, for histories. A `silent` step is only local bookkeeping, and `incidental` are the
-    changes outside the property's slice. `recovered` is the durable state that matters after a
-    restart.
-    """
-
+    #: Step 0 is the start: what happens in the making of the initial state.
     number: int
+    #: The lane of the acting node, or None if no node acts.
     lane: int | None
     title: str
+    #: Its kind, such as `handler`, `timeout`, `crash` or `partition`.
     sort: str
+    #: The fault that it commits, if any.
     fault: str
+    #: The name of its action, and where the spec has that, as in `line 12`.
     action: str
     place: str
+    #: The numbers of messages.
     sent: tuple[int, ...]
     received: tuple[int, ...]
     lost: tuple[int, ...]
     dropped: tuple[int, ...]
     changes: tuple[Change, ...]
+
+
+class StepCode(Frozen):
+    """The code that a step runs, and what its title says about that."""
+
+    #: The names and values of its action's parameters.
     labels: tuple[tuple[str, str], ...] = ()
-    crashed: tuple[int, ...] = ()
-    restarted: tuple[int, ...] = ()
-    cut: Cut | None = None
-    error: str = ""
-    said: tuple[str, ...] = ()
-    silent: bool = False
-    incidental: tuple[Change, ...] = ()
-    recovered: tuple[Change, ...] = ()
-    #: The events that it emits, such as `won(2)`; `won(2) at Server.2` if another node does.
-    emits: tuple[str, ...] = ()
-    abstract: AbstractStep | None = None
-    #: The effects that its title states.
-    stated: tuple[str, ...] = ()
-    #: Whether its node crashes during it, and the title without that remark, if the title has it.
-    is_interrupted: bool = False
-    interrupted_in: str = ""
-    #: The shared state that it reads and the property depends on.
-    reads: tuple[Change, ...] = ()
-    #: Its changes that give the witness its final values.
-    cited: tuple[Change, ...] = ()
-    #: Whether it is a tick that diagrams show in the row of the next one.
-    is_merged: bool = False
     thread: Thread | None = None
     #: Whether it begins a run of an action or timeout that is a thread.
     starts_thread: bool = False
-    operations: tuple[Operation, ...] = ()
-    #: The outcomes of its guard and branches, and the local names that later branches rest on.
-    branches: tuple[str, ...] = ()
     #: Whether it is an `if` of a thread.
     is_branch: bool = False
+    #: Whether a component takes it by itself, as when a store lets a lease expire.
+    is_server_step: bool = False
     #: Whether its title only names the variables that an atomic block changes.
     is_summary: bool = False
+    #: The effects that its title states.
+    stated: tuple[str, ...] = ()
     #: Always empty; earlier releases have this field.
     code: str = ""
-    #: Of a crash: the statements that the node's threads were about to run.
-    prevents: tuple[str, ...] = ()
+
+
+class StepEvents(Frozen):
+    """What a step reports, apart from messages and changes."""
+
+    #: Its events of histories, such as invocations and responses.
+    said: tuple[str, ...] = ()
+    #: The events that it emits, such as `won(2)`; `won(2) at Server.2` if another node does.
+    emits: tuple[str, ...] = ()
+    operations: tuple[Operation, ...] = ()
+    abstract: AbstractStep | None = None
+    #: The ticks that it stands for, if the run has too many to list each one; otherwise 0.
+    leap: int = 0
+    #: The range error that ends it, if any.
+    error: str = ""
+
+
+class StepFaults(Frozen):
+    """What a fault or a recovery does in a step."""
+
+    #: The lanes of the nodes that go down, and of those that come up.
+    crashed: tuple[int, ...] = ()
+    restarted: tuple[int, ...] = ()
+    #: What is cut off from now on, or None if that does not change.
+    cut: Cut | None = None
+    #: Whether its node crashes during it, and the title without that remark, if the title has it.
+    is_interrupted: bool = False
+    interrupted_in: str = ""
     #: Of an interrupted step: the volatile variables that it assigns before the crash resets them.
     erases: tuple[str, ...] = ()
+    #: Of a crash: the statements that the node's threads were about to run.
+    prevents: tuple[str, ...] = ()
+    #: Of a crash with torn writes: each unsynced value, and what the disk has in its place.
+    unsynced: tuple[Change, ...] = ()
+
+
+class StepRelevance(Frozen):
+    """How a step bears on the property. `selection` decides this."""
+
+    #: Its distance from the violation in the dependence graph.
+    distance: float = 0
+    #: Whether it is only local bookkeeping.
+    silent: bool = False
+    #: Whether it is a tick that diagrams show in the row of the next one.
+    is_merged: bool = False
+    #: Whether it only repeats other steps of a long run, and so is not explained (see `routine`).
+    is_routine: bool = False
+    #: Its changes outside the property's slice.
+    incidental: tuple[Change, ...] = ()
+    #: Its changes that give the witness its final values.
+    cited: tuple[Change, ...] = ()
+    #: The shared state that it reads and the property depends on.
+    reads: tuple[Change, ...] = ()
+    #: Of a restart: the durable state that matters afterwards.
+    recovered: tuple[Change, ...] = ()
+
+
+class StepExplanation(Frozen):
+    """The lines that can stand below the title of a step. `wording` writes them."""
+
+    #: The outcomes of its guard and branches, and the local names that later branches rest on.
+    branches: tuple[str, ...] = ()
+    #: Its statements that compute or pass on a value which the violation depends on, with their values.
+    sources: tuple[str, ...] = ()
+    #: The distance from the violation of each of its `branches` and `sources`.
+    distances: tuple[tuple[str, float], ...] = ()
     #: The values that it picks, or the wide ones that the start chooses, if the violation depends on them.
     picks: tuple[Change, ...] = ()
     #: The equations in which it rounds, wraps or caps such a value.
     calculations: tuple[str, ...] = ()
     #: Whether one of them does more than round.
     wraps_or_caps: bool = False
-    #: The ticks that it stands for, if the run has too many to list each one; otherwise 0.
-    leap: int = 0
-    #: Whether it only repeats other steps of a long run, and so is not explained (see `routine`).
-    is_routine: bool = False
-    #: Its statements that compute or pass on a value which the violation depends on, with their values.
-    sources: tuple[str, ...] = ()
-    #: Its distance from the violation, and that of each of its `branches` and `sources`.
-    distance: float = 0
-    distances: tuple[tuple[str, float], ...] = ()
     #: Sentences on the writes and messages that are missing at this point of the run.
     absences: tuple[str, ...] = ()
-    #: Whether a component takes it by itself, as when a store lets a lease expire.
-    is_server_step: bool = False
-    #: Of a crash with torn writes: each unsynced value, and what the disk has in its place.
-    unsynced: tuple[Change, ...] = ()
+
+
+class Step(StepExplanation, StepRelevance, StepFaults, StepEvents, StepCode, StepBasics):
+    """One step of a run. Each base class has one group of its fields."""
+
+    # Pickled traces and positional arguments rely on this order, so a new field goes at the end.
+    _fields = (
+        *StepBasics._fields,
+        "labels", "crashed", "restarted", "cut", "error", "said", "silent", "incidental", "recovered",
+        "emits", "abstract", "stated", "is_interrupted", "interrupted_in", "reads", "cited",
+        "is_merged", "thread", "starts_thread", "operations", "branches", "is_branch", "is_summary",
+        "code", "prevents", "erases", "picks", "calculations", "wraps_or_caps", "leap", "is_routine",
+        "sources", "distance", "distances", "absences", "is_server_step", "unsynced",
+    )  # fmt: skip
+    _defaults = (
+        StepCode._defaults
+        | StepEvents._defaults
+        | StepFaults._defaults
+        | StepRelevance._defaults
+        | StepExplanation._defaults
+    )
 
     @property
     def plain_title(self) -> str:
@@ -296,15 +350,17 @@ class Step(Frozen):
         if self.thread is None:
             return self.title
         parts = list(list_parts(self.title))
-        for n, part in enumerate(parts):
+        for position, part in enumerate(parts):
             if isinstance(part, Arguments) and part.items[-1].name == self.thread.parameter:
-                parts[n] = Arguments(part.items[:-1]) if part.items[:-1] else ""
+                others = part.items[:-1]
+                parts[position] = Arguments(others) if others else ""
         return Phrase(*parts)
 
 
 class Need(Frozen):
-    """What becomes of a violation without the faults that `steps` commit: of that kind none, or at
-    `most` so many. `verdict` is that of the property then; `text` says all this.
+    """The `verdict` of the property if the `fault` that some `steps` commit occurs at `most` so often.
+
+    `text` says this in a sentence.
     """
 
     fault: str
@@ -380,44 +436,43 @@ class Execution(Frozen):
 
 
 class TraceData(Frozen):
-    """A run that shows something.
-
-    `name` is the property's, `verdict` what the run shows of it (`violated`, `reached`;
-    of a scenario `possible`, or `impossible` if the run is as far as one gets); `reasons` say why,
-    one sentence each. `states` are the plain values of all variables, before
-    the first step and after each (one fewer if the last step has no result). A run that goes on for ever
-    has a `loop`: it goes on as it did after so many steps, and if these are all, it stays as it is.
-    `operations` are those of the histories that it is about, `needs` what is known of the faults that it
-    needs. Messages that are alike may arrive `as_one`, though each should by itself: then it may be none.
-    `copies` says whether it takes messages that are duplicated. `relevant` has the initial and final
-    values of the variables that the property reads, and `decisive` is the step that decides it.
-    `chain` are the numbers of the messages that lead to the violation, and `missed` of those whose
-    delivery would have avoided it.
-    """
+    """A run that decides a property, step by step, with its explanation."""
 
     spec: str
     model: str
+    #: The name of the property.
     name: str
+    #: `violated` or `reached`. A scenario is `possible`, or `impossible` if it gets no further.
     verdict: str
     headline: str
     doc: str
     lanes: tuple[Lane, ...]
     steps: tuple[Step, ...]
     messages: tuple[Message, ...]
+    #: Why the run has its verdict, one sentence each.
     reasons: tuple[str, ...]
+    #: The values of all variables at the start and after each step, except a last step that fails.
     states: tuple[dict[str, Any], ...]
     variables: tuple[tuple[str, Any], ...]
+    #: Of an infinite run: the steps after this one repeat forever. If there are none, nothing happens.
     loop: int | None = None
+    #: The operations of the histories that the run is about.
     operations: tuple[Bar, ...] = ()
+    #: What is known of the faults that the violation needs.
     needs: tuple[Need, ...] = ()
+    #: Whether identical messages arrive as one, so that the real system may have no such run.
     as_one: bool = False
+    #: Whether it receives duplicated messages.
     copies: bool = False
+    #: The initial and final values of the variables that the property reads.
     relevant: tuple[Change, ...] = ()
+    #: The step that decides the property.
     decisive: int | None = None
     anomaly: Anomaly | None = None
     execution: Execution | None = None
     diagnosis: Diagnosis | None = None
     tags: tuple[Tag, ...] = ()
+    #: The numbers of the messages that lead to the violation, and of those that could have avoided it.
     chain: tuple[int, ...] = ()
     missed: tuple[int, ...] = ()
     #: What the verdict is about, if `name` is not a name from the spec.
