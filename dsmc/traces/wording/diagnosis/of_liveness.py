@@ -123,8 +123,9 @@ def _find_divergence(trace: TraceData, recording: Recording) -> Breach | None:
         if {first.f, second.f} <= {"read", "get"}:
             clause = f"{_describe_reading(first)}, and {_describe_reading(second)}"
         else:
-            calls = [str(recording.describe_call(read.id)) for read in (first, second)]
-            clause = " keeps contradicting ".join(calls)
+            first_call = str(recording.describe_call(first.id))
+            second_call = str(recording.describe_call(second.id))
+            clause = f"{first_call} keeps contradicting {second_call}"
         return Breach("divergence", f"after the last update, {clause}", (first.id, second.id))
     return None
 
