@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc import load
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.compile import program_of, warnings
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +40,9 @@ role A {
 
 
 def list_warned_lines(path):
-    found = [(warning.span.line, warning.code) for warning in warnings(*load(path))]
+    (job,) = load(path)
+    program_of(job)  # a spec with errors would have no warnings either
+    found = [(warning.span.line, warning.code) for warning in warnings(job)]
     return [(line, code) for line, code in found if code in ("D871", "D872")]
 
 
@@ -52,3 +54,71 @@ def test_the_marked_lines_get_a_warning(spec):
 
 def test_there_is_no_warning_without_a_guarantee(spec):
     assert list_warned_lines(spec(SPEC)) == []
+
+
+CLERK = """import "std/database.dsm"
+use db: Database<0..1, 0..1>
+enum Problem { Taken }
+role Clerk {
+  var kept: 0..1 = 0
+  var flag: bool = false
+  fun next_value(): 0..1 = 1 - kept
+  proc store(n: 0..1) { db.begin(); db.write(0, n); db.commit() }
+  proc balance(): 0..1 { let row = db.read(0); if row != none { return row? }; return 0 }
+  proc is_free(): bool { if db.read(0) == none { return true }; return false }
+  proc demand_free() { if db.read(0) == none { return }; throw Taken }
+  proc still_is(n: 0..1): bool { if balance() == n { return true }; return false }
+  process { CODE }
+}
+guarantee serializable(db)
+"""
+FAULTY = {
+    "early return": "store(balance())",
+    "constant results": "if is_free() { store(1) }",
+    "flag": "if db.read(0) == none { flag := true }; if flag { store(1) }",
+    "function": "kept := db.read(0)?; store(next_value())",
+    "nested exit": "if db.read(0) != none { if not flag { stop } }; store(1)",
+    "exception": "try { demand_free(); store(1) } catch Taken { skip }",
+    "handler": "try { db.begin(); kept := db.read(0)?; db.commit() } catch { store(kept) }",
+    "polling": "loop { if db.read(0) == none { break } }; store(1)",
+    "wait": "let row = db.read(0); if not flag { await row == none }; store(1)",
+    "scan": "let rows = db.scan(); for k in rows.keys { store(1) }",
+    "key": "let k = db.read(0)?; db.delete(k)",
+    "claim": "db.begin(); let k = db.claim(0); db.commit(); if k != none { store(1) }",
+    "next iteration": "loop { store(kept); kept := db.read(0)? }",
+    "optional begin": "if flag { db.begin() }; db.write(0, 1 - db.read(0)?)",
+    "optional commit": "db.begin(); kept := db.read(0)?; if flag { db.commit() }; db.write(0, kept)",
+    "rollback": "db.begin(); kept := db.read(0)?; db.rollback(); db.write(0, kept)",
+    "new begin": "db.begin(); kept := db.read(0)?; db.rollback(); store(kept)",
+    "other test": "kept := db.read(0)?; db.begin(); if db.read(0) != none { db.write(0, kept) }",
+    "other thread": "store(kept) }\naction fetch { kept := db.read(0)?",
+}
+CORRECT = {
+    "two begins": "either { db.begin(); kept := balance() } or { db.begin() }; db.write(0, kept)",
+    "retry": "loop { try { db.begin(); db.write(0, balance()); db.commit(); break } catch { skip } }",
+    "finished test": "if is_free() { db.read(1) }; store(1)",
+    "finished retry": "loop { if db.update_if(0, balance(), 1) { break } }; store(1)",
+    "other iteration": "loop { either { let row = db.read(0); await row == none } or { store(1) } }",
+    "later read": "store(kept); kept := db.read(0)?",
+    "comparison": "kept := balance(); db.begin(); if still_is(kept) { db.write(0, 1 - kept) }",
+    "second test": "if is_free() { db.begin(); if is_free() { db.write(0, 1) } }",
+    "new key": "db.insert(db.read(0)?, 1)",
+    "constant begin": "let wanted = true; if wanted { db.begin() }; db.write(0, 1 - db.read(0)?)",
+}
+
+
+@pytest.mark.parametrize("name", FAULTY)
+def test_each_spelling_of_a_race_gets_the_warning(spec, name):
+    warned = list_warned_lines(spec(CLERK.replace("CODE", FAULTY[name])))
+    assert [code for _, code in warned] == ["D871"]
+
+
+@pytest.mark.parametrize("name", CORRECT)
+def test_isolated_and_optimistic_code_gets_none(spec, name):
+    assert list_warned_lines(spec(CLERK.replace("CODE", CORRECT[name]))) == []
+
+
+def test_a_fault_can_lead_to_the_write(spec):
+    code = "kept := db.read(0)?; try { call: flag := true } catch { store(kept) }"
+    text = CLERK.replace("CODE", code) + "faults { fail call }"
+    assert [code for _, code in list_warned_lines(spec(text))] == ["D871"]

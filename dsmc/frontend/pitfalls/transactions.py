@@ -23,7 +23,7 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
     """Warn of locks that end with their statement, and of effects whose time is unclear or too late."""
     if not any(any(list_marks(block)) for block in code_of(written)):
         return
-    program = _add_failures(written)
+    program = procs(add_failures(written))
     threads = (analyse(program, p)[1] for code in program.codes for p in code.processes)
     blocks: dict[Span, bool] = {}
     for found, instances in ((one, every) for every in threads for one in every):
@@ -58,11 +58,11 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
         )
 
 
-def _add_failures(program: Program) -> Program:
-    """Return the code that lowering analyses: a fault can lead a transaction into a `catch`."""
+def add_failures(program: Program) -> Program:
+    """Add the throws of faults, as lowering does. They can lead a transaction into a `catch`."""
     with suppress(Mistakes):  # lowering reports them
-        program = fail(program)
-    return procs(program)
+        return fail(program)
+    return program
 
 
 def _warn_unmarked(
