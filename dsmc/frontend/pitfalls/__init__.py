@@ -1,7 +1,10 @@
-"""Constructs whose defined meaning can make a verdict misleading.
+"""Warns of constructs whose defined meaning can make a verdict misleading.
 
-Each check looks at one model, with its constants, faults and properties, and names the places where
-the construct may matter. `checker/review/hazards/` confirms or refutes them on explored states.
+Example: no crash can interrupt `start`, so a broadcast there looks reliable whatever the faults are.
+
+Each check looks at one model, with its constants, faults and properties, and names the places where such
+a construct may matter. `checker/review/hazards/` confirms or refutes them on explored states. No check
+changes a verdict, but a warning may be all that tells a user not to rely on one.
 """
 
 from __future__ import annotations
@@ -42,22 +45,35 @@ from dsmc.ir.simplify import simplify_block
 def list_suspects(written: Program) -> Iterator[Suspect]:
     """Yield the possible pitfalls of a type-checked program."""
     inlined = procs(written)
-    yield from map(Suspect, (*effects.check_histories(inlined), *effects.check_labels(inlined)))
+    yield from _check_all_code(written, inlined)
+
+    simplified = map_all(inlined, simplify_block)
+    possible_faults = tuple(fault for fault in simplified.faults if fault.limit != 0)
+    yield from _check_enabled_code(written, replace(simplified, faults=possible_faults))
+
+
+def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
+    """Run the checks that need the calls or the expressions as they were written."""
+    yield from map(Suspect, effects.check_histories(inlined))
+    yield from map(Suspect, effects.check_labels(inlined))
     yield from map(Suspect, constants.check_conditions(inlined))
     yield from map(Suspect, transactions.check_transactions(written))
     yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, stores.check_stores(written))
     yield from map(Suspect, isolation.check_boundaries(written))
-    yield from map(Suspect, (*threads.check_sessions(inlined), *threads.check_holders(inlined)))
+    yield from map(Suspect, threads.check_sessions(inlined))
+    yield from map(Suspect, threads.check_holders(inlined))
     yield from sessions.check_clients(inlined, inlined.promises)
     if has_partition(inlined):
         yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
         yield from map(Suspect, shared_steps.check_node_use(inlined, code))
-    program = map_all(inlined, simplify_block)
-    program = replace(program, faults=tuple(f for f in program.faults if f.limit != 0))
+
+
+def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]:
+    """Run the checks of the `program` without the branches and faults that its constants turn off."""
     for code in program.codes:
         yield from quorums.check_competition(program, code)
         yield from quorums.check_subsets(code)
@@ -76,8 +92,9 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
 
 def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
     """Yield the warnings that are likely without a search. Only a search can find a repeat."""
-    suspects = list_suspects(program)
-    return (s.warning for s in suspects if s.likely and not isinstance(s.situation, Repeat))
+    for suspect in list_suspects(program):
+        if suspect.likely and not isinstance(suspect.situation, Repeat):
+            yield suspect.warning
 
 
 def has_partition(program: Program) -> bool:

@@ -1,4 +1,9 @@
-"""Finds the aborts that `available` takes as responses, although a partition may force them."""
+"""Finds the aborts that `available` takes as responses, although a partition may force them.
+
+Example: with `if has_lease { tx.commit } else { tx.abort }`, a node that is cut off aborts every transaction,
+and still seems available. An abort is surely voluntary only if what the transaction has read decides it.
+The warnings come from the analysis that classifies the aborts for lowering, so the two cannot disagree.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +19,8 @@ from dsmc.ir.protocol import Program
 
 def check_aborts(program: Program, promises: Iterable[Promise]) -> Iterator[Diagnostic]:
     """Warn of unclear aborts, given the guarantees to check under a partition. Needs: no procedures."""
-    available = (one for one in promises if one.guarantee == "available")
-    histories = {one.history: find_history(program, one) for one in available}
+    available = (promise for promise in promises if promise.guarantee == "available")
+    histories = {promise.history: find_history(program, promise) for promise in available}
     for name, history in histories.items():
         if find_subject(history) is not Subject.TRANSACTIONS:
             continue

@@ -1,4 +1,12 @@
-"""Receivers and messages that a broadcast history does not record, so that its guarantees miss them."""
+"""Finds receivers and messages that a broadcast history does not record, so that its guarantees miss them.
+
+Example: a role that handles the broadcast message but has no `b.deliver` is outside the group, so
+`reliable(b)` holds although it never delivers. Likewise, `causal_order(b)` cannot know that a private `Go`
+made one broadcast depend on another.
+
+The guarantees see only events. So we look for the messages on whose receipt an event is recorded, and ask
+where else they go. A role that passes messages on may be a broker, and need not deliver.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +23,7 @@ from dsmc.frontend.guarantees import (
 )
 from dsmc.frontend.lower.recorders import list_recorders, note_recorders
 from dsmc.frontend.lower.routines import list_kinds
-from dsmc.frontend.pitfalls.traffic import receives
+from dsmc.frontend.pitfalls.traffic import find_events, list_receives
 from dsmc.histories.declarations import Subject
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -123,19 +131,14 @@ def _find_triggers(program: Program, history: str, method: str) -> set[str]:
         receipt.pattern.kind
         for code in program.codes
         for receipt in _list_receipts(code)
-        if _records(receipt.body, history, method)
+        if find_events([receipt.body], history, method)
     }
 
 
 def _list_receipts(code: RoleCode) -> Iterator[_Receipt]:
     for handler in code.handlers:
         yield _Receipt(handler.pattern, handler.body)
-    for receive in receives(code):
+    for receive in list_receives(code):
         for arm in receive.arms:
             if arm.pattern is not None:
                 yield _Receipt(arm.pattern, arm.body)
-
-
-def _records(block: s.Block, history: str, method: str) -> bool:
-    events = (statement for statement in s.walk(block) if isinstance(statement, s.Event))
-    return any((event.history, event.method) == (history, method) for event in events)

@@ -1,4 +1,8 @@
-"""Constant conditions that lowering cannot afford to evaluate, and therefore treats as variable."""
+"""Finds the constant conditions that lowering cannot afford to evaluate, and therefore treats as variable.
+
+Example: `if forall a in 1..9999, b in 1..9999: a + b > 1 { … }` takes a step in a process, whereas `if true`
+takes none. This check uses the same evaluator and limit as lowering, so both give up on the same tests.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +20,11 @@ from dsmc.ir.total import Functions
 
 
 def check_conditions(program: Program) -> Iterator[Diagnostic]:
-    """Warn of them in the code of roles, where a constant test has rules of its own. Needs: no procedures."""
+    """Warn of costly conditions in the code of roles, where a constant test has rules of its own. Needs: no procedures."""
     functions = {function.name: function for function in program.functions}
     for code in program.codes:
-        guards = [one.when for one in code.actions] + [one.when for one in code.handlers]
+        guards = [action.when for action in code.actions]
+        guards += [handler.when for handler in code.handlers]
         for block in (tuple(map(s.Require, guards)), *list_blocks(code)):
             for test in _find_costly(block, functions, {}, frozenset()):
                 yield Diagnostic(
@@ -34,7 +39,7 @@ def check_conditions(program: Program) -> Iterator[Diagnostic]:
 def _find_costly(
     block: s.Block, functions: Functions, known: Known, costly: frozenset[str]
 ) -> Iterator[x.Expr]:
-    """Yield such tests. `costly` has the locals whose constant value is not known for the same reason."""
+    """Yield the costly tests of a block. The `costly` locals are constants whose values are too costly."""
 
     def is_costly(e: x.Expr) -> bool:
         free = x.find_usage(e).free
@@ -46,7 +51,8 @@ def _find_costly(
         if e.type == t.BOOL and is_costly(e):
             yield e
         else:
-            yield from (test for part in x.children(e) for test in find_tests(part))
+            for part in x.children(e):
+                yield from find_tests(part)
 
     for statement in block:
         match statement:
@@ -55,6 +61,7 @@ def _find_costly(
             case s.Let(name, value) if constant := fold_constant(value, functions, known):
                 known = {**known, name: constant.value}
             case s.Let() | s.If() | s.While() | s.Require() | s.Await() | s.Pick() | s.Receive():
-                yield from (test for e in s.exprs_of(statement) for test in find_tests(e))
+                for expr in s.exprs_of(statement):
+                    yield from find_tests(expr)
         for inner in s.blocks_of(statement):
             yield from _find_costly(inner, functions, known, costly)

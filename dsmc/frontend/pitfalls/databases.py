@@ -1,4 +1,9 @@
-"""Finds the changes of a database that bypass its operations."""
+"""Finds the changes of a database that bypass its operations.
+
+Example: `db.rows[k] := 0` in an action can overwrite a committed row, and `serializable(db)` still holds.
+Only the component's own code records events, so each other assignment to the rows is missing from the
+history. That is harmless only in the initial state, before any transaction has begun.
+"""
 
 from __future__ import annotations
 

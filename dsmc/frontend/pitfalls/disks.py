@@ -1,4 +1,9 @@
-"""What a model assumes about the disk behind its `buffered` variables."""
+"""Tells what a model assumes about the disk behind its `buffered` variables.
+
+Example: after `pages[1] := a; pages[2] := b; sync`, a real crash can leave only the second page on disk. A
+model has that behaviour only `with torn writes`, so without them the report states the assumption. It
+concerns only variables that are overwritten, since a log that only grows loses a suffix in any case.
+"""
 
 from __future__ import annotations
 
@@ -19,22 +24,22 @@ def describe_disk_assumptions(program: Program) -> Iterator[str]:
     """Yield a sentence for each way in which the model's crashes are kinder than a real disk."""
     crashes = [f for f in program.faults if TORN in FAULTS[f.name].words and f.limit != 0]
     untorn = []
-    whole = []
+    with_whole_maps = []
     for variable in _list_overwritten(program):
         faults = [fault for fault in crashes if fault.role == variable.owner]
         if any(TORN not in fault.flags for fault in faults):
             untorn.append(f"`{variable.name}`")
         elif faults and _has_map_in_page(variable.type):
-            whole.append(f"`{variable.name}`")
+            with_whole_maps.append(f"`{variable.name}`")
 
     if untorn:
         yield (
             f"only an atomic `sync` overwrites buffered {', '.join(untorn)} on disk;"
             f" to drop this assumption, add `{TORN}` to the fault"
         )
-    if whole:
+    if with_whole_maps:
         yield (
-            f"a map inside another value of {', '.join(whole)} never tears;"
+            f"a map inside another value of {', '.join(with_whole_maps)} never tears;"
             " to drop this assumption, make it a variable of its own"
         )
 

@@ -1,4 +1,12 @@
-"""Pitfalls where a declared fault has less effect than it seems to."""
+"""Finds the places where a declared fault has less effect than it seems to.
+
+Example: `start { broadcast M to B }` is part of the initial state, so with `crash A` every node of B still
+gets the message. This matters only if a fault could separate two effects of `start`, and a property could
+notice (`_could_split`). The suspect carries the program with `on start`, so that a search can confirm it.
+
+A restart is another such fault: a guarantee about correct nodes says nothing of a node that has crashed
+once, even if it runs again.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +21,8 @@ from dsmc.frontend.lower.network.wire import can_be
 from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.liveness import checks_progress
 from dsmc.frontend.pitfalls.suspect import Suspect
-from dsmc.frontend.pitfalls.traffic import blocks
-from dsmc.frontend.pitfalls.values import may_hold, possible_values
+from dsmc.frontend.pitfalls.traffic import find_events, list_routine_bodies
+from dsmc.frontend.pitfalls.values import list_values, may_hold
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -34,24 +42,39 @@ def list_restarting(program: Program) -> set[t.Role | None]:
 
 
 def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
-    """`start` is part of the initial state, so no fault strikes before or during it."""
-    start = tuple(st for block in code.start for st in block)
+    """Warn if a fault would affect the code of `start`, were that a step."""
+    start = tuple(statement for block in code.start for statement in block)
     sends = [st for st in s.walk(start) if isinstance(st, s.Send | s.Broadcast)]
-    likely = [st for st in sends if any(_escapes(program, f, st, start) for f in program.faults)]
-    stops = any(f.role == code.role and f.name in (*STOPPING, SLOW) for f in program.faults)
     labels = {fault.label for fault in program.faults if fault.name in THROWING}
-    spared = [st for st in s.walk(start) if isinstance(st, s.Labelled) and st.label in labels]
-    if spared or likely or (sends and stops and checks_progress(program)):
-        warning = Diagnostic(
-            "D806",
-            "no fault can interrupt `start`",
-            (spared or likely or sends)[0].span,
-            f"{'never throws' if spared else 'always sent in full'}, as part of the initial state",
-            "write `on start { … }` to make it a step that faults can affect",
-        )
-        codes = tuple(_defer_start(c) if c.role == code.role else c for c in written.codes)
-        safe_form = partial(replace, codes=codes)
-        yield Suspect(warning, safe_form=safe_form, needs_fault=True, likely=bool(spared or likely))
+    never_throwing = [
+        st for st in s.walk(start) if isinstance(st, s.Labelled) and st.label in labels
+    ]
+
+    spared: list[s.Statement] = list(never_throwing)
+    for send in sends:
+        if any(_could_split(program, fault, send, start) for fault in program.faults):
+            spared.append(send)
+    is_likely = bool(spared)
+
+    # Less often, it matters that a node cannot stop before it sends anything.
+    own_faults = {fault.name for fault in program.faults if fault.role == code.role}
+    if own_faults & {*STOPPING, SLOW} and checks_progress(program):
+        spared += sends
+    if not spared:
+        return
+
+    effect = "never throws" if never_throwing else "always sent in full"
+    warning = Diagnostic(
+        "D806",
+        "no fault can interrupt `start`",
+        spared[0].span,
+        f"{effect}, as part of the initial state",
+        "write `on start { … }` to make it a step that faults can affect",
+    )
+    codes = tuple(_defer_start(c) if c.role == code.role else c for c in written.codes)
+    yield Suspect(
+        warning, safe_form=partial(replace, codes=codes), needs_fault=True, likely=is_likely
+    )
 
 
 def _defer_start(code: RoleCode) -> RoleCode:
@@ -59,32 +82,38 @@ def _defer_start(code: RoleCode) -> RoleCode:
     start = tuple(st for block in code.start for st in block)
     plain = (s.Assign, s.Sync, s.Event, s.Mark)
     kept = tuple(takewhile(lambda statement: isinstance(statement, plain), start))
-    later = tuple(st for a in code.actions if a.name == ON_START for st in a.body)
-    step = RoleAction(ON_START, (), x.TRUE, (*start[len(kept) :], *later), Fairness.WEAK, False)
+
+    body = start[len(kept) :]
+    for action in code.actions:
+        if action.name == ON_START:
+            body += action.body
+    step = RoleAction(ON_START, (), when=x.TRUE, body=body, fairness=Fairness.WEAK, timeout=False)
     others = (action for action in code.actions if action.name != ON_START)
     return replace(code, start=(kept,), actions=(step.at(start[0].span), *others))
 
 
-def _escapes(program: Program, fault: Fault, send: s.Send | s.Broadcast, start: s.Block) -> bool:
-    """Could the fault separate the effects of `start` if it were a step?"""
+def _could_split(
+    program: Program, fault: Fault, send: s.Send | s.Broadcast, start: s.Block
+) -> bool:
+    """Return whether a fault could separate a send from other effects of `start`, were that a step."""
     networks = {program.message(kind).network for kind in list_kinds(send.message)}
-    stopped = fault.role if fault.name in STOPPING else None
+    stopped_role = fault.role if fault.name in STOPPING else None
     if NetworkKind.SYNCHRONOUS in networks:
-        ends = (
-            send.sender.type,
-            send.to.type.of if isinstance(send.to.type, t.Set) else send.to.type,
-        )
-        return fault.name in SEPARATING or any(stopped and can_be(end, stopped) for end in ends)
-    if (
-        stopped != send.sender.type
-        or fault.name in (BYZANTINE, CASCADE)
-        or "between steps" in fault.flags
-    ):
+        if stopped_role is None:
+            return fault.name in SEPARATING
+        receiver = send.to.type.of if isinstance(send.to.type, t.Set) else send.to.type
+        return can_be(send.sender.type, stopped_role) or can_be(receiver, stopped_role)
+
+    is_between_steps = fault.name in (BYZANTINE, CASCADE) or "between steps" in fault.flags
+    if stopped_role != send.sender.type or is_between_steps:
         return False
+
     # To a safety property an unsent message looks like a late one, unless it leaves a gap in a queue.
-    gap = NetworkKind.FIFO in networks and fault.name in _RESTARTING
-    if (gap or checks_progress(program)) and _sends_several(start):
+    leaves_gap = NetworkKind.FIFO in networks and fault.name in _RESTARTING
+    if (leaves_gap or checks_progress(program)) and _sends_several(start):
         return True
+
+    # A crash could also fall between the send and a later write to disk.
     durable = {v.name for v in program.variables if v.storage is Storage.STABLE}
     statements = tuple(s.walk(start))
     later = statements[statements.index(send) :]
@@ -112,7 +141,7 @@ def _sends_several(start: s.Block) -> bool:
                 case s.Send():
                     new = [path]
                 case s.Broadcast(_, _, to):
-                    sizes = (len(v) for v in possible_values(to) or () if isinstance(v, frozenset))
+                    sizes = (len(v) for v in list_values(to) or () if isinstance(v, frozenset))
                     new = [path] * max(sizes, default=2)
                     several |= len(new) > 1
                 case s.For() | s.While():
@@ -127,7 +156,7 @@ def _sends_several(start: s.Block) -> bool:
 
 
 def check_restarts(program: Program) -> Iterator[Diagnostic]:
-    """Guarantees about nodes that did not crash say nothing of a node that has restarted."""
+    """Warn of each guarantee that covers only nodes which never crashed, if a node can restart."""
     restarting = list_restarting(program)
     covered = {(p.guarantee, p.history) for p in program.promises if RECOVERED in p.words}
     for promise in program.promises:
@@ -152,13 +181,15 @@ def check_restarts(program: Program) -> Iterator[Diagnostic]:
 
 
 def _is_excused(code: RoleCode, history: History) -> bool:
-    def has(method: str, *bodies: s.Block) -> bool:
-        events = (st for body in bodies for st in s.walk(body) if isinstance(st, s.Event))
-        return any((event.history, event.method) == (history.name, method) for event in events)
-
-    everything = (*code.start, *blocks(code))
+    """Return whether a role takes part in a history, but is no longer judged after a restart."""
+    ordinary_code = (*code.start, *list_routine_bodies(code))
     if history.object == "replicas":
-        return has("show", *everything) and not has("show", *(h.body for h in code.on_restart))
-    return history.of == code.role or (
-        history.object == "broadcast" and has("deliver", *everything)
+        on_restart = [hook.body for hook in code.on_restart]
+        if find_events(on_restart, history.name, "show"):
+            return False
+        return bool(find_events(ordinary_code, history.name, "show"))
+    if history.of == code.role:
+        return True
+    return history.object == "broadcast" and bool(
+        find_events(ordinary_code, history.name, "deliver")
     )

@@ -1,4 +1,9 @@
-"""Pitfalls of temporal properties."""
+"""Finds temporal properties that check something other than they seem to.
+
+Example: `ltl safe { x < 3 }` looks like an invariant, but a formula without a temporal operator concerns
+only the first state. And `eventually { 1 div x == 1 }` reports no range error for `x == 0`. We try the
+values of a condition's variables to see whether it can be undefined; a search then confirms that it is.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +12,7 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.frontend.guarantees import has_quiescent_part, is_temporal
 from dsmc.frontend.pitfalls.suspect import Condition, Suspect
-from dsmc.frontend.pitfalls.values import UNDEFINED, possible_values
+from dsmc.frontend.pitfalls.values import UNDEFINED, list_values
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import certain
 from dsmc.ir.system import NoDeadlock, Quiescent, Temporal
@@ -16,9 +21,9 @@ from dsmc.ir.temporal import Now, conditions
 
 def checks_liveness(program: Program) -> bool:
     """Does any property depend on fairness?"""
-    return any(isinstance(p, Temporal) for p in program.properties) or any(
-        is_temporal(program, promise) for promise in program.promises
-    )
+    if any(isinstance(prop, Temporal) for prop in program.properties):
+        return True
+    return any(is_temporal(program, promise) for promise in program.promises)
 
 
 def checks_progress(program: Program) -> bool:
@@ -29,7 +34,7 @@ def checks_progress(program: Program) -> bool:
 
 
 def check_first_state(program: Program) -> Iterator[Diagnostic]:
-    """An `ltl` formula without a temporal operator looks like an invariant, but ignores every step."""
+    """Warn of each `ltl` formula without a temporal operator."""
     for prop in program.properties:
         if isinstance(prop, Temporal) and isinstance(prop.formula, Now):
             yield Diagnostic(
@@ -42,15 +47,17 @@ def check_first_state(program: Program) -> Iterator[Diagnostic]:
 
 
 def check_undefined(program: Program) -> Iterator[Suspect]:
-    """An undefined condition in a temporal property is not reported as a range error."""
+    """Warn of each condition in a temporal property that may be undefined."""
     for prop in program.properties:
-        for e in conditions(prop.formula) if isinstance(prop, Temporal) else ():
-            if not certain(e) and UNDEFINED in (possible_values(e) or ()):
+        if not isinstance(prop, Temporal):
+            continue
+        for condition in conditions(prop.formula):
+            if not certain(condition) and UNDEFINED in (list_values(condition) or ()):
                 warning = Diagnostic(
                     "D810",
                     f"a condition of `{prop.name}` is undefined for some values of its variables",
-                    e.span if e.span.source.name else prop.span,
+                    condition.span if condition.span.source.name else prop.span,
                     "such a state counts against the property, without a range error",
                     "guard the condition, as in `x != 0 and 1 div x == 1`, or compare with `some(v)`",
                 )
-                yield Suspect(warning, Condition(e, undefined=True))
+                yield Suspect(warning, Condition(condition, undefined=True))

@@ -1,10 +1,18 @@
-"""Pitfalls of quorums."""
+"""Finds quorums that count other messages than their author expects.
+
+Example: with both `on 2 of Vote` and `on 3 of Vote`, each vote goes to only one handler, so three voters can
+never complete both. A property that forbids the second outcome then holds for the wrong reason.
+
+Competing handlers, a majority of the wrong set and repeated votes are suspected whenever the types allow
+them, and a search confirms that the situation occurs. `check_self` needs no search: it warns only if no
+statement could send the missing message.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from itertools import combinations
+from itertools import combinations, product
 from typing import TypeAlias
 
 from dsmc.base.diagnostics import Diagnostic, Note
@@ -14,72 +22,82 @@ from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.pitfalls.liveness import checks_progress
 from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
-from dsmc.frontend.pitfalls.traffic import advances, max_runs, receives
+from dsmc.frontend.pitfalls.traffic import advances, estimate_runs, list_arms, list_receives
 from dsmc.frontend.pitfalls.values import may_hold
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, exists, me
+from dsmc.ir.flow import AnyLoop
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleCode
 from dsmc.ir.simplify import simplify
 
-_Receiver: TypeAlias = Handler | QuorumHandler | s.Arm | s.Collect
+_Quorum: TypeAlias = QuorumHandler | s.Collect
+_Receiver: TypeAlias = Handler | s.Arm | _Quorum
 
 
 def check_competition(program: Program, code: RoleCode) -> Iterator[Suspect]:
-    """A message that another handler takes is missing from a quorum."""
-    handlers: tuple[_Receiver, ...] = (*code.handlers, *code.quorum_handlers)
-    pairs = list(combinations(handlers, 2))
-    for receive in receives(code):
-        pairs += [
-            *combinations(receive.arms, 2),
-            *((h, arm) for h in handlers for arm in receive.arms),
-        ]
-    for one, other in pairs:
-        if not (one.pattern and other.pattern and one.pattern.kind == other.pattern.kind):
+    """Warn of each quorum from which another handler may take a message away."""
+    for first, second in _list_rivals(code):
+        if not (first.pattern and second.pattern and first.pattern.kind == second.pattern.kind):
             continue
-        decl = program.message(one.pattern.kind)
-        in_process = isinstance(other, s.Arm | s.Collect)
-        plain = isinstance(one, Handler | s.Arm) and isinstance(other, Handler | s.Arm)
-        if plain or (decl.counted and not in_process):
+        if not isinstance(first, _Quorum) and not isinstance(second, _Quorum):
             continue
+        decl = program.message(first.pattern.kind)
+        is_in_process = isinstance(second, s.Arm | s.Collect)
+        if decl.counted and not is_in_process:
+            continue  # every `on` handler sees a counted message
         message = wildcard(decl)
-        if may_hold(conj(_takes(one, message), _takes(other, message))):
-            fix = f"add `counted` to the declaration of `{message.kind}`"
-            warning = Diagnostic(
-                "D804",
-                f"a quorum competes with another handler for `{message.kind}`",
-                other.pattern.span,
-                "each message goes to only one of them",
-                f"to let both see every message, {'use `on` handlers and ' * in_process}{fix}",
-                (Note(one.pattern.span, "this takes the same messages"),),
-            )
-            in_flight = decl.network is not NetworkKind.SYNCHRONOUS
-            yield Suspect(warning, Competition(one.span, other.span) if in_flight else None)
+        if not may_hold(conj(_takes(first, message), _takes(second, message))):
+            continue
+
+        fix = f"add `counted` to the declaration of `{message.kind}`"
+        if is_in_process:
+            fix = f"use `on` handlers and {fix}"
+        warning = Diagnostic(
+            "D804",
+            f"a quorum competes with another handler for `{message.kind}`",
+            second.pattern.span,
+            "each message goes to only one of them",
+            f"to let both see every message, {fix}",
+            (Note(first.pattern.span, "this takes the same messages"),),
+        )
+        is_in_flight = decl.network is not NetworkKind.SYNCHRONOUS
+        yield Suspect(warning, Competition(first.span, second.span) if is_in_flight else None)
+
+
+def _list_rivals(code: RoleCode) -> Iterator[tuple[_Receiver, _Receiver]]:
+    """Yield the pairs of receivers that may wait at the same time. A handler comes before an arm."""
+    handlers: tuple[_Receiver, ...] = (*code.handlers, *code.quorum_handlers)
+    yield from combinations(handlers, 2)
+    for receive in list_receives(code):
+        yield from combinations(receive.arms, 2)
+        yield from product(handlers, receive.arms)
 
 
 def _takes(receiver: _Receiver, message: s.Pattern) -> x.Expr:
-    """A quorum takes a message whatever its guard says."""
+    """Return the condition that a receiver takes a message. A quorum does so whatever its guard says."""
     assert receiver.pattern is not None
     guard = receiver.when if isinstance(receiver, Handler | s.Arm) else x.TRUE
     return accepts(receiver.pattern, message, guard)
 
 
-def _quorums(code: RoleCode) -> Iterator[QuorumHandler | s.Collect]:
+def _list_quorums(code: RoleCode) -> Iterator[_Quorum]:
     yield from code.quorum_handlers
-    yield from (arm for st in receives(code) for arm in st.arms if isinstance(arm, s.Collect))
+    yield from (arm for arm in list_arms(code) if isinstance(arm, s.Collect))
 
 
 def check_subsets(code: RoleCode) -> Iterator[Suspect]:
-    """`quorum` is a majority of the role even when only some of its nodes may answer."""
-    for quorum in _quorums(code):
+    """Warn where `quorum` means a majority of a role, although only some of its nodes may answer."""
+    for quorum in _list_quorums(code):
         match quorum.count, quorum.pattern.senders:
             case x.Lit(number) as count, x.Apply(Op.IN, (_, nodes)) if count.span.text == "quorum":
                 majority = apply(Op.MAJORITY, nodes, type=t.Int(1, number))
-                if may_hold(differs := apply(Op.NE, majority, count)):
+                differs = apply(Op.NE, majority, count)
+                if may_hold(differs):
                     warning = Diagnostic(
                         "D805",
                         "`quorum` is a majority of all possible senders, not of the set after `in`",
@@ -93,8 +111,8 @@ def check_subsets(code: RoleCode) -> Iterator[Suspect]:
 
 
 def check_self(code: RoleCode) -> Iterator[Suspect]:
-    """`all of` waits for the node itself too, unless `from` leaves it out."""
-    for quorum in _quorums(code):
+    """Warn where `all of` waits for a message that the node never sends to itself."""
+    for quorum in _list_quorums(code):
         pattern = quorum.pattern
         of = pattern.sender_type
         roles = of.roles if isinstance(of, t.NodeId) else (of,)
@@ -115,7 +133,7 @@ def check_self(code: RoleCode) -> Iterator[Suspect]:
 
 def _may_send_to_self(code: RoleCode, kind: str, replies: frozenset[str] = frozenset()) -> bool:
     """A reply goes to the node itself only if the request does. `replies` are those followed so far."""
-    receivers = (*code.handlers, *(arm for st in receives(code) for arm in st.arms))
+    receivers = (*code.handlers, *list_arms(code))
     requests = {one.pattern.sender: one.pattern.kind for one in receivers if one.pattern}
 
     def may_be_self(to: x.Expr) -> bool:
@@ -137,11 +155,11 @@ def _may_send_to_self(code: RoleCode, kind: str, replies: frozenset[str] = froze
 
 
 def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
-    """On an unordered network a repeat is never discarded, so it can complete the next quorum."""
+    """Warn where a sender's repeated message stays in flight, so that it can complete the next quorum."""
     if not checks_progress(program):
         return
     restarts = code.role in list_restarting(program)
-    for quorum in _quorums(code):
+    for quorum in _list_quorums(code):
         pattern = quorum.pattern
         if program.message(pattern.kind).discards_repeats:
             continue
@@ -162,31 +180,49 @@ def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterato
             yield Suspect(warning, Repeat(quorum.span), safe_form, likely=likely)
 
 
-def _recurs(code: RoleCode, quorum: QuorumHandler | s.Collect) -> bool:
-    """May the role collect these messages a second time in one round, with a new effect?"""
-    round_ = {part for e in quorum.pattern.equal if e for part in x.walk(simplify(e))}
-    if any(isinstance(part, x.Local) and part.name != SELF for part in round_):
+def _recurs(code: RoleCode, quorum: _Quorum) -> bool:
+    """Return whether a role may collect these messages twice in one round, with a new effect.
+
+    The values in the pattern identify the round, such as the current term.
+    """
+    round_parts: set[x.Expr] = set()
+    for value in filter(None, quorum.pattern.equal):
+        round_parts.update(x.walk(simplify(value)))
+    if any(isinstance(part, x.Local) and part.name != SELF for part in round_parts):
         return False  # assume that a local name numbers the rounds
     if isinstance(quorum, QuorumHandler):
-        if advances(quorum.body, round_):
-            return False
-        code = replace(
-            code,
-            actions=tuple(a for a in code.actions if not advances(a.body, round_)),
-            handlers=tuple(h for h in code.handlers if not advances(h.body, round_)),
-        )
-        idempotent = all(
-            isinstance(st, s.Assign) and isinstance(st.value, x.Lit) for st in quorum.body
-        )
-        runs = max_runs(code, quorum.when, quorum.body)
-        return runs > 1 and not (idempotent and quorum.when == x.TRUE)
-    loops = (
-        st
-        for p in code.processes
-        for st in s.walk(p.body)
-        if isinstance(st, s.Loop | s.While | s.For)
-        and not advances(st.body, round_)
-        and not (isinstance(st, s.For) and t.size(st.type) == 1)
+        return _fires_again(code, quorum, round_parts)
+
+    kinds = [other.pattern.kind for other in _list_quorums(code)]
+    return kinds.count(quorum.pattern.kind) > 1 or _is_in_loop(code, quorum, round_parts)
+
+
+def _fires_again(code: RoleCode, quorum: QuorumHandler, round_parts: set[x.Expr]) -> bool:
+    """Return whether a handler may have a second effect before the round changes."""
+    if advances(quorum.body, round_parts):
+        return False
+    sets_constants = all(
+        isinstance(st, s.Assign) and isinstance(st.value, x.Lit) for st in quorum.body
     )
-    looped = any(isinstance(st, s.Receive) and quorum in st.arms for st in s.walk(tuple(loops)))
-    return looped or sum(q.pattern.kind == quorum.pattern.kind for q in _quorums(code)) > 1
+    if sets_constants and quorum.when == x.TRUE:
+        return False
+
+    actions = tuple(action for action in code.actions if not advances(action.body, round_parts))
+    handlers = tuple(
+        handler for handler in code.handlers if not advances(handler.body, round_parts)
+    )
+    within_round = replace(code, actions=actions, handlers=handlers)
+    return estimate_runs(within_round, quorum.when, quorum.body) > 1
+
+
+def _is_in_loop(code: RoleCode, quorum: s.Collect, round_parts: set[x.Expr]) -> bool:
+    """Return whether a `receive` lies in a loop that can repeat within one round."""
+    for process in code.processes:
+        for loop in s.walk(process.body):
+            if not isinstance(loop, AnyLoop) or advances(loop.body, round_parts):
+                continue
+            if isinstance(loop, s.For) and t.size(loop.type) == 1:
+                continue
+            if any(isinstance(st, s.Receive) and quorum in st.arms for st in s.walk(loop.body)):
+                return True
+    return False

@@ -2,6 +2,9 @@
 
 With `tx.recover(rows)` for a partial map, a row that a crash has erased appears to be at another shard.
 And if each shard lists only its own keys, one that never restarts is never examined.
+
+A key that is listed is always judged. So one recovery that is certain to list every key is enough, and
+`_decide_keys` claims that certainty only where the keys do not depend on the state.
 """
 
 from __future__ import annotations
@@ -39,6 +42,7 @@ def check_missing_rows(program: Program) -> list[Diagnostic]:
 def _check_guarantee(
     promise: Promise, history: History, recoveries: Sequence[s.Event]
 ) -> Iterator[Diagnostic]:
+    """Check the rows that a guarantee names, or else those that the recoveries report."""
     name = promise.stated_by or promise.guarantee
     key_type, _ = history.get_row_types()
     every_key = "[k: rows.get(k) for k in Key]"
@@ -121,6 +125,10 @@ def _decide_keys(rows: x.Expr) -> dict[t.Value, bool | None]:
 
 
 def _decide_slot(slot: x.Expr) -> bool | None:
+    """Return whether a slot of a partial map is filled, or None if that is not known.
+
+    A slot is an option: case 0 is empty, and case 1 has a value.
+    """
     match slot:
         case x.Make(case=1) | x.Lit((1, _)):
             return True

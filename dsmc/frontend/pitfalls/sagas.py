@@ -1,10 +1,18 @@
-"""Sagas whose events are recorded where the guarantee cannot see their effects."""
+"""Finds sagas whose events are recorded where the guarantee cannot see their effects.
+
+Example: an orchestrator records `s.step(1)` when the reply arrives, and gives up after a timeout. If the
+reply is late, the service has charged the card but the history has no step, so `all_or_compensated` holds.
+
+Unless some event names an orchestrator, each node records a saga of its own. So a step is missed if its
+node never ends a saga, or if it is recorded on a reply for which the node may stop waiting.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.pitfalls.traffic import find_events
 from dsmc.ir import stmt as s
 from dsmc.ir.access import variables_in
 from dsmc.ir.fresh import list_blocks
@@ -12,14 +20,15 @@ from dsmc.ir.protocol import Program, RoleCode
 
 
 def check_placement(program: Program) -> Iterator[Diagnostic]:
-    """Where no event names an orchestrator, each node records a saga of its own."""
+    """Warn of the first misplaced step of each role."""
     for history in program.histories:
         if history.object != "saga" or history.delegated:
             continue
         name = history.name
-        ending = [c.role for c in program.codes if _find(name, "end", *list_blocks(c))]
+        ending = [c.role for c in program.codes if find_events(list_blocks(c), name, "end")]
         for code in program.codes:
-            role, steps = code.role.name, _find(name, "step", *list_blocks(code))
+            role = code.role.name
+            steps = find_events(list_blocks(code), name, "step")
             if steps and ending and code.role not in ending:
                 yield Diagnostic(
                     "D819",
@@ -29,30 +38,32 @@ def check_placement(program: Program) -> Iterator[Diagnostic]:
                     f"name the orchestrator: `{name}[{ending[0].name}.1].step(…)`, or"
                     f" `{name}[o].step(…)` in a handler with `from o`",
                 )
-            elif blind := next(_find_abandoned(code, name), None):
+            elif abandoned := next(_find_abandoned(code, name), None):
                 yield Diagnostic(
                     "D819",
                     f"{role} records the steps of `{name}` itself, but can time out waiting for one",
-                    blind.span,
+                    abandoned.span,
                     "a step that takes effect without a timely reply is never recorded",
                     f"record `{name}[o].step(…)` and `{name}[o].compensate(…)` in the service, where"
                     f" `o` is the {role} node; for an effect in {role} itself, write `{name}[self]`",
                 )
 
 
-def _find(history: str, method: str, *blocks: s.Block) -> list[s.Event]:
-    events = (st for block in blocks for st in s.walk(block) if isinstance(st, s.Event))
-    return [event for event in events if (event.history, event.method) == (history, method)]
-
-
 def _find_abandoned(code: RoleCode, history: str) -> Iterator[s.Event]:
     """Yield the steps that are recorded on a reply for which the node may stop waiting."""
     for process in code.processes:
-        arms = (a for st in s.walk(process.body) if isinstance(st, s.Receive) for a in st.arms)
-        if any(arm.pattern is None for arm in arms):
-            yield from _find(history, "step", process.body)
-    changed = s.assigned(tuple(st for a in code.actions if a.timeout for st in a.body))
+        waits = [
+            statement for statement in s.walk(process.body) if isinstance(statement, s.Receive)
+        ]
+        has_timeout = any(arm.pattern is None for wait in waits for arm in wait.arms)
+        if has_timeout:
+            yield from find_events([process.body], history, "step")
+
+    set_by_timeouts: set[str] = set()
+    for action in code.actions:
+        if action.timeout:
+            set_by_timeouts |= s.assigned(action.body)
     for handler in code.handlers:
         tests = (st.condition for st in s.walk(handler.body) if isinstance(st, s.If))
-        if changed & variables_in([handler.when, *tests]):
-            yield from _find(history, "step", handler.body)
+        if set_by_timeouts & variables_in([handler.when, *tests]):
+            yield from find_events([handler.body], history, "step")

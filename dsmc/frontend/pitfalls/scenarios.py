@@ -1,4 +1,9 @@
-"""Pitfalls of scenarios."""
+"""Finds the `partition` steps of scenarios that no declared fault can take.
+
+Example: with three nodes, a step that separates A.1 from A.2 and omits A.3 matches no partition, so its
+scenario fails whatever the protocol does. A step matches only a fault that cuts exactly the same links. We
+compute those links with the functions that lowering uses.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +17,12 @@ from dsmc.ir.system import Scenario, Take
 
 
 def check_partitions(program: Program) -> Iterator[Diagnostic]:
-    """A `partition` step matches only a fault that cuts the same links; if `impossible`, among its nodes."""
+    """Warn of each unmatched step. In an `impossible` scenario, only the links among its nodes count."""
     program = locate_servers(program)
     faults = [fault for fault in program.faults if fault.name in SEPARATING]
     nodes = frozenset(range(sum(role.size for role in program.roles)))
-    steps = ((p, st) for p in program.properties if isinstance(p, Scenario) for st in p.steps)
+    scenarios = [prop for prop in program.properties if isinstance(prop, Scenario)]
+    steps = [(scenario, step) for scenario in scenarios for step in scenario.steps]
     for scenario, step in steps:
         match step:
             case Take("fault", "partition", _, (("cut", first), *_) as cuts):
@@ -36,16 +42,22 @@ def check_partitions(program: Program) -> Iterator[Diagnostic]:
 def _can_cut(
     program: Program, fault: Fault, cut: frozenset[tuple[int, int, int]], nodes: frozenset[int]
 ) -> bool:
-    far = frozenset(to for _, sender, to in cut if sender == min(cut)[1])
+    """Return whether a fault can cut exactly these links among some nodes."""
+    if not cut:
+        return False
+    # The far side consists of the nodes that some sender cannot reach.
+    _, first_sender, _ = min(cut)
+    far = frozenset(receiver for _, sender, receiver in cut if sender == first_sender)
     near = nodes - far
     if split := program.get_split(fault):
         members = number_nodes(split.roles)
-        near, far = near & members, far & members
+        near &= members
+        far &= members
         unlisted = members - nodes  # these may be on either side
         if not all(_has_servers(split, side, unlisted) for side in (near, far)):
             return False
     formed = separated(fault.groups or (near, far), one_way="asymmetric" in fault.flags)
-    return bool(cut) and cut == restrict_cut(formed, nodes)
+    return cut == restrict_cut(formed, nodes)
 
 
 def _has_servers(split: ServerSplit, side: frozenset[int], unlisted: frozenset[int]) -> bool:

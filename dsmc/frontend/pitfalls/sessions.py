@@ -1,6 +1,11 @@
 """Finds the clients whose operations are spread over several sessions without their author saying so.
 
-An action, handler or hook that waits gets a thread of its own, and each thread is a session.
+Example: a client writes in one action and reads in another, and both wait for a reply. An action, handler or
+hook that waits gets a thread of its own, and each thread is a session. So `read_your_writes` holds even if
+the read misses the write.
+
+Only two declared processes are clearly meant to be separate, so every other pair of threads is suspected.
+A search of the program with one session for each node then shows whether it matters.
 """
 
 from __future__ import annotations
@@ -23,7 +28,7 @@ from dsmc.ir import types as t
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program, RoleCode
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import rewrite_block
 
 
 class _Invocation(NamedTuple):
@@ -37,34 +42,45 @@ class _Invocation(NamedTuple):
 
 def check_clients(program: Program, promises: Iterable[Promise]) -> Iterator[Suspect]:
     """Warn of split clients in the histories whose guarantees depend on sessions. Needs: no procedures."""
-    ordered = (one for one in promises if any(p.uses_sessions for p in find_parts(program, one)))
-    for name in dict.fromkeys(one.history for one in ordered):
+    histories = []
+    for promise in promises:
+        if any(part.uses_sessions for part in find_parts(program, promise)):
+            histories.append(promise.history)
+
+    for history in dict.fromkeys(histories):
         for code in program.codes:
-            invocations = list(_list_invocations(code, name))
-            pairs = (
-                (one, other)
-                for position, one in enumerate(invocations)
-                for other in invocations[:position]
-                if one.thread != other.thread and not (one.is_declared and other.is_declared)
-            )
-            if pair := next(pairs, None):
-                warning = _describe_split(code.role, pair[0].event, pair[1].event)
-                joined = partial(_join_sessions, name, code.role)
+            if warning := _find_split(code, history):
+                joined = partial(_join_sessions, history, code.role)
                 yield Suspect(warning, safe_form=joined, skips_errors=True)
 
 
+def _find_split(code: RoleCode, history: str) -> Diagnostic | None:
+    """Return a warning about the first two operations of a role that are in different sessions."""
+    invocations = list(_list_invocations(code, history))
+    for position, later in enumerate(invocations):
+        for earlier in invocations[:position]:
+            is_intended = later.is_declared and earlier.is_declared
+            if later.thread != earlier.thread and not is_intended:
+                return _describe_split(code.role, later.event, earlier.event)
+    return None
+
+
 def _list_invocations(code: RoleCode, history: str) -> Iterator[_Invocation]:
+    """Yield the invocations of a role that do not name their session."""
+
     def select(block: s.Block) -> Iterator[s.Event]:
-        events = (
-            one for one in list_reached(block) if isinstance(one, s.Event) and not is_named(one)
-        )
-        return (one for one in events if one.history == history and is_invocation(one))
+        events = (statement for statement in list_reached(block) if isinstance(statement, s.Event))
+        for event in events:
+            if event.history == history and is_invocation(event) and not is_named(event):
+                yield event
 
     for block in list_blocks(replace(code, processes=())):  # code of one step counts as thread 0
-        yield from (_Invocation(event, 0, False) for event in select(block))
+        for event in select(block):
+            yield _Invocation(event, thread=0, is_declared=False)
     thread = 0
     for process in code.processes:
-        yield from (_Invocation(one, thread, not process.is_task) for one in select(process.body))
+        for event in select(process.body):
+            yield _Invocation(event, thread, is_declared=not process.is_task)
         thread += process.count
 
 
@@ -87,16 +103,13 @@ def _join_sessions(history: str, role: t.Role, program: Program) -> Program:
     Operations that overlap are then a range error.
     """
 
-    def join(block: s.Block) -> s.Block:
-        return tuple(map(move, block))
-
-    def move(statement: s.Statement) -> s.Statement:
+    def move_to_first_session(statement: s.Statement) -> s.Block:
         match statement:
-            case s.Event() if is_named(statement):
-                return statement
-            case s.Event(name, client=x.Make(_, (node, _))) if (name, node.type) == (history, role):
-                first = x.number(0)
-                return replace(statement, client=x.Make(t.Tuple((role, first.type)), (node, first)))
-        return map_blocks(statement, join)
+            case s.Event(name, client=x.Make(_, (node, _))) if not is_named(statement):
+                if name == history and node.type == role:
+                    first = x.number(0)
+                    session = x.Make(t.Tuple((role, first.type)), (node, first))
+                    return (replace(statement, client=session),)
+        return (statement,)
 
-    return map_all(program, join)
+    return map_all(program, lambda block: rewrite_block(block, move_to_first_session))

@@ -1,4 +1,9 @@
-"""Finds the `shared` steps that stop with their nodes, although they stand for a server."""
+"""Finds the `shared` steps that stop with their nodes, although they stand for a server.
+
+Example: a shared timeout lets a lease expire, and also resets a variable of its node. It cannot run while
+that node is down, so the lease of a crashed holder never expires. Lowering decides which steps need their
+node with `find_node_use`, and this check asks the same function.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Finds the uses of a `Store` that compile, but lack its versions or watches, or exceed its product."""
+"""Finds the uses of a `Store` that compile, but lack its versions or watches, or exceed its product.
+
+Example: `kv.values[k] := v` in an action makes no new version, so a later `put_if_version` succeeds although
+the value has changed. Each check looks for the presence or absence of a statement anywhere in the code,
+so the order of the statements does not matter.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +21,7 @@ from dsmc.ir.fresh import code_of, list_blocks
 from dsmc.ir.names import split_qualified
 from dsmc.ir.protocol import Proc, Program, RoleCode
 from dsmc.ir.simplify import simplify_block
+from dsmc.ir.traversal import walk_with_calls
 
 _USE_ONE_KEY = "keep the fence and the data in one key, and use `{store}.put_if_version`"
 _STORE_DEADLINE = (
@@ -74,8 +80,7 @@ def _check_s3_calls(written: Program, store: str) -> Iterator[Diagnostic]:
 
 
 def _is_result_read(call: s.CallProc, block: s.Block) -> bool:
-    expressions = (e for statement in s.walk(block) for e in s.exprs_of(statement))
-    return any(call.result in x.free_names(e) for e in expressions)
+    return any(call.result in x.free_names(expr) for expr in s.all_exprs(block))
 
 
 def _check_direct_writes(written: Program, store: str) -> Iterator[Diagnostic]:
@@ -126,13 +131,7 @@ def _check_watches(written: Program, store: str) -> Iterator[Diagnostic]:
 
 def _list_called(written: Program, code: RoleCode) -> list[Proc]:
     """Return the procedures that a role calls, directly or through others."""
-    unseen = {proc.name: proc for proc in written.procs}
-    called = []
-    blocks = list(list_blocks(code))
-    while blocks:
-        for statement in s.walk(blocks.pop()):
-            if isinstance(statement, s.CallProc) and statement.procedure in unseen:
-                proc = unseen.pop(statement.procedure)
-                called.append(proc)
-                blocks.append(proc.body)
-    return called
+    procs = {proc.name: proc for proc in written.procs}
+    all_code = tuple(statement for block in list_blocks(code) for statement in block)
+    statements = walk_with_calls(all_code, procs)
+    return [procs[call.procedure] for call in statements if isinstance(call, s.CallProc)]

@@ -1,4 +1,8 @@
-"""A suspected pitfall, with the evidence that would confirm it."""
+"""A suspected pitfall, with the evidence that would confirm it.
+
+Example: two handlers may compete for a message. The warning is shown only if some reachable state enables
+both, which is their `Competition`. A suspect that asks for no evidence is always shown.
+"""
 
 from __future__ import annotations
 

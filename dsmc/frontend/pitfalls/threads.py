@@ -1,91 +1,121 @@
-"""Code that assumes a thread number which another thread of the node has taken.
+"""Finds code that assumes a thread number which another thread of the node has taken.
 
-The threads of components and of handlers that wait are numbered together with the processes.
+Example: `m.holder == some((A.1, 0))` is meant for the only process of A.1. But the threads of components and
+of handlers that wait are numbered together with the processes. If one of them has number 0, the test is
+never true. Threads are numbered before any search, so we can compare the numbers directly.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import permutations
+from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Note
+from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import is_recovery
+from dsmc.frontend.pitfalls.traffic import find_events
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.fresh import code_of, list_blocks
+from dsmc.ir.history import History
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Process, Program, RoleCode
 from dsmc.ir.simplify import simplify
 
 #: The events that open a saga or a transaction, and those that close it.
-_OPENING, _CLOSING = {"step", "begin"}, {"end", "commit"}
+_OPENING = {"step", "begin"}
+_CLOSING = {"end", "commit"}
+
+
+class _Session(NamedTuple):
+    """The saga or session to which an event belongs."""
+
+    node: x.Expr
+    number: x.Expr
 
 
 def check_sessions(program: Program) -> Iterator[Diagnostic]:
-    """A plain event belongs to the saga or session of its thread, but `h[node]` means number 0."""
+    """Warn where a plain event has the number of its thread, while `h[node]` elsewhere means number 0."""
     for history in program.histories:
-        if history.object != "transactions" and not (
-            history.object == "saga" and history.delegated
-        ):
+        is_delegated_saga = history.object == "saga" and history.delegated
+        if history.object == "transactions" or is_delegated_saga:
+            named = list(filter(is_named, _list_events(history.name, *code_of(program))))
+            for code in program.codes:
+                yield from _check_role(code, history, named)
+
+
+def _check_role(code: RoleCode, history: History, named: list[s.Event]) -> Iterator[Diagnostic]:
+    """Check the plain events of a role's threads, given all events that name their session."""
+    name = history.name
+    naming_role = [event for event in named if _may_be(_get_session(event).node, code.role)]
+    if any(_get_session(event).number.span.source.name for event in naming_role):
+        return  # the spec writes the numbers itself
+    in_session_0 = naming_role or _list_unfinished(name, code)
+    if not in_session_0:
+        return
+
+    noun = "saga" if history.object == "saga" else "session"
+    for event in _list_events(name, *(process.body for process in code.processes)):
+        threads = _get_session(event).number.type
+        if is_named(event) or not isinstance(threads, t.Int) or threads.high == 0:
             continue
-        name, noun = history.name, "saga" if history.object == "saga" else "session"
-        named = [one for one in _list_events(name, *code_of(program)) if is_named(one)]
-        for code in program.codes:
-            own = [one for one in named if _may_be(_split(one)[0], code.role)]
-            if any(_split(one)[1].span.source.name for one in own):  # the spec chooses numbers
-                continue
-            first = next(iter(own or _list_unfinished(name, code)), None)
-            plain = _list_events(name, *(process.body for process in code.processes))
-            for event in plain if first else ():
-                number = _split(event)[1].type
-                if first and not is_named(event) and isinstance(number, t.Int) and number.high:
-                    numbers = f"{number.low}" + f" to {number.high}" * (number.low < number.high)
-                    yield Diagnostic(
-                        "D852",
-                        f"this event belongs to {noun} {numbers} of {code.role.name}, the number of its"
-                        f" thread, but another belongs to {noun} 0",
-                        event.span,
-                        "components and handlers that wait also have threads",
-                        f"write `{name}[self]` for {noun} 0, or number all events: `{name}[(node, k)]`",
-                        (Note(first.span, f"this is in {noun} 0"),),
-                    )
+        numbers = f"{threads.low} to {threads.high}" if threads.low < threads.high else threads.low
+        yield Diagnostic(
+            "D852",
+            f"this event belongs to {noun} {numbers} of {code.role.name}, the number of its"
+            f" thread, but another belongs to {noun} 0",
+            event.span,
+            "components and handlers that wait also have threads",
+            f"write `{name}[self]` for {noun} 0, or number all events: `{name}[(node, k)]`",
+            (Note(in_session_0[0].span, f"this is in {noun} 0"),),
+        )
 
 
 def check_holders(program: Program) -> Iterator[Diagnostic]:
-    """`m.holder == some((node, k))` is never true if thread k does not take the lock."""
-    expressions = [e for prop in program.properties for e in of_property(prop)]
-    expressions += [e for block in code_of(program) for e in s.all_exprs(block)]
-    expressions += [function.body for function in program.functions]
-    tests = (
-        p for e in expressions for p in x.walk(e) if isinstance(p, x.Apply) and len(p.args) == 2
-    )
-    locks = {name for code in program.codes for p in code.processes for name in _list_locks(p)}
-    for test in tests if locks else ():
-        for lock, other in (test.args, test.args[::-1]):
-            names = locks & variables_in(_list_lock_fields(lock))
-            is_test = names and test.op in (Op.EQ, Op.NE, Op.IN)
-            for node, number in _list_compared(lock, other) if is_test else ():
+    """Warn of each test such as `m.holder == some((node, k))` whose thread k never takes the lock."""
+    processes = [process for code in program.codes for process in code.processes]
+    locks = {name for process in processes for name in _list_locks(process)}
+    if not locks:
+        return
+
+    for test in _list_comparisons(program):
+        for holder, other in permutations(test.args):
+            tested_locks = locks & variables_in(_list_lock_fields(holder))
+            if not tested_locks:
+                continue
+            for node, number in _list_compared(holder, other):
                 codes = (code for code in program.codes if not node or _may_be(node, code.role))
-                takers = sorted({k for code in codes for k in _list_takers(code, names)})
+                takers = sorted({k for code in codes for k in _list_takers(code, tested_locks)})
                 if takers and number not in takers:
                     yield Diagnostic(
                         "D852",
                         f"thread {number} never takes this lock",
-                        test.span if test.span.source.name else lock.span,
+                        test.span if test.span.source.name else holder.span,
                         "components and handlers that wait also have threads",
                         f"it is taken by thread {', '.join(map(str, takers))}; or compare only the node",
                     )
 
 
+def _list_comparisons(program: Program) -> Iterator[x.Apply]:
+    """Yield each `==`, `!=` and `in` of the properties, the code and the functions."""
+    expressions = [expr for prop in program.properties for expr in of_property(prop)]
+    expressions += [expr for block in code_of(program) for expr in s.all_exprs(block)]
+    expressions += [function.body for function in program.functions]
+    for expr in expressions:
+        for part in x.walk(expr):
+            if isinstance(part, x.Apply) and part.op in (Op.EQ, Op.NE, Op.IN):
+                yield part
+
+
 def _list_events(history: str, *blocks: s.Block) -> list[s.Event]:
-    events = (st for block in blocks for st in s.walk(block) if isinstance(st, s.Event))
-    return [event for event in events if event.history == history and not is_recovery(event)]
+    return [event for event in find_events(blocks, history) if not is_recovery(event)]
 
 
-def _split(event: s.Event) -> tuple[x.Expr, x.Expr]:
-    node, number = x.children(event.client)
-    return node, number
+def _get_session(event: s.Event) -> _Session:
+    return _Session(*x.children(event.client))
 
 
 def is_named(event: s.Event) -> bool:
@@ -95,12 +125,13 @@ def is_named(event: s.Event) -> bool:
 
 def _list_unfinished(history: str, code: RoleCode) -> list[s.Event]:
     """Return the plain events outside threads, if they need those of a thread other than the first."""
-    threads = [process.body for process in code.processes]
-    steps = (block for block in list_blocks(code) if not any(block is one for one in threads))
-    events = [one for one in _list_events(history, *steps) if not is_named(one)]
+    if code.processes and _list_events(history, code.processes[0].body):
+        return []
+    single_steps = list_blocks(replace(code, processes=()))
+    events = [event for event in _list_events(history, *single_steps) if not is_named(event)]
     methods = {event.method for event in events}
     is_whole = methods & _OPENING and methods & _CLOSING
-    return [] if is_whole or _list_events(history, *threads[:1]) else events
+    return [] if is_whole else events
 
 
 def _may_be(node: x.Expr, role: t.Role) -> bool:
@@ -114,6 +145,7 @@ def _list_locks(process: Process) -> set[str]:
 
 
 def _list_takers(code: RoleCode, locks: set[str]) -> Iterator[int]:
+    """Yield the numbers of the threads of a role that take one of some locks."""
     first = 0
     for process in code.processes:
         if locks & _list_locks(process):

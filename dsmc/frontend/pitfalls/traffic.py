@@ -1,9 +1,13 @@
-"""The parts of a role's code, and estimates of how often they run."""
+"""Lists the parts of a role's code, and estimates how often they run.
+
+Example: `on 2 of Ack when not done { done := true }` runs once, unless other code resets `done`. The estimates
+only decide whether a suspect is likely, which matters where a search cannot settle it.
+"""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from dsmc.frontend.pitfalls.values import may_hold
 from dsmc.ir import expr as x
@@ -13,57 +17,86 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import RoleCode
 from dsmc.ir.simplify import simplify
 
+#: Whether an update such as `+=` makes its variable larger (1) or smaller (-1).
+_DIRECTIONS = {Op.ADD: 1, Op.UNION: 1, Op.CONCAT: 1, Op.SUB: -1, Op.MINUS: -1}
 
-def blocks(code: RoleCode) -> Iterator[s.Block]:
-    """The code of a role, except `start` and its hooks."""
+
+def list_routine_bodies(code: RoleCode) -> Iterator[s.Block]:
+    """Yield the code of a role, except `start` and its hooks."""
     groups = (code.handlers, code.quorum_handlers, code.actions, code.processes)
-    return (part.body for group in groups for part in group)
+    return (routine.body for group in groups for routine in group)
 
 
-def receives(code: RoleCode) -> Iterator[s.Receive]:
-    """The `receive` statements of a role."""
-    return (st for p in code.processes for st in s.walk(p.body) if isinstance(st, s.Receive))
+def list_receives(code: RoleCode) -> Iterator[s.Receive]:
+    """Yield the `receive` statements of a role."""
+    for process in code.processes:
+        yield from (st for st in s.walk(process.body) if isinstance(st, s.Receive))
 
 
-def max_runs(code: RoleCode, guard: x.Expr, body: s.Block) -> float:
-    """How often guarded code may run: finitely often if it moves a variable of its guard one way."""
+def list_arms(code: RoleCode) -> list[s.Arm | s.Collect]:
+    """Return the arms of all `receive` statements of a role."""
+    return [arm for receive in list_receives(code) for arm in receive.arms]
+
+
+def find_events(
+    blocks: Iterable[s.Block], history: str, method: str | None = None
+) -> list[s.Event]:
+    """Return the events of a history in some code, or only those of one method."""
+    statements = (statement for block in blocks for statement in s.walk(block))
+    events = (statement for statement in statements if isinstance(statement, s.Event))
+    return [
+        event for event in events if event.history == history and method in (None, event.method)
+    ]
+
+
+def estimate_runs(code: RoleCode, guard: x.Expr, body: s.Block) -> float:
+    """Return how often guarded code may run: finitely often if it moves a variable of its guard one way."""
     guard = simplify(guard)
     if not may_hold(guard):
         return 0
-    writes = [st for block in blocks(code) for st in s.walk(block) if isinstance(st, s.Assign)]
+    all_writes = [write for block in list_routine_bodies(code) for write in _list_writes(block)]
+
     runs = math.inf
-    for write in (st for st in s.walk(body) if isinstance(st, s.Assign)):
+    for write in _list_writes(body):
         if write.place.base not in x.walk(guard):
             continue
-        related = [other for other in writes if other.place.base == write.place.base]
-        if not any(may_hold(_after(guard, other)) for other in related):
-            return 1
-        if {_direction(other) for other in related} in ({1}, {-1}):
-            runs = min(runs, (t.size(write.place.type) or math.inf) - 1)
+        related = [other for other in all_writes if other.place.base == write.place.base]
+        if not any(may_hold(_apply_write(guard, other)) for other in related):
+            return 1  # no write makes the guard true again
+        directions = {_find_direction(other) for other in related}
+        if directions in ({1}, {-1}):
+            values = t.size(write.place.type) or math.inf
+            runs = min(runs, values - 1)
     return runs
 
 
-def _after(e: x.Expr, write: s.Assign) -> x.Expr:
-    return write.value if e == write.place.value else x.map_children(lambda c: _after(c, write), e)
-
-
-def _direction(write: s.Assign) -> int:
-    """1 for `+=`, -1 for `-=`, else 0."""
-    match write.value.of if isinstance(write.value, x.Convert) else write.value:
-        case x.Apply(op, (first, _)) if first == write.place.value:
-            return {Op.ADD: 1, Op.UNION: 1, Op.CONCAT: 1, Op.SUB: -1, Op.MINUS: -1}.get(op, 0)
-    return 0
-
-
 def advances(block: s.Block, places: set[x.Expr]) -> bool:
-    """Does the block compute a new value for one of the places, without wrapping or alternating?"""
-    writes = (st for st in s.walk(block) if isinstance(st, s.Assign))
-    return any(
-        write.place.value in places
-        and not isinstance(write.value, x.Lit)
-        and not any(isinstance(e, x.Apply) and e.op is Op.MOD for e in x.walk(write.value))
-        and (
-            (write.place.type != t.BOOL and t.size(write.place.type) != 2) or _direction(write) != 0
-        )
-        for write in writes
-    )
+    """Return whether a block computes a new value for one of the places, without wrapping or alternating."""
+    for write in _list_writes(block):
+        if write.place.value not in places or isinstance(write.value, x.Lit):
+            continue
+        wraps = any(isinstance(part, x.Apply) and part.op is Op.MOD for part in x.walk(write.value))
+        alternates = t.size(write.place.type) == 2 and _find_direction(write) == 0
+        if not wraps and not alternates:
+            return True
+    return False
+
+
+def _list_writes(block: s.Block) -> list[s.Assign]:
+    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
+
+
+def _apply_write(expr: x.Expr, write: s.Assign) -> x.Expr:
+    """Return the value of an expression after an assignment, in terms of the state before it."""
+    if expr == write.place.value:
+        return write.value
+    return x.map_children(lambda part: _apply_write(part, write), expr)
+
+
+def _find_direction(write: s.Assign) -> int:
+    """Return 1 for `+=`, -1 for `-=`, and 0 for any other assignment."""
+    value = write.value.of if isinstance(write.value, x.Convert) else write.value
+    match value:
+        case x.Apply(op, (old, _)) if old == write.place.value:
+            return _DIRECTIONS.get(op, 0)
+    return 0

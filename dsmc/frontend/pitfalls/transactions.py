@@ -1,4 +1,9 @@
-"""Statements that do not get from a transaction what their author would expect."""
+"""Finds statements that do not get from a transaction what their author would expect.
+
+Example: `db.read_for_update(k)` without a `begin` releases its lock at once, and `sold += 1` on a ghost inside
+a transaction may or may not wait for the commit. The warnings come from the analysis by which lowering
+places these effects, run on the same code, so they describe what the search will do.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +15,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.flow.titles import title
 from dsmc.frontend.lower.procs import procs
-from dsmc.frontend.lower.transactions.analysis import analyse, list_marks
+from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
 from dsmc.ir import stmt as s
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import Program
@@ -24,31 +29,19 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
     if not any(any(list_marks(block)) for block in code_of(written)):
         return
     program = procs(add_failures(written))
-    threads = (analyse(program, p)[1] for code in program.codes for p in code.processes)
-    blocks: dict[Span, bool] = {}
-    for found, instances in ((one, every) for every in threads for one in every):
-        name = found.instance
-        for mark in found.list_unprotected():
-            yield Diagnostic(
-                "D850",
-                f"this statement runs outside a transaction of `{name}`",
-                mark.span,
-                "its lock is released at once",
-                f"call `{name}.begin()` first; another table shares it only if declared `with` this one",
-            )
-        for event in found.late.values():
-            yield Diagnostic(
-                "D851",
-                "this event follows the commit, so other steps or a crash can come between them",
-                event.span,
-                f"after the commit of `{name}`",
-                "move it into the transaction, where it takes effect with the commit",
-            )
-        for update, reason in found.list_unmarked():
-            yield _warn_unmarked(update, reason, name, is_named=len(instances) > 1)
-        for block, may_be_open in found.list_blocks():
-            blocks[block.span] = blocks.get(block.span, False) or may_be_open
-    for span in (span for span, may_be_open in blocks.items() if not may_be_open):
+    processes = [process for code in program.codes for process in code.processes]
+
+    # One `on commit` block may be inlined in several places, and any instance may defer it.
+    is_deferred: dict[Span, bool] = {}
+    for process in processes:
+        _, analyses = analyse(program, process)
+        for analysis in analyses:
+            yield from _check_instance(analysis, is_named=len(analyses) > 1)
+            for block, may_be_open in analysis.list_blocks():
+                is_deferred[block.span] = is_deferred.get(block.span, False) or may_be_open
+
+    never_deferred = [span for span in is_deferred if not is_deferred[span]]
+    for span in never_deferred:
         yield Diagnostic(
             "D850",
             "this `on commit` block runs outside a transaction",
@@ -56,6 +49,29 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
             "it takes effect at once",
             "put it between `begin` and `commit`, or write `atomic { … }`",
         )
+
+
+def _check_instance(analysis: Transactions, *, is_named: bool) -> Iterator[Diagnostic]:
+    """Check one instance in one process. It `is_named` in the help if the process uses others too."""
+    name = analysis.instance
+    for mark in analysis.list_unprotected():
+        yield Diagnostic(
+            "D850",
+            f"this statement runs outside a transaction of `{name}`",
+            mark.span,
+            "its lock is released at once",
+            f"call `{name}.begin()` first; another table shares it only if declared `with` this one",
+        )
+    for event in analysis.late.values():
+        yield Diagnostic(
+            "D851",
+            "this event follows the commit, so other steps or a crash can come between them",
+            event.span,
+            f"after the commit of `{name}`",
+            "move it into the transaction, where it takes effect with the commit",
+        )
+    for update, reason in analysis.list_unmarked():
+        yield _warn_unmarked(update, reason, name, is_named=is_named)
 
 
 def add_failures(program: Program) -> Program:
@@ -68,9 +84,12 @@ def add_failures(program: Program) -> Program:
 def _warn_unmarked(
     update: s.Assign, reason: s.Statement | None, instance: str, *, is_named: bool
 ) -> Diagnostic:
-    """`reason` is the statement for which the update does not wait."""
-    text, deferring = title(update), "on commit" + f" of {instance}" * is_named
-    text = text if len(text) <= _LONGEST_UPDATE and _is_written(update) else "…"
+    """Describe a ghost update. If it does not wait for the commit, `reason` is the statement to blame."""
+    text = title(update)
+    if len(text) > _LONGEST_UPDATE or not _is_written(update):
+        text = "…"
+    deferring = f"on commit of {instance}" if is_named else "on commit"
+
     label = f"it waits for the commit of `{instance}`, and never happens after a rollback"
     notes: tuple[Note, ...] = ()
     if reason:
@@ -87,8 +106,8 @@ def _warn_unmarked(
 
 
 def _is_written(update: s.Assign) -> bool:
-    """The statements of a hidden procedure have the place of its call instead."""
-    place, value = update.span, update.value.span
-    return not value.source.name or (
-        value.source == place.source and place.start <= value.start < place.end
-    )
+    """Return whether an update stands at its span. One in a hidden procedure has the span of the call."""
+    value = update.value.span
+    if not value.source.name:
+        return True
+    return value.source == update.span.source and update.span.start <= value.start < update.span.end

@@ -1,4 +1,9 @@
-"""Which values an expression can take, by enumerating its inputs."""
+"""Finds the values that an expression can take, by enumerating its inputs.
+
+Example: `phase == idle and phase == voting` is false for every phase, so two handlers with these guards never
+compete. Variables, map entries and calls count as independent inputs. That includes every real state, so a
+value that is not found cannot occur.
+"""
 
 from __future__ import annotations
 
@@ -15,41 +20,54 @@ UNDEFINED = object()
 _MAX_EVALUATIONS = 4096
 
 
-def possible_values(e: x.Expr) -> set[t.Value] | None:
-    """The values of `e`, perhaps `UNDEFINED`, over all inputs of the right types; None if too many."""
-    e = simplify(e)
-    bound = set(x.bound_in(e))
+def list_values(expr: x.Expr) -> set[t.Value] | None:
+    """Return the values of an expression, perhaps with `UNDEFINED`, or None if it has too many inputs."""
+    expr, inputs = _name_inputs(simplify(expr))
+    types = [local.type for local in inputs]
+    folds = [part for part in x.walk(expr) if isinstance(part, x.Fold)]
+    bound_types = [binder.type for fold in folds for binder in fold.binders]
+    sizes = [t.size(of) or _MAX_EVALUATIONS + 1 for of in (*types, *bound_types)]
+    if math.prod(sizes) > _MAX_EVALUATIONS:
+        return None
+
+    results = set()
+    for values in itertools.product(*map(t.values, types)):
+        names = {local.name: value for local, value in zip(inputs, values, strict=True)}
+        try:
+            results.add(evaluate(expr, names=names))
+        except RangeError:
+            results.add(UNDEFINED)
+    return results
+
+
+def _name_inputs(expr: x.Expr) -> tuple[x.Expr, list[x.Local]]:
+    """Return an expression with a new local in place of each input, and those locals."""
+    bound = set(x.bound_in(expr))
     inputs: dict[x.Expr, x.Local] = {}
 
-    def abstract(part: x.Expr) -> x.Expr:
+    def is_input(part: x.Expr) -> bool:
         match part:
-            case (
-                x.Apply(Op.GET, (x.Global(), x.Local() | x.Lit()))
-                | x.Global()
-                | x.Local()
-                | x.Call()
-            ):
-                if isinstance(part, x.Call) or not x.free_names(part) & bound:
-                    return inputs.setdefault(part, x.Local(str(len(inputs)), part.type))
-        return x.map_children(abstract, part)
+            case x.Global() | x.Local() | x.Apply(Op.GET, (x.Global(), x.Local() | x.Lit())):
+                return bound.isdisjoint(x.free_names(part))
+        return isinstance(part, x.Call)
 
-    e = abstract(e)
-    types = [local.type for local in inputs.values()]
-    loops = [b.type for part in x.walk(e) if isinstance(part, x.Fold) for b in part.binders]
-    if math.prod(t.size(of) or _MAX_EVALUATIONS + 1 for of in (*types, *loops)) > _MAX_EVALUATIONS:
-        return None
-    found = set()
-    for values in itertools.product(*map(t.values, types)):
-        try:
-            found.add(evaluate(e, names={str(i): value for i, value in enumerate(values)}))
-        except RangeError:
-            found.add(UNDEFINED)
-    return found
+    def rename(part: x.Expr) -> x.Expr:
+        if is_input(part):
+            return inputs.setdefault(part, x.Local(str(len(inputs)), part.type))
+        return x.map_children(rename, part)
+
+    return rename(expr), list(inputs.values())
 
 
 def may_hold(condition: x.Expr) -> bool:
-    """False only if the condition is certainly never true."""
-    values = possible_values(condition)
-    if values is None and len(parts := x.conjuncts(condition)) > 2:
-        return all(may_hold(x.conjunction(list(pair))) for pair in itertools.combinations(parts, 2))
-    return values is None or True in values
+    """Return False only if a condition is certainly never true."""
+    values = list_values(condition)
+    if values is not None:
+        return True in values
+
+    # With too many inputs, two of the conjuncts may still contradict each other.
+    conjuncts = x.conjuncts(condition)
+    if len(conjuncts) <= 2:
+        return True
+    pairs = itertools.combinations(conjuncts, 2)
+    return all(may_hold(x.conjunction(list(pair))) for pair in pairs)
