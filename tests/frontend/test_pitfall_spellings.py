@@ -1,0 +1,57 @@
+"""A warning depends on what the code does, and not on the order or the form of its statements."""
+
+import pytest
+
+from dsmc.checker.api import load, program_of
+from dsmc.frontend.pitfalls import find_pitfalls
+
+
+@pytest.fixture
+def list_codes(spec):
+    def list_for(text):
+        (job,) = load(spec(text))
+        return {warning.code for warning in find_pitfalls(program_of(job))}
+
+    return list_for
+
+
+STORE = """history tx: transactions<1..2, 0..1> = 0
+message Put(k: 1..2)
+role Store {
+  stable rows: map<1..2, 0..1>
+  var small: bool = false
+  proc put(k: 1..2) { atomic { tx.write(k, 1); rows[k] := 1 } }
+  CODE
+}
+guarantee atomicity(tx, Store.rows)
+"""
+
+
+@pytest.mark.parametrize(
+    ("code", "is_torn"),
+    [
+        ("put(1); if small { tx.commit; return }; put(2); tx.commit", True),
+        ("atomic { put(1); if small { tx.commit; return } }; put(2); tx.commit", True),
+        ("put(1)", True),
+        ("put(1); if small { tx.commit } else { tx.abort }", False),
+        ("if small { put(1); tx.commit; return }; put(2); tx.commit", False),
+        ("atomic { put(1); put(2) }; tx.commit", False),
+    ],
+)
+def test_a_commit_ends_only_its_own_path(list_codes, code, is_torn):
+    text = STORE.replace("CODE", f"on start {{ tx.begin; {code} }}")
+    assert ("D865" in list_codes(text)) == is_torn
+
+
+@pytest.mark.parametrize(
+    ("code", "is_torn"),
+    [
+        ("if small { tx.write(k, 0) } else { tx.write(k, 1) }", True),
+        ("tx.write(k, 1); if k == 2 { tx.commit }", True),
+        ("tx.begin; tx.write(k, 1); tx.commit", False),
+        ("tx.write(1, 1); tx.write(2, 1)", False),
+    ],
+)
+def test_a_handler_with_one_write_on_each_path(list_codes, code, is_torn):
+    text = STORE.replace("CODE", f"on Put(k) {{ {code}; rows[k] := 1 }}")
+    assert ("D865" in list_codes(text)) == is_torn
