@@ -55,3 +55,18 @@ def test_a_commit_ends_only_its_own_path(list_codes, code, is_torn):
 def test_a_handler_with_one_write_on_each_path(list_codes, code, is_torn):
     text = STORE.replace("CODE", f"on Put(k) {{ {code}; rows[k] := 1 }}")
     assert ("D865" in list_codes(text)) == is_torn
+
+
+@pytest.mark.parametrize(
+    ("code", "is_separable"),
+    [
+        ("if b {} else { send M to B.1 }; if not b { send M to B.2 }", True),
+        ("var c: bool = b; if c { send M to B.1 }; c := false; if not c { send M to B.2 }", True),
+        ("send M to B.1; atomic { send M to B.2 }", True),
+        ("if b { send M to B.1; return }; send M to B.2", False),
+        ("atomic { send M to B.1; broadcast M to B }", False),
+    ],
+)
+def test_two_sends_on_one_path_of_start(list_codes, code, is_separable):
+    text = CODES["D806"].wrong.replace("start { broadcast M to B", "var b: bool; start { " + code)
+    assert ("D806" in list_codes(text)) == is_separable

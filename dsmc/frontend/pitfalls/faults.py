@@ -26,8 +26,10 @@ from dsmc.frontend.pitfalls.values import list_values, may_hold
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.build import conj
 from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, SLOW, STOPPING, THROWING
+from dsmc.ir.flow import Flow
 from dsmc.ir.history import RECOVERED, History
 from dsmc.ir.names import ON_START
 from dsmc.ir.protocol import Fault, NetworkKind, Program, RoleAction, RoleCode
@@ -121,38 +123,61 @@ def _could_split(
 
 
 def _sends_several(start: s.Block) -> bool:
-    """Could a crash separate two messages?"""
-    written = s.assigned(start)
+    """Return whether a crash could separate two messages."""
+    mutable_locals = {st.name for st in s.walk(start) if isinstance(st, s.SetLocal)}
+    sends = _Sends(written=s.assigned(start) | mutable_locals)
+    sends.run(start, {x.FALSE})
+    return sends.are_separable
 
-    def count(block: s.Block, path: x.Expr) -> tuple[list[x.Expr], bool]:
-        """The conditions under which the block sends, and whether it may send twice."""
-        sends: list[x.Expr] = []
-        several = False
-        for st in block:
-            paths = [path] * len(s.blocks_of(st))
-            if isinstance(st, s.If) and not any(
-                isinstance(e, x.Call) or (isinstance(e, x.Global) and e.name in written)
-                for e in x.walk(st.condition)
-            ):
-                paths = [conj(path, st.condition), conj(path, x.negation(st.condition))]
-            inner = list(map(count, s.blocks_of(st), paths))
-            new = [condition for conditions, _ in inner for condition in conditions]
-            match st:
-                case s.Send():
-                    new = [path]
-                case s.Broadcast(_, _, to):
-                    sizes = (len(v) for v in list_values(to) or () if isinstance(v, frozenset))
-                    new = [path] * max(sizes, default=2)
-                    several |= len(new) > 1
-                case s.For() | s.While():
-                    several |= bool(new)
-                case _ if not isinstance(st, s.Atomic):
-                    several |= any(twice for _, twice in inner)
-            several = several or any(may_hold(conj(a, b)) for a in sends for b in new)
-            sends += new
-        return sends, several
 
-    return count(start, x.TRUE)[1]
+class _Sends(Flow[x.Expr]):
+    """Looks for two sends on one path. Each fact is a condition under which a message was sent before."""
+
+    def __init__(self, written: frozenset[str]) -> None:
+        super().__init__()
+        self.are_separable = False
+        self._written = written
+        #: What the tests around the current statement say about the variables that are never written.
+        self._condition: x.Expr = x.TRUE
+        #: The facts at the last point where a crash could strike.
+        self._before_step: set[x.Expr] = set()
+
+    def visit(self, statement: s.Statement, facts: set[x.Expr]) -> set[x.Expr]:
+        is_atomic = any(isinstance(outer, s.Atomic) for outer in self.around)
+        if not is_atomic:
+            self._before_step = facts
+
+        match statement:
+            case s.If(test, then, orelse) if self._is_unchanging(test):
+                if_true = self._follow_branch(test, then, facts)
+                return if_true | self._follow_branch(x.negation(test), orelse, facts)
+            case s.Send() | s.Broadcast() if receivers := _count_receivers(statement):
+                follows_send = any(
+                    may_hold(conj(sent, self._condition)) for sent in self._before_step - {x.FALSE}
+                )
+                if follows_send or (receivers > 1 and not is_atomic):
+                    self.are_separable = True
+                return facts | {self._condition}
+        return super().visit(statement, facts)
+
+    def _follow_branch(self, test: x.Expr, branch: s.Block, facts: set[x.Expr]) -> set[x.Expr]:
+        outer = self._condition
+        self._condition = conj(outer, test)
+        facts = self.follow(branch, facts)
+        self._condition = outer
+        return facts
+
+    def _is_unchanging(self, test: x.Expr) -> bool:
+        has_calls = any(isinstance(part, x.Call) for part in x.walk(test))
+        return not has_calls and self._written.isdisjoint(variables_in([test]) | x.free_names(test))
+
+
+def _count_receivers(send: s.Send | s.Broadcast) -> int:
+    """Return the most nodes to which a statement sends, or 2 if that is not known."""
+    if isinstance(send, s.Send):
+        return 1
+    sets = [value for value in list_values(send.to) or () if isinstance(value, frozenset)]
+    return max(map(len, sets), default=2)
 
 
 def check_restarts(program: Program) -> Iterator[Diagnostic]:
