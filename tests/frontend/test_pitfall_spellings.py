@@ -70,3 +70,29 @@ def test_a_handler_with_one_write_on_each_path(list_codes, code, is_torn):
 def test_two_sends_on_one_path_of_start(list_codes, code, is_separable):
     text = CODES["D806"].wrong.replace("start { broadcast M to B", "var b: bool; start { " + code)
     assert ("D806" in list_codes(text)) == is_separable
+
+
+SAGA = """message Done
+history s: saga
+role Service { on start { send Done to Shop } }
+role Shop {
+  var waiting: bool = true
+  fun is_waiting(): bool = waiting
+  timeout give_up when waiting { waiting := false; s.end }
+  HANDLER
+}
+guarantee all_or_compensated(s)
+"""
+
+
+@pytest.mark.parametrize(
+    "handler",
+    [
+        "on Done when is_waiting() { s.step(1) }",
+        "on Done { require waiting; s.step(1) }",
+        "on Done { let wanted = waiting; if wanted { s.step(1) } }",
+        "on 1 of Done when waiting { s.step(1) }",
+    ],
+)
+def test_any_test_can_discard_a_late_reply(list_codes, handler):
+    assert "D819" in list_codes(SAGA.replace("HANDLER", handler))

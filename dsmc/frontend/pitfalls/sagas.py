@@ -13,10 +13,11 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.frontend.pitfalls.traffic import find_events
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import variables_in
+from dsmc.ir.access import looked_at
 from dsmc.ir.fresh import list_blocks
-from dsmc.ir.protocol import Program, RoleCode
+from dsmc.ir.protocol import Handler, Program, QuorumHandler, RoleCode
 
 
 def check_placement(program: Program) -> Iterator[Diagnostic]:
@@ -38,7 +39,7 @@ def check_placement(program: Program) -> Iterator[Diagnostic]:
                     f"name the orchestrator: `{name}[{ending[0].name}.1].step(…)`, or"
                     f" `{name}[o].step(…)` in a handler with `from o`",
                 )
-            elif abandoned := next(_find_abandoned(code, name), None):
+            elif abandoned := next(_find_abandoned(program, code, name), None):
                 yield Diagnostic(
                     "D819",
                     f"{role} records the steps of `{name}` itself, but can time out waiting for one",
@@ -49,7 +50,7 @@ def check_placement(program: Program) -> Iterator[Diagnostic]:
                 )
 
 
-def _find_abandoned(code: RoleCode, history: str) -> Iterator[s.Event]:
+def _find_abandoned(program: Program, code: RoleCode, history: str) -> Iterator[s.Event]:
     """Yield the steps that are recorded on a reply for which the node may stop waiting."""
     for process in code.processes:
         waits = [
@@ -63,7 +64,23 @@ def _find_abandoned(code: RoleCode, history: str) -> Iterator[s.Event]:
     for action in code.actions:
         if action.timeout:
             set_by_timeouts |= s.assigned(action.body)
-    for handler in code.handlers:
-        tests = (st.condition for st in s.walk(handler.body) if isinstance(st, s.If))
-        if set_by_timeouts & variables_in([handler.when, *tests]):
+
+    functions = {function.name: function for function in program.functions}
+    handlers: tuple[Handler | QuorumHandler, ...] = (*code.handlers, *code.quorum_handlers)
+    for handler in handlers:
+        tests = [handler.when, *handler.pattern.expressions, *_list_tests(handler.body)]
+        if set_by_timeouts.intersection(looked_at(tests, functions)):
             yield from find_events([handler.body], history, "step")
+
+
+def _list_tests(block: s.Block) -> list[x.Expr]:
+    """Return the conditions in a block, and the values of the locals that they use."""
+    tests: list[x.Expr] = []
+    for statement in reversed(list(s.walk(block))):
+        match statement:
+            case s.If(condition) | s.Require(condition):
+                tests.append(condition)
+            case s.Let(name, value) | s.SetLocal(name, _, value):
+                if any(name in x.free_names(test) for test in tests):
+                    tests.append(value)
+    return tests
