@@ -96,3 +96,16 @@ guarantee all_or_compensated(s)
 )
 def test_any_test_can_discard_a_late_reply(list_codes, handler):
     assert "D819" in list_codes(SAGA.replace("HANDLER", handler))
+
+
+@pytest.mark.parametrize(
+    ("code", "is_linked"),
+    [
+        ("for k in 1..2 { if k == 2 { send Go to A.2 }; b.send(k) }", True),
+        ("either { send Go to A.2 } or { b.send(1) }", True),
+        ("send Go to A.2; b.send(1)", False),
+    ],
+)
+def test_a_side_channel_may_stand_before_the_event(list_codes, code, is_linked):
+    text = CODES["D884"].wrong.replace("b.send(1); broadcast M(1) to A; send Go to A.2", code)
+    assert ("D884" in list_codes(text)) == is_linked

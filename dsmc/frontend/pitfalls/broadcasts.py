@@ -27,6 +27,7 @@ from dsmc.frontend.pitfalls.traffic import find_events, list_receives
 from dsmc.histories.declarations import Subject
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.flow import follow_paths
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.history import Promise
 from dsmc.ir.names import SELF
@@ -106,16 +107,35 @@ def _check_side_channels(program: Program, promise: Promise) -> Iterator[Diagnos
 
 
 def _list_sent_after_events(program: Program, history: str) -> Iterator[str]:
-    """Yield the kinds of message that some code sends onwards after it has recorded an event."""
+    """Yield the kinds of message that some code may send onwards after it has recorded an event."""
     for code in program.codes:
         for block in list_blocks(code):
-            has_event = False
-            for statement in s.walk(block):
-                match statement:
-                    case s.Event() if statement.history == history:
-                        has_event = True
-                    case s.Send() | s.Broadcast() if has_event and _goes_onwards(statement, code):
-                        yield from list_kinds(statement.message)
+            for send in _find_later_sends(block, history):
+                if _goes_onwards(send, code):
+                    yield from list_kinds(send.message)
+
+
+def _find_later_sends(block: s.Block, history: str) -> set[s.Send | s.Broadcast]:
+    """Return the sends that may follow an event of the block, or run in place of one.
+
+    The latter count because a handler may take one branch now and the other later.
+    """
+    if not find_events([block], history):
+        return set()
+    later: set[s.Statement | None] = set()
+
+    def note(statement: s.Statement, recent: set[s.Statement | None]) -> set[s.Statement | None]:
+        """Keep the last event of each path, and the sends since then."""
+        if isinstance(statement, s.Event) and statement.history == history:
+            return {statement}
+        if not isinstance(statement, s.Send | s.Broadcast):
+            return recent
+        if any(isinstance(earlier, s.Event) for earlier in recent):
+            later.add(statement)
+        return recent | {statement}
+
+    at_end = follow_paths(block, {None}, note)
+    return {send for send in later | at_end if isinstance(send, s.Send | s.Broadcast)}
 
 
 def _goes_onwards(send: s.Send | s.Broadcast, code: RoleCode) -> bool:
