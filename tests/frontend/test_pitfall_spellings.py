@@ -109,3 +109,20 @@ def test_any_test_can_discard_a_late_reply(list_codes, handler):
 def test_a_side_channel_may_stand_before_the_event(list_codes, code, is_linked):
     text = CODES["D884"].wrong.replace("b.send(1); broadcast M(1) to A; send Go to A.2", code)
     assert ("D884" in list_codes(text)) == is_linked
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "process { receive 2 of M { skip } }; process { receive { M { skip } } }",
+        "on 2 of M { skip }; on M when (exists a in A: has(a)) and (exists a in A: not has(a)) { skip }",
+    ],
+)
+def test_any_receiver_can_compete_with_a_quorum(list_codes, code):
+    assert "D804" in list_codes(f"""message M
+        role A[3] {{ start {{ send M to B.1 }} }}
+        role B {{
+          var seen: set<A> = {{A.1}}
+          fun has(a: A): bool = a in seen
+          {code}
+        }}""")

@@ -76,6 +76,9 @@ def _list_rivals(code: RoleCode) -> Iterator[tuple[_Receiver, _Receiver]]:
     for receive in list_receives(code):
         yield from combinations(receive.arms, 2)
         yield from product(handlers, receive.arms)
+    arms_by_process = [list_arms(replace(code, processes=(process,))) for process in code.processes]
+    for first_arms, second_arms in combinations(arms_by_process, 2):
+        yield from product(first_arms, second_arms)
 
 
 def _takes(receiver: _Receiver, message: s.Pattern) -> x.Expr:

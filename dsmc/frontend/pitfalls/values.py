@@ -2,7 +2,7 @@
 
 Example: `phase == idle and phase == voting` is false for every phase, so two handlers with these guards never
 compete. Variables, map entries and calls count as independent inputs. That includes every real state, so a
-value that is not found cannot occur.
+value that is not found cannot occur. The exception is a call under a quantifier (`_has_varying_call`).
 """
 
 from __future__ import annotations
@@ -59,13 +59,20 @@ def _name_inputs(expr: x.Expr) -> tuple[x.Expr, list[x.Local]]:
     return rename(expr), list(inputs.values())
 
 
+def _has_varying_call(expr: x.Expr) -> bool:
+    """Return whether a call depends on a bound name, so that no single input can stand for it."""
+    bound = set(x.bound_in(expr))
+    calls = (part for part in x.walk(expr) if isinstance(part, x.Call))
+    return any(bound & x.free_names(call) for call in calls)
+
+
 def may_hold(condition: x.Expr) -> bool:
     """Return False only if a condition is certainly never true."""
-    values = list_values(condition)
+    values = None if _has_varying_call(condition) else list_values(condition)
     if values is not None:
         return True in values
 
-    # With too many inputs, two of the conjuncts may still contradict each other.
+    # Two of the conjuncts may still contradict each other.
     conjuncts = x.conjuncts(condition)
     if len(conjuncts) <= 2:
         return True
