@@ -126,3 +126,17 @@ def test_any_receiver_can_compete_with_a_quorum(list_codes, code):
           fun has(a: A): bool = a in seen
           {code}
         }}""")
+
+
+@pytest.mark.parametrize(("asked", "told"), [("others", "A"), ("A", "others")])
+def test_a_reply_belongs_to_its_own_handler(list_codes, asked, told):
+    codes = list_codes(f"""message Ask
+        message Tell
+        message Ack
+        role A[2] {{
+          on start {{ broadcast Ask to {asked}; broadcast Tell to {told} }}
+          on Ask from p {{ send Ack to p }}
+          on Tell from p {{ skip }}
+          on all of Ack {{ skip }}
+        }}""")
+    assert ("D827" in codes) == (asked == "others")

@@ -134,27 +134,33 @@ def check_self(code: RoleCode) -> Iterator[Suspect]:
             yield Suspect(warning)
 
 
-def _may_send_to_self(code: RoleCode, kind: str, replies: frozenset[str] = frozenset()) -> bool:
-    """A reply goes to the node itself only if the request does. `replies` are those followed so far."""
-    receivers = (*code.handlers, *list_arms(code))
-    requests = {one.pattern.sender: one.pattern.kind for one in receivers if one.pattern}
+def _may_send_to_self(code: RoleCode, kind: str, followed: frozenset[str] = frozenset()) -> bool:
+    """Return whether a node may send a kind of message to itself.
 
-    def may_be_self(to: x.Expr) -> bool:
-        match to:
-            case x.Convert(inner):
-                return may_be_self(inner)
-            case x.Local(name) if name in requests:
-                return _may_send_to_self(code, requests[name], replies | {kind})
-        of = t.element_of(to.type) or to.type
-        if of != code.role:
-            return not isinstance(of, t.Role)
-        return may_hold(apply(Op.EQ if of == to.type else Op.IN, me(code.role), to))
+    A reply goes there only if its request does. The kinds that were `followed` so far end that recursion.
+    """
+    if kind in followed:
+        return False
+    receivers: tuple[_Receiver, ...] = (*code.handlers, *list_arms(code))
 
-    statements = (st for block in list_blocks(code) for st in s.walk(block))
-    sends = (st for st in statements if isinstance(st, s.Send | s.Broadcast))
-    return kind not in replies and any(
-        may_be_self(st.to) for st in sends if kind in list_kinds(st.message)
-    )
+    def may_be_self(send: s.Send | s.Broadcast) -> bool:
+        to = send.to
+        while isinstance(to, x.Convert):
+            to = to.of
+        for receiver in receivers:
+            request = receiver.pattern
+            is_to_sender = request and isinstance(to, x.Local) and to.name == request.sender
+            if request and is_to_sender and any(st is send for st in s.walk(receiver.body)):
+                return _may_send_to_self(code, request.kind, followed | {kind})
+
+        node_type = t.element_of(to.type) or to.type
+        if node_type != code.role:
+            return not isinstance(node_type, t.Role)
+        return may_hold(apply(Op.EQ if node_type == to.type else Op.IN, me(code.role), to))
+
+    statements = (statement for block in list_blocks(code) for statement in s.walk(block))
+    sends = (statement for statement in statements if isinstance(statement, s.Send | s.Broadcast))
+    return any(may_be_self(send) for send in sends if kind in list_kinds(send.message))
 
 
 def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
