@@ -2,6 +2,7 @@
 
 import pytest
 
+from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import load, program_of
 from dsmc.frontend.pitfalls import find_pitfalls
 
@@ -74,10 +75,10 @@ def test_two_sends_on_one_path_of_start(list_codes, code, is_separable):
 
 SAGA = """message Done
 history s: saga
+shared waiting: bool = true
+fun is_waiting(): bool = waiting
 role Service { on start { send Done to Shop } }
 role Shop {
-  var waiting: bool = true
-  fun is_waiting(): bool = waiting
   timeout give_up when waiting { waiting := false; s.end }
   HANDLER
 }
@@ -121,11 +122,9 @@ def test_a_side_channel_may_stand_before_the_event(list_codes, code, is_linked):
 def test_any_receiver_can_compete_with_a_quorum(list_codes, code):
     assert "D804" in list_codes(f"""message M
         role A[3] {{ start {{ send M to B.1 }} }}
-        role B {{
-          var seen: set<A> = {{A.1}}
-          fun has(a: A): bool = a in seen
-          {code}
-        }}""")
+        shared seen: set<A> = {{A.1}}
+        fun has(a: A): bool = a in seen
+        role B {{ {code} }}""")
 
 
 @pytest.mark.parametrize(("asked", "told"), [("others", "A"), ("A", "others")])

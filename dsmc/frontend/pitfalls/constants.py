@@ -20,7 +20,7 @@ from dsmc.ir.total import Functions
 
 
 def check_conditions(program: Program) -> Iterator[Diagnostic]:
-    """Warn of costly conditions in the code of roles, where a constant test has rules of its own. Needs: no procedures."""
+    """Warn of costly conditions in the code of roles. Needs: no procedures."""
     functions = {function.name: function for function in program.functions}
     for code in program.codes:
         guards = [action.when for action in code.actions]

@@ -84,7 +84,7 @@ def check_histories(program: Program) -> Iterator[Diagnostic]:
 
 
 def check_labels(program: Program) -> Iterator[Diagnostic]:
-    """Warn of each test of a label at which no thread pauses. A scenario needs only a step that starts there."""
+    """Warn of each test of a label at which no thread pauses. For a scenario, a step must start there."""
     pauses = _find_labels(program, paused=True)
     starts = _find_labels(program, paused=False)
     for test, place in _list_label_tests(program):

@@ -1,7 +1,7 @@
 """Lists the parts of a role's code, and estimates how often they run.
 
-Example: `on 2 of Ack when not done { done := true }` runs once, unless other code resets `done`. The estimates
-only decide whether a suspect is likely, which matters where a search cannot settle it.
+Example: `on 2 of Ack when not done { done := true }` runs once, unless other code resets `done`. The
+estimates only decide whether a suspect is likely, which matters where a search cannot settle it.
 """
 
 from __future__ import annotations

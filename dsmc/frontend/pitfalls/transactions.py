@@ -1,6 +1,6 @@
 """Finds statements that do not get from a transaction what their author would expect.
 
-Example: `db.read_for_update(k)` without a `begin` releases its lock at once, and `sold += 1` on a ghost inside
+Example: `db.read_for_update(k)` without a `begin` releases its lock at once, and `sold += 1` on a ghost in
 a transaction may or may not wait for the commit. The warnings come from the analysis by which lowering
 places these effects, run on the same code, so they describe what the search will do.
 """

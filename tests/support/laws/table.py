@@ -33,7 +33,7 @@ from tests.support.laws import (
     zones,
 )
 from tests.support.laws.respelling import comparison as respelling
-from tests.support.laws.respelling import details
+from tests.support.laws.respelling import details, warnings
 
 _MODULES = (
     asking,
@@ -65,6 +65,7 @@ _MODULES = (
     termination,
     views,
     waits,
+    warnings,
     widths,
 )
 LAWS = {law.name: law for module in _MODULES for law in module.LAWS}

@@ -76,7 +76,7 @@ def draw_steps(subject: Subject, rewrites: Iterable[Rewrite], rng: Random) -> li
     return steps
 
 
-def _decide(subject: Subject, text: str) -> dict[str, str]:
+def decide(subject: Subject, text: str) -> dict[str, str]:
     """Return the verdicts of a text, which may be the spec without its comments. Raises `Mistakes`."""
     with omit_explanations():
         report = subject.report if text == strip_comments(subject.text) else subject.check(text)
@@ -91,7 +91,7 @@ def _compare_ends(subject: Subject, steps: Sequence[Step]) -> Iterator[Outcome]:
     """
     before, last = steps[0].before, steps[-1]
     try:
-        expected, found = _decide(subject, before), _decide(subject, last.after)
+        expected, found = decide(subject, before), decide(subject, last.after)
     except Mistakes as mistakes:
         yield differ(f"{last.rewrite.name}: rejected", f"{describe_rejection(mistakes)} {last}")
         return
