@@ -3,7 +3,8 @@
 import pytest
 
 from dsmc import load
-from dsmc.frontend.compile import program_of, warnings
+from dsmc.frontend.compile import program_of
+from dsmc.frontend.pitfalls.isolation import check_boundaries
 
 pytestmark = pytest.mark.slow
 
@@ -41,9 +42,9 @@ role A {
 
 def list_warned_lines(path):
     (job,) = load(path)
-    program_of(job)  # a spec with errors would have no warnings either
-    found = [(warning.span.line, warning.code) for warning in warnings(job)]
-    return [(line, code) for line, code in found if code in ("D871", "D872")]
+    return sorted(
+        {(warning.span.line, warning.code) for warning in check_boundaries(program_of(job))}
+    )
 
 
 def test_the_marked_lines_get_a_warning(spec):
@@ -61,6 +62,7 @@ use db: Database<0..1, 0..1>
 enum Problem { Taken }
 role Clerk {
   var kept: 0..1 = 0
+  var seen: map<0..1, 0..1>
   var flag: bool = false
   fun next_value(): 0..1 = 1 - kept
   proc store(n: 0..1) { db.begin(); db.write(0, n); db.commit() }
@@ -83,6 +85,7 @@ FAULTY = {
     "polling": "loop { if db.read(0) == none { break } }; store(1)",
     "wait": "let row = db.read(0); if not flag { await row == none }; store(1)",
     "scan": "let rows = db.scan(); for k in rows.keys { store(1) }",
+    "other entry": "seen[0] := db.read(0)?; seen[1] := 0; store(seen[0])",
     "key": "let k = db.read(0)?; db.delete(k)",
     "claim": "db.begin(); let k = db.claim(0); db.commit(); if k != none { store(1) }",
     "next iteration": "loop { store(kept); kept := db.read(0)? }",
@@ -102,6 +105,7 @@ CORRECT = {
     "later read": "store(kept); kept := db.read(0)?",
     "comparison": "kept := balance(); db.begin(); if still_is(kept) { db.write(0, 1 - kept) }",
     "second test": "if is_free() { db.begin(); if is_free() { db.write(0, 1) } }",
+    "refilled map": "loop { db.begin(); for k in 0..1 { seen[k] := balance() }; db.write(0, seen[1]) }",
     "new key": "db.insert(db.read(0)?, 1)",
     "constant begin": "let wanted = true; if wanted { db.begin() }; db.write(0, 1 - db.read(0)?)",
 }

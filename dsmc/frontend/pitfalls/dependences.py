@@ -77,6 +77,7 @@ class DependenceFlow(Flow[Dependence | str], ABC):
         self._constants: dict[str, Value] = {}
         #: The blocks and statements that are being followed, by depth.
         self._nesting: list[s.Block | s.Statement] = []
+        self._after_last_block: Facts = set()
 
     @abstractmethod
     def only_polls(self, loop: s.Loop | s.While) -> bool:
@@ -85,7 +86,16 @@ class DependenceFlow(Flow[Dependence | str], ABC):
     def follow(self, block: s.Block, facts: Facts) -> Facts:
         """Return the facts after a block."""
         self._nesting.append(block)
-        return self._leave(super().follow(block, facts))
+        self._after_last_block = self._leave(super().follow(block, facts))
+        return self._after_last_block
+
+    def test_loop(self, loop: AnyLoop, facts: Facts, *, repeats: bool) -> Facts:
+        """Let a `for` over a constant domain with elements end only after its body."""
+        if isinstance(loop, s.For) and not repeats:
+            domain = fold_constant(loop.domain, self._functions, self._constants)
+            if domain is not None and domain.value:
+                return self._after_last_block
+        return super().test_loop(loop, facts, repeats=repeats)
 
     def visit(self, statement: s.Statement, facts: Facts) -> Facts:
         """Return the facts after a statement."""
@@ -136,7 +146,10 @@ class DependenceFlow(Flow[Dependence | str], ABC):
     def _assign(self, place: s.Place, sources: set[Source], facts: Facts) -> Facts:
         name = place.base.name
         if not _is_whole_variable(place):
-            sources = sources | self.find_sources([place.base], facts)
+            # Code that stores a read again, as a retry does, is taken to replace its earlier result.
+            repeated = {source.read for source in sources}
+            in_other_parts = self.find_sources([place.base], facts)
+            sources = sources | {old for old in in_other_parts if old.read not in repeated}
         # Otherwise each use of a component would seem to depend on the tests around all earlier uses.
         if name not in self._in_components:
             sources = sources | find_tested(facts)
