@@ -28,7 +28,7 @@ def conj(*parts: x.Expr) -> x.Expr:
 
 def disj(*parts: x.Expr) -> x.Expr:
     """At least one of the conditions; false if there are none."""
-    return functools.reduce(lambda one, other: apply(Op.OR, one, other), parts or (x.FALSE,))
+    return functools.reduce(lambda left, right: apply(Op.OR, left, right), parts or (x.FALSE,))
 
 
 def exists(name: x.Local, domain: x.Expr, body: x.Expr) -> x.Expr:

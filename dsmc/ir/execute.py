@@ -96,7 +96,10 @@ class Interpreter(ABC, Generic[Point]):
             yield at, None
             return
         for end, leaving in self.execute(block[0], at):
-            yield from self._run(block[1:], end) if leaving is None else [(end, leaving)]
+            if leaving is None:
+                yield from self._run(block[1:], end)
+            else:
+                yield end, leaving
 
     def _enter(self, block: s.Block, at: Point) -> Ends[Point]:
         return ((self.end_block(at, end), leaving) for end, leaving in self._run(block, at))
@@ -107,9 +110,10 @@ class Interpreter(ABC, Generic[Point]):
             return
         body = (s.Let(loop.name, x.Lit(elements[0], loop.type)), *loop.body)
         for end, leaving in self._enter(body, at):
-            yield from (
-                self._iterate(loop, elements[1:], end) if leaving is None else [(end, leaving)]
-            )
+            if leaving is None:
+                yield from self._iterate(loop, elements[1:], end)
+            else:
+                yield end, leaving
 
     def _repeat(self, loop: s.While, at: Point, rounds: int) -> Ends[Point]:
         if rounds > self._max_rounds:
@@ -119,9 +123,10 @@ class Interpreter(ABC, Generic[Point]):
                 yield point, None
                 continue
             for end, leaving in self._enter(loop.body, point):
-                yield from (
-                    self._repeat(loop, end, rounds + 1) if leaving is None else [(end, leaving)]
-                )
+                if leaving is None:
+                    yield from self._repeat(loop, end, rounds + 1)
+                else:
+                    yield end, leaving
 
 
 def update_variable(
@@ -134,9 +139,11 @@ def update_variable(
             return new
         step, *rest = path
         if isinstance(step, s.Key):
-            index, inner = rank(of.key, value_of(step.key)), of.value
+            index = rank(of.key, value_of(step.key))
+            inner = of.value
         else:
-            index, inner = step.index + 1, t.field_types(of, step.case)[step.index]
+            index = step.index + 1  # the value of a variant begins with its case
+            inner = t.field_types(of, step.case)[step.index]
         return (*whole[:index], update(whole[index], inner, rest), *whole[index + 1 :])
 
     return update(old, place.base.type, place.path)

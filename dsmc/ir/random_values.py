@@ -21,7 +21,8 @@ def draw_value(of: t.Type, random: Random, most: int = MOST_ELEMENTS) -> t.Value
         case t.Enum() | t.Symbols() | t.Role() | t.NodeId():
             return random.randrange(t.names_count(of))
         case t.Record(_, ((_, bag),)) if t.is_sparse(of):
-            return (0, tuple(dict.fromkeys(draw_value(bag, random, most))))
+            distinct = dict.fromkeys(draw_value(bag, random, most))
+            return (0, tuple(distinct))  # the record's only case, and its only field
         case t.Option() | t.Tuple() | t.Record() | t.Message():
             case = random.choice([n for n in range(len(t.cases(of))) if _is_inhabited(of, n)])
             return (case, *(draw_value(field, random, most) for field in t.field_types(of, case)))

@@ -12,9 +12,9 @@ T = TypeVar("T")
 
 
 def retype(tree: T, roles: Mapping[Any, Type]) -> T:
-    """The type, expression or statement with other types in place of some roles or other named types.
+    """Replace some roles, or other named types, throughout a type, an expression or a statement.
 
-    `Node` keeps its roles, because they give its values their numbers.
+    The language's type `Node` keeps its roles, because they give its values their numbers.
     """
 
     def visit(part: Any) -> Any:
@@ -24,7 +24,9 @@ def retype(tree: T, roles: Mapping[Any, Type]) -> T:
             return tuple(map(visit, part))
         if isinstance(part, NodeId) or not isinstance(part, Frozen):
             return part
-        made = type(part)(*(visit(getattr(part, field)) for field in part._fields))
-        return made.at(part.span) if isinstance(made, Node) and isinstance(part, Node) else made
+        rebuilt = type(part)(*(visit(getattr(part, field)) for field in part._fields))
+        if isinstance(rebuilt, Node) and isinstance(part, Node):
+            return rebuilt.at(part.span)
+        return rebuilt
 
     return cast("T", visit(tree)) if roles else tree

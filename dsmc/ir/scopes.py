@@ -48,7 +48,7 @@ def _list_repeated(ir: Program | y.System) -> Iterator[str]:
         "actions": ir.actions,
     }
     for kind, declarations in kinds.items():
-        counts = Counter(one.name for one in declarations)
+        counts = Counter(declaration.name for declaration in declarations)
         yield from (f"{n} {kind} are named `{name}`" for name, n in counts.items() if n > 1)
 
 
@@ -56,18 +56,21 @@ def _list_hidden(ir: Program | y.System) -> Iterator[str]:
     steps: tuple[Step | y.Action, ...] = (
         (*ir.steps, *ir.actions) if isinstance(ir, Program) else ir.actions
     )
-    usages = [
-        *((step.name, _find_step_usage(step)) for step in steps),
-        *((p.name, x.find_usage(e)) for p in ir.properties for e in of_property(p)),
-        *((f.name, x.find_usage(f.body).bind(*dict(f.parameters))) for f in ir.functions),
-        ("init", s.find_block_usage(ir.init)),
-    ]
+    usages = [(step.name, _find_step_usage(step)) for step in steps]
+    for prop in ir.properties:
+        usages += [(prop.name, x.find_usage(expr)) for expr in of_property(prop)]
+    for function in ir.functions:
+        parameters = [name for name, _ in function.parameters]
+        usages.append((function.name, x.find_usage(function.body).bind(*parameters)))
+    usages.append(("init", s.find_block_usage(ir.init)))
+
     for owner, usage in usages:
         yield from (f"a local `{name}` hides another in `{owner}`" for name in sorted(usage.hidden))
 
 
 @x.cache_usage
 def _find_step_usage(step: Step | y.Action) -> x.Usage:
+    """Return how a step uses locals, working outwards from its body to its first parameter."""
     usage = s.find_block_usage(step.body).join(x.find_usage(step.guard))
     if isinstance(step, y.Action):
         for name, value in reversed(step.names):

@@ -56,9 +56,10 @@ def fits(value: t.Value, wanted: t.Value | PartialValue) -> bool:
     for path, expected in wanted.parts:
         part = value
         for step in path:
-            if part[0] != step.case:
+            case, *fields = part
+            if case != step.case:
                 return False
-            part = part[1 + step.index]
+            part = fields[step.index]
         if expected is not None and part != expected:
             return False
     return True
@@ -66,10 +67,17 @@ def fits(value: t.Value, wanted: t.Value | PartialValue) -> bool:
 
 def build_fit(e: x.Expr, wanted: t.Value | PartialValue) -> x.Expr:
     """Return the condition that the value of an expression `fits`."""
-    parts = wanted.parts if isinstance(wanted, PartialValue) else (((), wanted),)
-    given = ((select_part(e, path), value) for path, value in parts if value is not None)
-    equal = (x.equal(part, x.Lit(value, part.type)) for part, value in given)
-    fit = x.conjunction([has_cases((e, path) for path, _ in parts), *equal])
-    for other in wanted.alternatives if isinstance(wanted, PartialValue) else ():
-        fit = x.Apply(Op.OR, (fit, build_fit(e, other)), t.BOOL)
+    if not isinstance(wanted, PartialValue):
+        whole_value = ((), wanted)
+        wanted = PartialValue(parts=(whole_value,))
+
+    tests = [has_cases((e, path) for path, _ in wanted.parts)]
+    for path, expected in wanted.parts:
+        if expected is not None:
+            part = select_part(e, path)
+            tests.append(x.equal(part, x.Lit(expected, part.type)))
+
+    fit = x.conjunction(tests)
+    for alternative in wanted.alternatives:
+        fit = x.Apply(Op.OR, (fit, build_fit(e, alternative)), t.BOOL)
     return fit

@@ -17,7 +17,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, fits, total
 from dsmc.ir.width import count_elements
 
-#: The analysis gives up after so many steps, or if inlining makes an expression with so many nodes.
+#: The analysis gives up after this many steps. Each node of an inlined expression counts as one.
 _MAX_STEPS = 20_000
 #: The limits that the difference of its operands crosses where an operator changes its result.
 _LIMITS = {
@@ -42,8 +42,10 @@ class PointFinder:
         restrict: Callable[[x.Fold], x.Fold],
         make_name: Callable[[], str],
     ) -> None:
-        self._variable, self._functions = variable, functions
-        self._restrict, self._make_name = restrict, make_name
+        self._variable = variable
+        self._functions = functions
+        self._restrict = restrict
+        self._make_name = make_name
         self._steps = 0
         #: They are never range errors, and may mention the names of `binders`.
         self.points: dict[Point, None] = {}
@@ -51,6 +53,7 @@ class PointFinder:
         self.binders: list[x.Binder] = []
 
     def _depends(self, e: x.Expr) -> bool:
+        """Return whether an expression mentions the variable, and count a step."""
         self._steps += 1
         if self._steps > _MAX_STEPS:
             raise NotLinearError
@@ -72,8 +75,9 @@ class PointFinder:
                 self._scan_fold(self._restrict(e))
                 parts = ()
             case x.Apply(Op.IN, (element, among)) if ends := ends_of(among):
-                self._compare(element, ends[0], 0)
-                self._compare(element, ends[1], 1)
+                low, high = ends
+                self._compare(element, low, *_LIMITS[Op.GE])
+                self._compare(element, high, *_LIMITS[Op.LE])
                 parts = (element, *ends)
             case _:
                 self._scan_operation(e)
@@ -82,6 +86,7 @@ class PointFinder:
             self.scan(part)
 
     def _scan_operation(self, e: x.Expr) -> None:
+        """Add the points of the outermost operation, but not those of its operands."""
         match e:
             case x.Apply(op, (left, right)) if op in _LIMITS:
                 self._compare(left, right, *_LIMITS[op])
@@ -95,9 +100,9 @@ class PointFinder:
                     raise NotLinearError
             case x.Convert(of, t.Int(low, high)) if isinstance(of.type, t.Int):
                 if of.type.low < low:
-                    self._compare(of, x.number(low), 0)
+                    self._compare(of, x.number(low), *_LIMITS[Op.GE])
                 if of.type.high > high:
-                    self._compare(of, x.number(high), 1)
+                    self._compare(of, x.number(high), *_LIMITS[Op.LE])
             case x.Convert(of, target) if not fits(of.type, target):
                 raise NotLinearError
             case x.Apply(op) if op not in _PLAIN:
@@ -108,7 +113,8 @@ class PointFinder:
     def _scan_fold(self, e: x.Fold) -> None:
         if e.quantifier not in _PLAIN_FOLDS:
             raise NotLinearError
-        self.scan(domain := e.binders[0].domain)
+        domain = e.binders[0].domain
+        self.scan(domain)
         is_sorted = self._depends(domain) and not isinstance(domain.type, t.Seq)
         if is_sorted and not total(e, self._functions):  # the order may decide about a range error
             for pair in product(self._list_elements(domain), self._list_elements(domain)):
@@ -118,48 +124,54 @@ class PointFinder:
             self.scan(rest)
 
     def _compare(self, left: x.Expr, right: x.Expr, *limits: int) -> None:
+        """Add the points at which `left - right >= limit` may change, for each limit."""
         if not (self._depends(left) or self._depends(right)):
             return
-        for one, other in product(self._list_terms(left), self._list_terms(right)):
+        for left_term, right_term in product(self._list_terms(left), self._list_terms(right)):
+            difference = terms.add(left_term, terms.negate(right_term))
             for limit in limits:
-                crossings = terms.find_crossings(terms.add(one, terms.negate(other)), limit)
+                crossings = terms.find_crossings(difference, limit)
                 self.points.update(dict.fromkeys(crossings))
 
     def _equate(self, left: x.Expr, right: x.Expr) -> None:
+        """Add the points at which two values may become equal or cease to be, field by field."""
         if isinstance(left.type, t.Int):
-            self._compare(left, right, 0, 1)
-        elif not isinstance(left.type, t.SCALARS):
-            for pair in product(self._list_branches(left), self._list_branches(right)):
-                made, other = pair if self._depends(pair[0]) else pair[::-1]
-                if isinstance(made, x.Make) and isinstance(made.type, t.VARIANTS):
-                    for index, part in enumerate(made.args):
-                        for field in self._list_fields(other, made.case, index):
-                            self._equate(part, field)
-                elif self._depends(made):
-                    raise NotLinearError
+            self._compare(left, right, *_LIMITS[Op.GE], *_LIMITS[Op.LE])
+            return
+        if isinstance(left.type, t.SCALARS):
+            return
+
+        for first, second in product(self._list_branches(left), self._list_branches(right)):
+            varying, other = (first, second) if self._depends(first) else (second, first)
+            if isinstance(varying, x.Make) and isinstance(varying.type, t.VARIANTS):
+                for index, part in enumerate(varying.args):
+                    for field in self._list_fields(other, varying.case, index):
+                        self._equate(part, field)
+            elif self._depends(varying):
+                raise NotLinearError
 
     # ------------------------------------------------------------ the values of an expression
 
     def _list_terms(self, e: x.Expr) -> list[Term]:
         """Return terms such that an integer equals one of them between any two points."""
-        found: list[Term] = []
+        candidates: list[Term] = []
         for branch in self._list_branches(e):
             match branch:
                 case x.Lit(value):
-                    found.append(Quotient(terms.ZERO, x.number(value)))
+                    candidates.append(Quotient(factor=terms.ZERO, offset=x.number(value)))
                 case _ if not (self._depends(branch) or _is_sum_or_product(branch)):
-                    found.append(Quotient(terms.ZERO, self._make_total(branch)))
+                    candidates.append(Quotient(factor=terms.ZERO, offset=self._make_total(branch)))
                 case x.Local():
-                    found.append(Quotient(terms.ONE, terms.ZERO))
+                    candidates.append(Quotient(factor=terms.ONE, offset=terms.ZERO))
                 case x.Apply(Op.NEG, (operand,)):
-                    found += map(terms.negate, self._list_terms(operand))
+                    candidates += map(terms.negate, self._list_terms(operand))
                 case x.Apply(Op.ADD | Op.SUB | Op.MUL | Op.DIV | Op.MOD as op, (left, right)):
                     pairs = product(self._list_terms(left), self._list_terms(right))
-                    found += (_combine(op, *pair) for pair in pairs)
+                    candidates += (_combine(op, *pair) for pair in pairs)
                 case _:
                     raise NotLinearError
-        self._steps += len(found) ** 2  # the caller combines them in pairs
-        return list(dict.fromkeys(found))
+        self._steps += len(candidates) ** 2  # the caller combines them in pairs
+        return list(dict.fromkeys(candidates))
 
     def _list_branches(self, e: x.Expr) -> list[x.Expr]:
         """Return the expressions from which an expression takes its value. Their types may be others."""
@@ -217,7 +229,10 @@ class PointFinder:
                         yield from self._list_elements(part)
                 case x.Fold(x.Quantifier.SEQ | x.Quantifier.BAG, (_, *others)):
                     for _, rest in self._instantiate(branch):
-                        yield from self._list_elements(rest) if others else (rest,)
+                        if others:
+                            yield from self._list_elements(rest)
+                        else:
+                            yield rest
                 case _:
                     raise NotLinearError
 
@@ -256,7 +271,8 @@ class PointFinder:
             return e
         if isinstance(e, x.Call):
             return self._make_total(self._inline(e))
-        match e := x.map_children(self._make_total, e):
+        e = x.map_children(self._make_total, e)
+        match e:
             case x.Field(of, case):
                 e = x.Cond(x.IsCase(of, case), e, x.Lit(t.default(e.type), e.type), e.type)
             case x.Apply(Op.FIRST | Op.LAST, (sequence,)):

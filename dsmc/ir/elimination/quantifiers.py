@@ -32,9 +32,10 @@ def restrict_quantifier(e: x.Fold, functions: Functions, narrow: int = t.MAX_DEN
     without known test points, stay as they are.
     """
     is_quantifier = e.quantifier in (x.Quantifier.EXISTS, x.Quantifier.FORALL)
-    if not (is_quantifier and any(is_wide_domain(one.domain, narrow) for one in e.binders)):
+    if not (is_quantifier and any(is_wide_domain(binder.domain, narrow) for binder in e.binders)):
         return e
-    known, key = _get_restrictions(e), (narrow, *functions.values())
+    known = _get_restrictions(e)
+    key = (narrow, *functions.values())
     if key not in known:
         known[key] = _Restriction(e, functions, narrow).restrict(e)
     return known[key]
@@ -48,12 +49,14 @@ def restrict_system(system: y.System) -> y.System:
             e = restrict_quantifier(e, system.functions_by_name)
         return x.map_children(rewrite, e)
 
+    functions = tuple(
+        replace(function, body=rewrite(function.body)) for function in system.functions
+    )
+    actions = tuple(y.map_action(action, rewrite) for action in system.actions)
+    properties = tuple(y.map_property(prop, rewrite) for prop in system.properties)
+    within = rewrite(system.within)
     return replace(
-        system,
-        functions=tuple(replace(one, body=rewrite(one.body)) for one in system.functions),
-        actions=tuple(y.map_action(action, rewrite) for action in system.actions),
-        properties=tuple(y.map_property(prop, rewrite) for prop in system.properties),
-        within=rewrite(system.within),
+        system, functions=functions, actions=actions, properties=properties, within=within
     )
 
 
@@ -67,13 +70,14 @@ class _Restriction:
     """Restricts one quantifier. The names that it makes differ from all of that quantifier's."""
 
     def __init__(self, e: x.Fold, functions: Functions, narrow: int) -> None:
-        self._functions, self._narrow = functions, narrow
+        self._functions = functions
+        self._narrow = narrow
         usage = x.find_usage(e)
         names = (numbered(own("point"), number) for number in count(1))
         self._names = (name for name in names if name not in usage.free | usage.bound)
 
     def restrict(self, e: x.Fold) -> x.Fold:
-        """Begin with the innermost binder, whose test points may mention the outer ones."""
+        """Restrict each binder, beginning with the innermost, whose test points may mention the outer ones."""
         binders: list[x.Binder] = []
         for binder in reversed(e.binders):
             rest = replace(e, binders=tuple(binders)) if binders else e.body
@@ -83,17 +87,18 @@ class _Restriction:
         return e if tuple(binders) == e.binders else replace(e, binders=tuple(binders))
 
     def _restrict_binder(self, binder: x.Binder, rest: x.Expr) -> x.Binder:
-        """The new domain is a bag, which has its elements in the same order as the old one."""
+        """Replace a wide domain by a bag of its test points. A bag keeps them in the same order."""
         if not is_wide_domain(binder.domain, self._narrow):
             return binder
         if ends := ends_of(binder.domain):
             assert isinstance(binder.type, t.Int)
-            points = self._list_points(binder, rest, ends[0])
+            points = self._list_points(binder, rest, least=ends[0])
             each, point = self._bind(points)
             each = replace(each, where=is_in(point, binder.domain))
             element = clamp(point, binder.type)
         else:
-            each, element = self._bind(_concatenate(list(self._list_variants(binder, rest))))
+            variants = list(self._list_variants(binder, rest))
+            each, element = self._bind(_concatenate(variants))
         domain = x.Fold(x.Quantifier.BAG, (each,), element, t.Bag(binder.type))
         return replace(binder, domain=domain.at(binder.domain.span))
 
@@ -111,26 +116,28 @@ class _Restriction:
         )
         finder.scan(binder.where)
         finder.scan(rest)
+
         single = list(dict.fromkeys([least, *(p.value for p in finder.points if not p.period)]))
         repeated = [point for point in finder.points if point.period]
         period = math.lcm(*(point.period for point in repeated))
-        if len(single) * (1 + sum(period // point.period for point in repeated)) > _MAX_POINTS:
+        per_period = sum(period // point.period for point in repeated)
+        if len(single) * (1 + per_period) > _MAX_POINTS:
             raise NotLinearError
         starts = _collect(single, finder.binders)
         if not repeated:
             return starts
+
         # Between two starts the outcome is periodic, so the first period after each start is enough.
         residues = [
             calculate(Op.ADD, point.value, x.number(offset))
             for point in repeated
             for offset in range(0, period, point.period)
         ]
-        (first, start), (second, residue) = map(
-            self._bind, (starts, _collect(residues, finder.binders))
-        )
+        each_start, start = self._bind(starts)
+        each_residue, residue = self._bind(_collect(residues, finder.binders))
         distance = calculate(Op.MOD, calculate(Op.SUB, residue, start), x.number(period))
         following = calculate(Op.ADD, start, distance)
-        return _concatenate([starts, _gather((first, second), following)])
+        return _concatenate([starts, _gather((each_start, each_residue), following)])
 
     def _list_variants(self, binder: x.Binder, rest: x.Expr) -> Iterator[x.Expr]:
         """Yield the test values of each case of a record or variant, from those of its fields."""
@@ -139,13 +146,16 @@ class _Restriction:
             raise NotLinearError
         for case in range(len(t.cases(of))):
             fields = [x.Local(next(self._names), field) for field in t.field_types(of, case)]
-            made = x.Make(of, tuple(fields), case)
-            only = replace(binder, domain=x.Make(t.Seq(of), (made,)))
-            binders = [x.Binder(one.name, one.type, x.whole(one.type), x.TRUE) for one in fields]
+            variant = x.Make(of, tuple(fields), case)
+            # Restrict `exists fields, binder in [variant]: rest`, and keep the binders of the fields.
+            only = replace(binder, domain=x.Make(t.Seq(of), (variant,)))
+            binders = [
+                x.Binder(field.name, field.type, x.whole(field.type), x.TRUE) for field in fields
+            ]
             probe = self.restrict(x.Fold(x.Quantifier.EXISTS, (*binders, only), rest, t.BOOL))
-            if any(is_wide_domain(one.domain, self._narrow) for one in probe.binders):
+            if any(is_wide_domain(inner.domain, self._narrow) for inner in probe.binders):
                 raise NotLinearError
-            yield _gather(probe.binders[:-1], made)
+            yield _gather(probe.binders[:-1], variant)
 
 
 def _gather(binders: Sequence[x.Binder], element: x.Expr) -> x.Expr:
@@ -159,7 +169,8 @@ def _collect(values: Sequence[x.Expr], binders: Sequence[x.Binder]) -> x.Expr:
     """Return the sequence of some values, each for all bindings of the names that it mentions."""
     parts = []
     for value in values:
-        needed, free = list[x.Binder](), x.find_usage(value).free
+        needed: list[x.Binder] = []
+        free = x.find_usage(value).free
         for binder in reversed(binders):
             if binder.name in free:
                 needed.insert(0, binder)
@@ -169,7 +180,7 @@ def _collect(values: Sequence[x.Expr], binders: Sequence[x.Binder]) -> x.Expr:
 
 
 def _concatenate(sequences: Sequence[x.Expr]) -> x.Expr:
-    """The tree is balanced, because Python nests only 200 parentheses."""
+    """Join sequences in a balanced tree, because Python nests only 200 parentheses."""
     if len(sequences) == 1:
         return sequences[0]
     middle = len(sequences) // 2

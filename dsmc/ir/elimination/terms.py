@@ -10,7 +10,8 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import OPS, Op
 from dsmc.ir.width import is_wide_integer
 
-ZERO, ONE = x.number(0), x.number(1)
+ZERO = x.number(0)
+ONE = x.number(1)
 _MINUS_ONE = x.number(-1)
 
 
@@ -89,27 +90,27 @@ def negate(term: Term) -> Term:
 
 def add(left: Term, right: Term) -> Term:
     """Return `left + right`. Raises `NotLinearError`."""
-    for one, other in ((left, right), (right, left)):
-        if isinstance(one, Remainder):
+    for term, other in ((left, right), (right, left)):
+        if isinstance(term, Remainder):
             if (constant := _get_constant(other)) is not None:
-                return one._replace(shift=calculate(Op.ADD, one.shift, constant))
+                return term._replace(shift=calculate(Op.ADD, term.shift, constant))
         elif isinstance(other, Quotient) and other.divisor == 1:
-            scale = x.number(one.divisor)
-            factor = calculate(Op.ADD, one.factor, calculate(Op.MUL, other.factor, scale))
-            offset = calculate(Op.ADD, one.offset, calculate(Op.MUL, other.offset, scale))
-            return Quotient(factor, offset, one.divisor)
+            scale = x.number(term.divisor)
+            factor = calculate(Op.ADD, term.factor, calculate(Op.MUL, other.factor, scale))
+            offset = calculate(Op.ADD, term.offset, calculate(Op.MUL, other.offset, scale))
+            return Quotient(factor, offset, term.divisor)
     raise NotLinearError
 
 
 def multiply(left: Term, right: Term) -> Term:
     """Return `left * right`. A factor must have few values, since solving divides by it."""
-    for one, other in ((left, right), (right, left)):
+    for term, other in ((left, right), (right, left)):
         scale = _get_constant(other)
-        if scale is None or not isinstance(one, Quotient) or one.divisor != 1:
+        if scale is None or not isinstance(term, Quotient) or term.divisor != 1:
             continue
-        factor = calculate(Op.MUL, one.factor, scale)
+        factor = calculate(Op.MUL, term.factor, scale)
         if not is_wide_integer(factor.type):
-            return Quotient(factor, calculate(Op.MUL, one.offset, scale))
+            return Quotient(factor, calculate(Op.MUL, term.offset, scale))
     raise NotLinearError
 
 
@@ -133,12 +134,9 @@ def divide(op: Op, left: Term, right: Term) -> Term:
 def find_crossings(term: Term, limit: int) -> Iterator[Point]:
     """Yield each `v` for which `term >= limit` may have another truth value than for `v - 1`."""
     if isinstance(term, Remainder):
-        least = calculate(Op.SUB, x.number(limit), term.shift)
-        for edge in (ZERO, least if term.sign > 0 else calculate(Op.SUB, ONE, least)):
-            rising = calculate(Op.SUB, edge, term.offset)
-            value = rising if term.direction > 0 else calculate(Op.SUB, ONE, rising)
-            yield Point(value, term.modulus)
+        yield from _find_periodic_crossings(term, limit)
         return
+
     # The comparison is `factor * v + excess >= 0`.
     excess = calculate(Op.SUB, term.offset, x.number(limit * term.divisor))
     assert isinstance(term.factor.type, t.Int)
@@ -147,3 +145,16 @@ def find_crossings(term: Term, limit: int) -> Iterator[Point]:
     if term.factor.type.low < 0:
         magnitude = calculate(Op.GREATEST, _negate(term.factor), ONE)
         yield Point(calculate(Op.ADD, calculate(Op.DIV, excess, magnitude), ONE))
+
+
+def _find_periodic_crossings(term: Remainder, limit: int) -> Iterator[Point]:
+    """Yield the points at which a remainder wraps around, and those at which it passes the limit."""
+    threshold = calculate(Op.SUB, x.number(limit), term.shift)
+    if term.sign < 0:  # `-r >= n` changes where `r >= 1 - n` does
+        threshold = calculate(Op.SUB, ONE, threshold)
+
+    for remainder in (ZERO, threshold):
+        value = calculate(Op.SUB, remainder, term.offset)
+        if term.direction < 0:
+            value = calculate(Op.SUB, ONE, value)
+        yield Point(value, period=term.modulus)
