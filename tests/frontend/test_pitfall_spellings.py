@@ -75,7 +75,7 @@ def test_two_sends_on_one_path_of_start(list_codes, code, is_separable):
 
 SAGA = """message Done
 history s: saga
-shared waiting: bool = true
+var waiting: bool = true
 fun is_waiting(): bool = waiting
 role Service { on start { send Done to Shop } }
 role Shop {
@@ -122,7 +122,7 @@ def test_a_side_channel_may_stand_before_the_event(list_codes, code, is_linked):
 def test_any_receiver_can_compete_with_a_quorum(list_codes, code):
     assert "D804" in list_codes(f"""message M
         role A[3] {{ start {{ send M to B.1 }} }}
-        shared seen: set<A> = {{A.1}}
+        var seen: set<A> = {{A.1}}
         fun has(a: A): bool = a in seen
         role B {{ {code} }}""")
 

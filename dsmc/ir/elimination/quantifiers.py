@@ -77,7 +77,7 @@ class _Restriction:
         self._names = (name for name in names if name not in usage.free | usage.bound)
 
     def restrict(self, e: x.Fold) -> x.Fold:
-        """Restrict each binder, beginning with the innermost, whose test points may mention the outer ones."""
+        """Restrict the innermost binder first, since its test points may mention the outer ones."""
         binders: list[x.Binder] = []
         for binder in reversed(e.binders):
             rest = replace(e, binders=tuple(binders)) if binders else e.body

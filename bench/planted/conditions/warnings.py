@@ -1,0 +1,132 @@
+"""Faults in the definition of control flow, and in the warnings about misleading verdicts."""
+
+from __future__ import annotations
+
+from bench.planted.edits import Edit, Fault, Skip
+
+_PATHS = "ir/test_flow.py::test_the_paths_are_those_of_the_executions"
+_RACE = "frontend/test_isolation_pitfalls.py::test_each_spelling_of_a_race_gets_the_warning"
+_SPELLINGS = "frontend/test_pitfall_spellings.py::test_"
+_EXAMPLE = "frontend/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
+_DEPENDENCES = "frontend.pitfalls.dependences"
+_ISOLATION = "frontend.pitfalls.isolation"
+
+#: For each warning, the module and the function without which its example no longer gets it.
+_CHECKS = {
+    "D804": ("quorums", "check_competition"),
+    "D805": ("quorums", "check_subsets"),
+    "D807": ("faults", "check_restarts"),
+    "D810": ("liveness", "check_undefined"),
+    "D811": ("quorums", "check_repeats"),
+    "D812": ("scenarios", "check_partitions"),
+    "D841": ("effects", "check_histories"),
+    "D842": ("effects", "check_labels"),
+    "D844": ("constants", "check_conditions"),
+    "D850": ("transactions", "check_transactions"),
+    "D851": ("transactions", "_check_instance"),
+    "D852": ("threads", "check_sessions"),
+    "D853": ("sessions", "check_clients"),
+    "D854": ("aborts", "check_aborts"),
+    "D858": ("shared_steps", "check_node_use"),
+    "D866": ("rows", "check_missing_rows"),
+    "D867": ("databases", "check_direct_writes"),
+    "D868": ("rows", "_check_guarantee"),
+    "D872": ("isolation", "check_boundaries"),
+    "D875": ("stores", "_check_direct_writes"),
+    "D876": ("stores", "_check_watches"),
+    "D877": ("stores", "_check_version_reads"),
+    "D880": ("liveness", "check_first_state"),
+    "D883": ("broadcasts", "_check_group"),
+    "D892": ("stores", "_check_s3_calls"),
+}
+
+FAULTS = {
+    "flow: a loop runs once": Fault(_PATHS, Edit("ir.flow", "if ended <= at_head:", "if True:")),
+    "flow: a `break` ends its path": Fault(
+        _PATHS, Edit("ir.flow", "broken | self.test_loop", "self.test_loop")
+    ),
+    "flow: no path takes `else`": Fault(_PATHS, Edit("ir.flow", "if_true | if_false", "if_true")),
+    "flow: a handler starts where its body ends": Fault(
+        _PATHS, Edit("ir.flow", "self.follow(handler, thrown)", "self.follow(handler, ended)")
+    ),
+    "flow: a `try` catches every error": Fault(
+        _PATHS, Edit("ir.flow", " and outer.catches(error)", "")
+    ),
+    "flow: a jump leaves any scope": Fault(_PATHS, Edit("ir.flow", " and outer.name == name", "")),
+    "flow: a jump goes to its outermost target": Fault(
+        _PATHS, Edit("ir.flow", "max(depths", "min(depths")
+    ),
+    "flow: a throw undoes nothing": Fault(
+        _PATHS, Edit("ir.flow", "self.follow(undo, facts)", "facts")
+    ),
+    "flow: nothing interrupts": Fault(_PATHS, Edit("ir.flow", "if self._interrupts:", "if False:")),
+    "flow: a path that returns is lost": Fault(_PATHS, Edit("ir.flow", " | self._jumped[0]", "")),
+    "D871: a test decides no jump": Fault(
+        f"{_RACE}[nested exit]", Edit(_DEPENDENCES, " and not _may_jump_out(code)", "")
+    ),
+    "D871: a test decides no assignment": Fault(
+        f"{_RACE}[flag]", Edit(_DEPENDENCES, "sources | find_tested(facts)", "sources")
+    ),
+    "D871: polling is no wait": Fault(
+        f"{_RACE}[polling]", Edit(_DEPENDENCES, " or self.only_polls(code)", "")
+    ),
+    "D871: a new transaction continues the last": Fault(
+        f"{_RACE}[new begin]",
+        Edit(_ISOLATION, "_end_transaction(facts, call.database) - ", "facts - "),
+    ),
+    "D871: a `begin` on one path is enough": Fault(
+        f"{_RACE}[optional begin]", Edit(_ISOLATION, " and call.database not in facts", "")
+    ),
+    "D871: any test validates a value": Fault(
+        f"{_RACE}[other test]", Edit(_ISOLATION, "compared if is_copied else retested", "retested")
+    ),
+    "D871: threads share no variable": Fault(
+        f"{_RACE}[other thread]", Edit(_ISOLATION, "map(_make_old, other.stored)", "()")
+    ),
+    "D865: an open transaction ends with its code": Fault(
+        f"{_SPELLINGS}a_commit_ends_only_its_own_path",
+        Edit("frontend.pitfalls.recovery", " | still_open", ""),
+    ),
+    "D865: a handler always commits": Fault(
+        f"{_SPELLINGS}a_handler_with_one_write_on_each_path",
+        Edit(
+            "frontend.pitfalls.recovery",
+            "True not in follow_paths(code, {False}, note_write)",
+            'find_events([code], history, "commit")',
+        ),
+    ),
+    "D806: a mutable local is constant": Fault(
+        f"{_SPELLINGS}two_sends_on_one_path_of_start",
+        Edit("frontend.pitfalls.faults", " | mutable_locals", ""),
+    ),
+    "D819: a function tests nothing": Fault(
+        f"{_SPELLINGS}any_test_can_discard_a_late_reply",
+        Edit(
+            "frontend.pitfalls.sagas",
+            "looked_at(tests, functions)",
+            "looked_at([e for e in tests if not isinstance(e, x.Call)], functions)",
+        ),
+    ),
+    "D884: branches never follow each other": Fault(
+        f"{_SPELLINGS}a_side_channel_may_stand_before_the_event",
+        Edit("frontend.pitfalls.broadcasts", "later | at_end", "later"),
+    ),
+    "D804: a call has one value": Fault(
+        f"{_SPELLINGS}any_receiver_can_compete_with_a_quorum",
+        Edit("frontend.pitfalls.values", "if _has_varying_call(condition)", "if False"),
+    ),
+    "D827: a reply answers any handler": Fault(
+        f"{_SPELLINGS}a_reply_belongs_to_its_own_handler",
+        Edit(
+            "frontend.pitfalls.quorums",
+            "return _may_send_to_self(code, request.kind, followed | {kind})",
+            "return True",
+        ),
+    ),
+}
+FAULTS |= {
+    f"{code}: the check finds nothing": Fault(
+        f"{_EXAMPLE}[{code}]", Skip(f"frontend.pitfalls.{module}", function, "[]")
+    )
+    for code, (module, function) in _CHECKS.items()
+}
