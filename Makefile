@@ -65,7 +65,7 @@ $(DEV): $(MADE) pyproject.toml $(GRAMMAR)
 # A violated property is exit code 1; here it is what is shown.
 demo: $(RUN)
 	@$(BIN)/dsmc check specs/forgetful_voter.dsm --faults "restart Voter at most 1" \
-	  --out out; test $$? -eq 1
+	  --detail brief --out out; test $$? -eq 1
 	@echo "The picture of this run: out/forgetful_voter/one_leader.svg"
 
 test: $(DEV)

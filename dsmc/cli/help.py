@@ -11,7 +11,7 @@ from dsmc.reduce.plan import FLAGS, SWITCHES
 #: The sections after a command's main options, with their flags.
 _SECTIONS = {
     "Output": "--out --trace-format --html --open --json --junit --sarif --markdown --github"
-    " --save-scenarios --coverage --no-minimise --explain-fully --counterexamples",
+    " --detail --quiet --save-scenarios --coverage --no-minimise --explain-fully --counterexamples",
     "Limits": "--max-time --max-memory --max-states --checkpoint --resume",
     "Search": "--engine --threads --search --store --no-hunt --no-cache --strategy --rounds --fault-rounds",
     "Parallel work": "--jobs --cluster --workers",

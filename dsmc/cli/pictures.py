@@ -15,6 +15,7 @@ import click
 from dsmc.base.aliases import forward
 from dsmc.base.files import make_folder, number_names, write_file
 from dsmc.base.frozen import replace
+from dsmc.cli.detail import get_detail
 from dsmc.cli.writing import within_memory
 from dsmc.traces.formats import FORMATS
 
@@ -340,7 +341,7 @@ def _write_trace(trace: Trace, stem: Path, extensions: Sequence[str], source: Pa
     for extension in extensions:
         path = Path(f"{stem}.{extension}")
         render = (RENDERERS | OPTIONAL)["dot" if extension in _IMAGES else extension]
-        text = within_memory(path, partial(render, trace))
+        text = within_memory(path, partial(render, trace, get_detail()))
         if text is None:
             path.unlink(missing_ok=True)  # it would show an earlier trace
             continue

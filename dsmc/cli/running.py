@@ -14,6 +14,7 @@ import click
 from dsmc.base.files import format_json
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
+from dsmc.cli.detail import get_text_options
 from dsmc.cli.options import (
     LIMIT,
     MISTAKE,
@@ -90,11 +91,12 @@ class Reporter(Generic[A]):
         else:
             from dsmc.reports.text import render_text
 
-            render = partial(render_text, basis=basis)
+            render = partial(render_text, basis=basis, options=get_text_options())
             click.echo(_render(render, document(), partial(replace, traces=())), nl=False)
             forget_verdicts()
         files = self._write(self._pictures, found) if self._pictures.wanted else []
         if not self._is_json:
+            files = [] if get_text_options().is_quiet else files
             click.echo("".join(f"  {line}\n" for line in files))
         if self._page.wanted:
             self._page.add(document(), basis)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.cli.detail import get_detail
 from dsmc.cli.writing import within_memory
 
 if TYPE_CHECKING:
@@ -120,7 +121,8 @@ class Page:
         path = self._path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
         make_folder(path.parent, for_file=path)
         title = self.sections[0].title if len(self.sections) == 1 else "Results"
-        if (text := within_memory(path, partial(render_page, title, self.sections))) is None:
+        render = partial(render_page, title, self.sections, detail=get_detail())
+        if (text := within_memory(path, render)) is None:
             return
         write_named_file(path, text)
         click.echo(f"page: {path}", err=True)

@@ -27,5 +27,5 @@ def state_clause(promise: Promise, clause: Clause) -> Promise:
     if clause.is_at_rest and RECOVERED in promise.words:
         words.append(RECOVERED)
     owner = promise.name_quiescent_part() if clause.is_at_rest else promise.property
-    name = f"clause {clause.name} of {owner}"
+    name = f"{owner} ({clause.meaning})"
     return replace(promise, property=name, guarantee=guarantee, words=tuple(words))

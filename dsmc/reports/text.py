@@ -2,44 +2,80 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 import click
 
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table
 from dsmc.reports.excuses import list_excuse_lines
+from dsmc.reports.wrapping import wrap_lines
+from dsmc.traces.formats import Detail
+from dsmc.traces.model import Trace
 
 
-def render_text(document: Document, basis: Basis | None = None) -> str:
+class TextOptions(NamedTuple):
+    """How much of a report to print, and the `width` at which to wrap it."""
+
+    detail: Detail = Detail.NORMAL
+    is_quiet: bool = False
+    width: int | None = None
+
+
+DEFAULT_OPTIONS = TextOptions()
+
+
+def render_text(
+    document: Document, basis: Basis | None = None, options: TextOptions = DEFAULT_OPTIONS
+) -> str:
     """Return the document as lines of text, with the basis of its result if there is one."""
-    lines = _render_traces(document) if document.traces else []
-    lines += [click.style(document.title, bold=True)] if document.title else []
+    notes = document.notes
     scope = basis.render_lines() if basis and not document.states_basis else []
-    return "".join(
-        [
-            *(f"{line}\n" for line in lines),
-            _render_table(document.table) if document.table else "",
-            *map(_render_note, document.notes),
-            document.details,
-            *map(_render_note, scope),
-            document.conclusion,
-        ]
-    )
+    if options.is_quiet:
+        notes = [note for note in notes if _is_warning(note)]
+        scope = []
+
+    def wrap(texts: Iterable[str]) -> str:
+        return wrap_lines("".join(texts), options.width)
+
+    opening = _render_traces(document, options)
+    if document.title:
+        opening.append(click.style(document.title, bold=True))
+    parts = [wrap(f"{text}\n" for text in opening)]
+    if document.table:
+        rows = _render_table(document.table)
+        parts.append(wrap([rows]) if document.table.is_list else rows)
+    parts += [wrap(map(_render_note, notes)), document.details]
+    parts += [wrap(map(_render_note, scope)), document.conclusion]
+    return "".join(parts)
 
 
-def _render_traces(document: Document) -> list[str]:
-    """Return the text of each trace. A run that violates several properties is printed once."""
+def _is_warning(note: str | Alert) -> bool:
+    """A warning is coloured from its first character on."""
+    return isinstance(note, Alert) or note.startswith("\x1b[")
+
+
+def render_trace(trace: Trace, options: TextOptions, printed: Iterable[Trace] = ()) -> str:
+    """Return a counterexample. At the normal level, a run that is `printed` already is only cited."""
     from dsmc.traces.render.text import render_for_terminal, render_if_repeated
+    from dsmc.traces.wording.words import title
 
+    if options.is_quiet:
+        return f"{trace.name}: {title(trace)}" if trace.diagnosis else title(trace)
+    reference = render_if_repeated(trace, printed) if options.detail is Detail.NORMAL else ""
+    return reference or render_for_terminal(trace, options.detail)
+
+
+def _render_traces(document: Document, options: TextOptions) -> list[str]:
     texts = []
     printed = {trace.property_name: trace for trace in document.printed}
     for trace in document.traces:
-        if isinstance(trace, str):
+        if not isinstance(trace, str):
+            texts.append(render_trace(trace, options, printed.values()))
+            printed[trace.property_name] = trace
+        elif not options.is_quiet:
             texts.append(trace)
-            continue
-        texts.append(render_if_repeated(trace, printed.values()) or render_for_terminal(trace))
-        printed[trace.property_name] = trace
     return texts
 
 

@@ -1,4 +1,6 @@
-"""The names of the textual trace formats. The command line reads them at start-up."""
+"""The textual trace formats, and their levels of detail. The command line reads them at start-up."""
+
+import enum
 
 #: The file extension of each format.
 FORMATS = {
@@ -9,3 +11,11 @@ FORMATS = {
     "itf-py": "py.itf.json",
     "itf-strict": "strict.itf.json",
 }
+
+
+class Detail(enum.StrEnum):
+    """How much of a run a text or a picture shows."""
+
+    BRIEF = "brief"
+    NORMAL = "normal"
+    FULL = "full"

@@ -6,7 +6,7 @@ from typing import Any
 
 from dsmc.base.interpreter import raised_limits
 from dsmc.ir.names import legible
-from dsmc.traces.formats import FORMATS
+from dsmc.traces.formats import FORMATS, Detail
 from dsmc.traces.record.data import (
     CITED,
     CULPRIT,
@@ -73,11 +73,17 @@ class Trace(TraceData):
         )
 
     @raised_limits()
-    def render(self, format: str = "text") -> str:
-        """Return the trace in a textual format of `--trace-format`. Raises `ValueError` for another."""
+    def render(self, format: str = "text", detail: str = "normal") -> str:
+        """Return the trace in a textual format of `--trace-format`, at a level of `--detail`.
+
+        Raises `ValueError` for another format or level.
+        """
         if format not in FORMATS:
             raise ValueError(f"format must be one of {tuple(FORMATS)}, not {format!r}")
-        return render_as(FORMATS[format], self)
+        levels = tuple(map(str, Detail))
+        if detail not in levels:
+            raise ValueError(f"detail must be one of {levels}, not {detail!r}")
+        return render_as(FORMATS[format], self, Detail(detail))
 
     def __repr__(self) -> str:
         return f"<Trace: {self.headline}>"

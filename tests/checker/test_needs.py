@@ -95,7 +95,7 @@ def texts(trace: Trace) -> list[str]:
 def test_a_fault_that_is_needed() -> None:
     trace = trace_of(FORGETFUL, "agreement", RESTARTS)
     told = (
-        "needs: restart of Coordinator in `on Vote(yes: true) from Participant.2`, or the like;"
+        "needs: restart of Coordinator in `on Vote(yes: true) from Participant.2`, or another restart;"
         " agreement holds without restarts"
     )
     (step,) = (s.number for s in trace.steps if s.fault)
@@ -188,7 +188,9 @@ def test_every_output_shows_the_run_without_faults(spec, tmp_path, monkeypatch):
 def test_one_fewer_is_not_enough(spec: Write) -> None:
     trace = trace_of(spec(MAJORITY), "most_are_up")
     both = "crash of Worker.1 before its first step and crash of Worker.2 before its first step"
-    assert texts(trace) == [f"needs: {both}, or the like; most_are_up holds with at most 1 crash"]
+    assert texts(trace) == [
+        f"needs: {both}, or other crashes; most_are_up holds with at most 1 crash"
+    ]
     assert [need.most for need in trace.needs] == [1]
 
 
@@ -207,7 +209,7 @@ def test_each_line_is_left_out(spec: Write) -> None:
     assert texts(trace) == [
         "does not need: crash of A after `work`; sound is also violated without crashes of A, in 4 steps"
         " with a crash",
-        "needs: crash of B before its first step, or the like; sound holds without crashes of B",
+        "needs: crash of B before its first step, or another crash; sound holds without crashes of B",
     ]
 
 
@@ -263,7 +265,7 @@ def test_lossy_messages() -> None:
     trace = check(job).result("everyone_decides").trace
     assert trace is not None
     assert texts(trace) == [
-        "needs: loss of TakeOver from Backup to Participant.1, or the like;"
+        "needs: loss of TakeOver from Backup to Participant.1, or another loss;"
         " everyone_decides holds without losses"
     ]
 

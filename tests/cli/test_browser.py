@@ -134,7 +134,7 @@ def signup(spec):
 def test_a_service_has_a_lane_and_a_row_of_state_for_each_thread(page, show, signup):
     show("check", signup, "-m", "bug")
     threads = ["Server (thread 0)", "Server (thread 1)"]
-    for button in ("#short-story", "#all-steps"):
+    for button in ("#brief", "#normal", "#full"):
         page.click(button)
         expect_lanes_in_view(page, ["Client.1", "Client.2", *threads, "db"])
         assert page.locator("#diagram").evaluate("e => e.scrollWidth <= e.clientWidth")
@@ -161,7 +161,7 @@ def test_it_opens_on_the_story_of_the_picture(page, show, signup, tmp_path):
     number = omitted.index(True, 1)
     page.fill("#slider", str(number))
     expect(page.locator("#step")).to_contain_text("leaves out this step")
-    page.click("#all-steps")
+    page.click("#full")
     expect(page).to_have_url(re.compile("steps=all"))
     page.reload()
     expect(page.locator(".step")).to_have_count(25)
@@ -182,7 +182,7 @@ def test_a_thread_shows_its_timer_and_locals_only_while_it_needs_them(page, show
     code = "var n: 0..3 = 1\nprocess {\nlet seen = n\nsleep 2\nn := seen + 1 }"
     show("check", spec(f"role A {{ {code} }}\ninvariant p {{ A.1.n == 1 }}"))
     assert read_cards(page) == {"A": {"n": "2", "main": "stopped"}}
-    page.click("#all-steps")
+    page.click("#full")
     page.locator(".row", has_text="sleeps").click()
     assert read_cards(page)["A"]["main"] == "line 4, ticks left to wait = 2, seen = 1"
 

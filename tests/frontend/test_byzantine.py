@@ -122,7 +122,10 @@ def test_it_is_told(checked: Checked) -> None:
     assert made_up == [f"on Tell(v: 2) from Source.{n}, who is Byzantine" for n in (1, 2)]
     liars = " and ".join(f"Source.{n} byzantine before its first step" for n in (1, 2))
     (need,) = right.trace.needs
-    assert need.text == f"needs: {liars}, or the like; right holds with at most 1 byzantine node"
+    assert (
+        need.text
+        == f"needs: {liars}, or other byzantine nodes; right holds with at most 1 byzantine node"
+    )
 
 
 #: A client that asks again and again, and what may be made up for it.
@@ -208,7 +211,7 @@ def test_the_trace_names_who_replays_from_the_start(checked):
     assert trace.steps[0].crashed == (1,)
     assert "on Pay(nonce: 0) from Customer, replayed by Shop" in [s.title for s in trace.steps]
     assert trace.needs[0].text.startswith(
-        "needs: Shop byzantine from the start, or the like; once holds"
+        "needs: Shop byzantine from the start, or another byzantine node; once holds"
     )
 
 

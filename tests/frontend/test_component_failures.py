@@ -150,7 +150,7 @@ def test_lineage_driven_search_refuses_the_faults_of_a_queue(spec):
 def test_a_report_names_the_failures_that_a_run_uses(checked):
     report = checked(QUEUE + "faults { duplicate at most 1 }")
     assert list_needs(report, "at_most_once") == [
-        "needs: jobs: duplicate 1, or the like; at_most_once holds without duplicates"
+        "needs: jobs: duplicate 1, or another duplicate; at_most_once holds without duplicates"
     ]
     report = checked(QUEUE.replace("TIMEOUTS = 0", "TIMEOUTS = 1") + "faults { crash Api }")
     (need,) = list_needs(report, "at_most_once")

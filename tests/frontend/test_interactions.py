@@ -322,8 +322,8 @@ def test_a_deadline_that_stays_enabled_is_explained(checked):
 @pytest.mark.parametrize(
     ("faults", "needed"),
     [
-        ("crash Store at most 1", "needs: crash of Store in `on Write`, or the like;"),
-        ("fail seal at most 1", "needs: `seal` throws, or the like;"),
+        ("crash Store at most 1", "needs: crash of Store in `on Write`, or another crash;"),
+        ("fail seal at most 1", "needs: `seal` throws, or another failure;"),
     ],
 )
 def test_a_fault_in_a_synchronous_handler_is_not_the_senders(explained, faults, needed):

@@ -28,9 +28,9 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
             assert not find_falsehoods(result.shown, picture), result.name
     assert not [outcome for outcome in confirm_report(job, report) if outcome.differences]
     made = golden.counterexamples(report, f"{spec}/{name}")
-    kept = {
-        path: path.read_text(encoding="utf-8") for path in golden.list_files(f"{spec}/{name}/*")
-    }
+    figures = made.keys() & golden.FIGURES.values()
+    paths = [*golden.list_files(f"{spec}/{name}/*"), *figures]
+    kept = {path: path.read_text(encoding="utf-8") for path in paths}
     assert made.keys() == kept.keys(), "run `make golden`"
     changed = [place for place in made if made[place] != kept[place]]
     assert not changed, "run `make golden`, and look at what changed"

@@ -86,7 +86,7 @@ def test_a_command_in_the_table_gives_its_verdict_and_picture(row, tmp_path, mon
     example = Path(row["command"].split()[1]).stem
     run_command(f"examples {example}")
 
-    printed = run_command(f"{row['command']} --out out")
+    printed = run_command(f"{row['command']} --detail brief --out out")
     assert re.search(rf"(?m)^  {row['property']} +{row['verdict']}$", printed)
     drawn = tmp_path / f"out/bug/{row['property']}.svg"
     assert drawn.read_text(encoding="utf-8") == (ROOT / row["picture"]).read_text(encoding="utf-8")

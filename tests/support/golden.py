@@ -81,6 +81,18 @@ GALLERY = {
     "dekker/after_you/progress": "Two processes back off forever (livelock).",
     "philosophers/weak/starvation_free": "A philosopher starves under weak fairness.",
 }
+#: The brief pictures of the README, by their entry in the gallery.
+FIGURES = {
+    entry: ROOT / "docs" / f"{entry.partition('/')[0]}.svg"
+    for entry in (
+        "causal_chat/bug/causal_order",
+        "atomic_commit/bug/atomic_commit",
+        "trip_saga/bug/all_or_compensated",
+        "quorum_reads/bug/linearizable",
+        "write_skew/bug/serializable",
+        "redo_log/bug/durability",
+    )
+}
 
 
 class Exhibit(NamedTuple):
@@ -187,7 +199,8 @@ In [a diagram](../docs/results.md#reading-a-diagram), time runs down, each node 
 and arrows between lanes are messages. dsmc draws these SVG files itself. The DOT file beside each has the
 same picture for Graphviz to draw, as with `dot -Tpng FILE.dot -o run.png`.
 
-Each command finds its run again from the root of the repository. Add `--out out` to draw it.
+Each command finds its run again from the root of the repository. Add `--out out` to draw it,
+and `--detail brief` to leave out the text beside the lanes.
 """
 
 _TABLE_HEADER = """## All counterexamples
@@ -212,6 +225,8 @@ def counterexamples(report: Report, model: str) -> dict[Path, str]:
             entry = f"{model}/{result.name}"
             folder, formats = (FOLDER, FORMATS) if entry in GALLERY else (SNAPSHOTS, ("txt",))
             found |= {folder / f"{entry}.{f}": RENDERERS[f](result.shown) for f in formats}
+            if entry in FIGURES:
+                found[FIGURES[entry]] = result.shown.render("svg", "brief")
     return found
 
 

@@ -98,7 +98,7 @@ def apply_diff(text: str, diff: str) -> str:
 def picture() -> str:
     """The picture that `make demo` draws."""
     with tempfile.TemporaryDirectory() as folder:
-        output(DEMO, "--out", folder)
+        output(DEMO, "--detail", "brief", "--out", folder)
         (found,) = Path(folder).glob("*/*.svg")
         return found.read_text(encoding="utf-8")
 

@@ -1,12 +1,14 @@
 """A trace states the write that did not happen, and the law `causes` rejects a false statement of one."""
 
+import re
+
 import pytest
 
 from dsmc.checker.api import Options, check
 from dsmc.traces.record.graph import Dependence
 from dsmc.traces.selection.picture import Keep, Layout, Omit, select, select_lines
 from dsmc.traces.story.build import build_story
-from dsmc.traces.story.captions import ABSENT
+from dsmc.traces.story.captions import TRIGGER
 from tests.laws.test_sentences import edit, list_kinds
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
 from tests.support.meaning.sample import open_text
@@ -184,11 +186,14 @@ MISSING = {
 @pytest.mark.parametrize(("text", "expected"), MISSING.values(), ids=MISSING)
 def test_every_absence_has_one_style(text, expected):
     trace, _ = draw(text)
+    assert re.findall("missing: (.*)", trace.render()) == expected
     captions = [caption for row in build_story(trace).rows for caption in row.captions]
-    missing = [caption for caption in captions if caption.text.startswith("missing: ")]
-    assert [caption.text.removeprefix("missing: ") for caption in missing] == expected
-    assert {caption.style for caption in missing} <= {ABSENT}
-    assert all(line in trace.render() for line in expected)
+    drawn = [
+        caption.text.removeprefix("missing: ") for caption in captions if caption.style == TRIGGER
+    ]
+    for line in expected:
+        is_only_an_arrow = "`" not in line and "crashes" not in line
+        assert any(map(line.endswith, drawn)) != is_only_an_arrow
 
 
 FALSIFIED = {

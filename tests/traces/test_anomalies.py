@@ -212,12 +212,12 @@ def test_a_deadlock_names_the_head_of_the_queue(tmp_path, receiver, reason):
 
 
 def test_mermaid_stays_within_its_limit_and_marks_faults():
-    trace = make_random_trace(3, 900, seed=1)
+    trace = make_random_trace(3, 1400, seed=1)
     steps = (*trace.steps[:-1], replace(trace.steps[-1], fault="crash", title="crash"))
     source = mermaid.render(replace(trace, steps=steps, loop=10))
     assert mermaid.LIMIT - 500 < len(source) <= mermaid.LIMIT
     assert "are omitted to fit" in source
-    assert "900. FAULT: crash" in source
+    assert "1400. crash" in source
     assert source.count("\n  end") == source.count("\n  rect") + source.count("\n  loop") == 2
 
 
@@ -304,8 +304,8 @@ def test_shortened_labels_keep_the_outcome_and_mark_what_they_omit(tmp_path):
     """
     trace = trace_of(tmp_path, text, "fifo_order")
     shown = texts(drawn(trace))
-    assert {"the_first_of_two_rather_long_names not delivered", "Post(…)"} <= set(shown)
-    arguments = [Item(Term(Form.ATOM, name)) for name in ("a_long_key", "a_rather_long_value")]
+    assert {"the_first_of_two_rather_long_names", "not delivered", "Post(…)"} <= set(shown)
+    arguments = [Item(Term(Form.ATOM, name)) for name in ["a_rather_long_value"] * 6]
     long = replace(trace.tags[0], text=Phrase(Term(Form.CASE, "put", tuple(arguments)), " refused"))
     assert "put(…) refused" in texts(drawn(replace(trace, tags=(long,))))
 

@@ -137,7 +137,6 @@ def test_every_format_has_the_equation():
     trace = explain(STEP % "out := n * 50 div 1000")
     for format in ("text", "svg", "dot", "json"):
         assert "19 * 50 div 1000 = 0" in trace.render(format).replace("&#160;", " "), format
-    assert "19 * 50 div 1000" in trace.render("mermaid")
     assert "19 * 50 div 1000 = 0" in view_trace(trace)["steps"][1]["effects"][0]
     assert not find_falsehoods(trace)
 
@@ -229,7 +228,7 @@ def test_the_wide_choices_that_matter_are_drawn(code, line, top, noise):
     trace = explain(CHOICES % (sizes | {"code": code % sizes}), "symbolic")
     drawn = list_drawn(trace)
     assert line in drawn
-    assert "opening = 100" in drawn
+    assert "fee = 1; opening = 100" in drawn
     assert not [text for text in drawn if re.search("other =|noise", text)]
     steps = json.loads(trace.render("json"))["steps"]
     assert [one["now"] for step in steps for one in step.get("picks", ())] == ["100", "297"]

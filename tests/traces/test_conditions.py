@@ -87,7 +87,7 @@ CONDITIONS = {
 @pytest.mark.parametrize("code", CONDITIONS)
 def test_a_condition_inside_a_step_has_its_values(code):
     trace, drawn = read(HANDLER % code)
-    assert CONDITIONS[code] in drawn.replace("after a write, ", "then ")
+    assert CONDITIONS[code] in drawn.replace("after an assignment, ", "then ")
     assert CONDITIONS[code] in trace.render()
 
 

@@ -82,7 +82,7 @@ role Cache[2] { var entry: option<0..1> = none
   on Value(v) { entry := some(v) }
   on Invalidate { entry := none } }
 quiescent p { forall c in Cache: c.entry in {none, some(Store.row)} }""")
-    assert len(rows) == 6
+    assert len(rows) == 5
     assert build_story(trace).notes[0].startswith("not drawn (bystanders): Cache.")
 
 
@@ -98,9 +98,10 @@ role Gateway[2] { var allowed: bool = true
   action pass when allowed and not sent { sent := true; late := Admin.revoked; send Write to Disk } }
 role Disk { var written: bool = false; on Write { written := true } }
 invariant p { not (Disk.written and exists g in Gateway: g.late) }""")
-    assert "sends Revoke to Gateway.1, Gateway.2 (all undelivered)" in rows[1]
-    late = [line.text for line in build_story(trace).late]
-    assert late == ["Revoke from Admin to Gateway.1 is still in flight"]
+    assert "Revoke" not in rows[1]
+    story = build_story(trace)
+    (late,) = (story.arrows[number] for line in story.late for number in line.messages)
+    assert (late.forms, story.name_lane(late.receiver)) == (("Revoke",), "Gateway.1")
 
 
 SEAT = """message Check
@@ -193,7 +194,7 @@ role Orders { var held: bool = true
     if not ok { paid := false } else if held { held := false } } }
 role Shipping { on ship.serve(_, _) { either { return true } or { return false } } }
 quiescent p { not Orders.held }""")
-    assert "sends Reply(response: false)" in rows[2]
+    assert "chooses `return false`" in rows[2]
     assert rows[3].startswith("ship: true returns false")
     assert "skips `held := false` under `else if held`" in rows[3]
 
@@ -216,7 +217,7 @@ var discount: 0..2 = 0
 action order { discount := if total >= 4 then 2 else 0 }
 invariant p { discount == 0 }""")
     assert "else 0`: total = 5" in rows[1]
-    assert "teal:" in RENDERERS["svg"](trace)
+    assert 'class="source"' in RENDERERS["svg"](trace)
 
 
 def test_a_timeout_after_a_loss_is_due_to_that_fault():
@@ -250,7 +251,7 @@ role A { var position: 1..2 = 1
   action advance { position := 2 }
   process { disk.put(position, true) } }
 invariant p { 2 not in disk.values }""")
-    assert "reads position = 2" in "".join(rows.values())
+    assert "`disk.put(position, true)`: position = 2" in "".join(rows.values())
 
 
 def test_a_true_guard_is_not_blamed_for_a_busy_thread():

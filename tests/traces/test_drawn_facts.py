@@ -78,18 +78,18 @@ FAULTS = {
     "old value in a folded row": ("n: 1 → 3", "n: 0 → 3", "change"),
     "variable": ("n: 0 → 1", "m: 0 → 1", "change"),
     "label on a lane": (r'(font-size="10">seen = )3', r"\g<1>2", "value"),
-    "final value": ("B: seen = 3", "B: seen = 0", "value"),
+    "colour": ('fill="#4b5563"', 'fill="#6d28d9"', "clutter"),
     "operand of a condition": (r"3 &gt; 2", "3 &gt; 1", "condition"),
     "parameter in a condition": (r"3 &gt; 2", "4 &gt; 2", "condition"),
     "sign of a condition": (r"3 &gt; 2", "3 &lt;= 2", "condition"),
     "value read": ("reads limit = 2", "reads limit = 0", "read"),
     "source of a value": (r"since step 1", "since step 2", "reference"),
-    "name of the actor": (r'(fill="#0f766e" font-weight="bold">)B<', r"\1A<", "actor"),
+    "name of the actor": (r'(fill="#6b7280">)B<', r"\1A<", "actor"),
     "lane": (r'(?s)(id="step-5".*?<circle cx=")[\d.]+', r"\g<1>60", "actor"),
     "number of a row": (r'(fill="#6b7280">)5<', r"\g<1>4<", "actor"),
     "number in a folded row": (r'(fill="#6b7280">)3<', r"\g<1>4<", "change"),
     "number in a circle": (r'(font-size="10">)5<', r"\g<1>4<", "number"),
-    "content of a message": (r"on Put\(n: 3\)", "on Put(n: 2)", "message"),
+    "content of a message": (r"on Put\(3\)", "on Put(2)", "message"),
     "label of an arrow": (r">Put\(3\)<", ">Put(1)<", "arrow"),
     "sending step": ("sent in step 4", "sent in step 3", "arrow"),
     "start of an arrow": (r'(?s)(id="message-0".*?d="M[\d.]+,)[\d.]+', r"\g<1>150", "arrow end"),
@@ -114,15 +114,15 @@ transition p { A.x >= old(A.x) }""")
     assert not find_falsehoods(trace)
 
 
-def test_merged_receipts_have_the_number_of_the_last_one():
+def test_merged_receipts_show_their_range():
     text = readme.SPEC.read_text(encoding="utf-8") + "faults { restart Voter at most 1 }"
     (trace,) = list_traces(text)
     svg = trace.render("svg")
     assert not find_falsehoods(trace, svg)
 
     (merged,) = [line for line in Picture(svg).lines if ", Voter." in line.texts[0].text]
-    assert (merged.number, merged.circled) == (5, 5)
-    assert re.search(r"step5 \[.*shape=\W?circle", trace.render("dot"))
+    assert (merged.number, merged.last) == (4, 5)
+    assert re.search(r"step4 \[.*shape=\W?circle", trace.render("dot"))
 
-    (falsehood,) = find_falsehoods(trace, svg.replace(">5<", ">3<"))
-    assert falsehood.startswith("arrow order")
+    swapped = svg.replace(">3<", ">7<")
+    assert find_falsehoods(trace, swapped)[0].startswith("number")

@@ -17,7 +17,7 @@ from dsmc.traces.record.terms import Shown
 from dsmc.traces.replay import replay
 from dsmc.traces.runs.validate import validate
 from dsmc.traces.story.captions import describe_state, describe_traffic
-from dsmc.traces.story.styles import RED
+from dsmc.traces.story.styles import ORANGE
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording.labels import list_labels
 from dsmc.traces.wording.values import abbreviate
@@ -93,7 +93,7 @@ def test_the_headline_names_the_keys_of_a_partial_map(explain):
 
 def test_only_a_turning_point_is_called_decisive(explain):
     trace = explain(f"{GROWING}invariant p {{ N.1.n < 2 }}")
-    assert "yellow: where p is violated" in " ".join(" ".join(list_texts(trace, "legend")).split())
+    assert list_texts(trace, "key") == ["violation"]
 
 
 def test_lanes_show_the_changes_and_emphasise_those_of_the_witness(explain):
@@ -147,7 +147,7 @@ invariant p { counter == count(w for w in Worker if w.phase == 2) }
 
 def test_a_lost_update_shows_its_reads_and_the_write_of_an_equal_value(explain):
     trace = explain(LOST_UPDATE)
-    assert list_texts(trace, "step").count("reads counter = 0") == 2
+    assert " ".join(list_texts(trace, "step")).count("reads counter = 0") == 2
     assert "counter := 1 (unchanged)" in list_texts(trace, "step")
     assert "counter := 1 (unchanged)" in trace.render()
 
@@ -265,7 +265,7 @@ def test_the_receiver_of_a_byzantine_message_is_not_drawn_as_faulty(explain):
         """
     )
     assert trace.steps[-1].fault
-    assert RED not in [e.get("fill") for e in of_class(drawn(trace), "step")[-1]]
+    assert ORANGE not in [e.get("fill") for e in of_class(drawn(trace), "step")[-1]]
 
 
 STALE_CACHE = """
@@ -280,7 +280,7 @@ role Auditor { var n: 0..3; process { n += 1; n += 1; n += 1 } }
 def test_the_decisive_step_makes_a_violation_at_rest_unavoidable(explain):
     trace = explain(STALE_CACHE + "quiescent p { entry == none or entry == some(row) }")
     assert trace.steps[trace.decisive].title == "entry := none"
-    assert "decisive step: from here on, the violation is inevitable" in list_texts(trace, "step")
+    assert "from here on, the violation is inevitable" in list_texts(trace, "step")
 
 
 def test_no_step_is_decisive_without_a_proof(explain, monkeypatch):

@@ -77,8 +77,8 @@ def test_a_cycle_and_what_is_not_done_on_it(turning: Path) -> None:
 
 def test_the_end_of_a_run() -> None:
     text = told(ROOT / "tests/data/liveness/two_phase_commit.dsm", "termination", "blocks")
-    assert "the run stutters forever after step 3" in text
-    assert "== the run stutters forever ==" in text
+    assert "nothing more happens after step 3" in text
+    assert "== nothing more happens ==" in text
     assert "`p.state` is prepared" in text
 
 
@@ -336,7 +336,9 @@ def assert_drawn(trace: Trace) -> None:
     itf = json.loads(RENDERERS["itf.json"](trace))
     assert itf["loop"] == trace.loop < len(itf["states"])
     assert RENDERERS["svg"](trace).count('class="round"') == (not trace.stays)
-    assert ("stutters forever:" if trace.stays else "the cycle repeats") in RENDERERS["dot"](trace)
+    assert ("nothing more happens:" if trace.stays else "the cycle repeats") in RENDERERS["dot"](
+        trace
+    )
     lines = RENDERERS["txt"](trace).splitlines()
     assert sum(line.startswith("       == ") for line in lines) == 1
 

@@ -70,7 +70,7 @@ invariant p { Peer.2.last == none }
     drawn = " ".join(re.findall(r"<text[^>]*>([^<]*)", svg))
     spellings = set(re.findall(r"Stamp\((?!self)[^)]*\)", drawn))
     assert spellings == {"Stamp(Peer.1, [1, 0, 0])", "Stamp(origin, clock)"}
-    assert "values are in this order: Stamp(origin, clock), [Peer.1, Peer.2, Peer.3]" in drawn
+    assert "order of values: Stamp(origin, clock), [Peer.1, Peer.2, Peer.3]" in drawn
 
 
 def test_a_run_of_two_properties_is_printed_once(checked):

@@ -3,7 +3,7 @@
 from dsmc.base.frozen import replace
 from dsmc.traces.model import Culprit
 from dsmc.traces.story.build import build_story
-from dsmc.traces.story.styles import PURPLE
+from dsmc.traces.story.styles import ORANGE
 from tests.support.pictures.reading import Picture
 from tests.traces.test_drawn_facts import list_traces
 
@@ -43,7 +43,7 @@ def test_a_write_of_the_same_value_is_no_change():
         assert "1 → 1" not in trace.render(format)
 
 
-def test_a_duplicate_that_loses_a_race_is_purple():
+def test_a_duplicate_that_loses_a_race_is_orange():
     (trace,) = list_traces("""message Put
 role A { on start { send Put to B } }
 role B { var n: 0..2 = 0; on Put { n += 1 } }
@@ -52,17 +52,17 @@ invariant once { B.n < 2 }""")
     (copy,) = (one for one in trace.messages if one.copy_of is not None)
     trace = replace(trace, culprits=(Culprit(copy.ended, "a race", overtaken_by=copy.ended),))
     arrow = build_story(trace).arrows[copy.number]
-    assert (arrow.emphasis, arrow.colour) == ("late", PURPLE)
+    assert (arrow.emphasis, arrow.colour) == ("late", ORANGE)
 
 
-def test_the_legend_has_no_purple_arrow_if_the_only_duplicate_is_red():
+def test_the_legend_has_no_duplicate_if_the_only_one_is_drawn_as_missed():
     (trace,) = list_traces("""message Put
 role A { on start { send Put to B } }
 role B { var n: 0..2 = 0; on Put { n += 1 } }
 faults { duplicate at most 1 }
 invariant once { B.n < 2 }""")
     (copy,) = (one for one in trace.messages if one.copy_of is not None)
-    entry = "purple\N{NO-BREAK SPACE}arrow"
+    entry = ">duplicate<"
     assert entry in trace.render("svg")
     assert entry not in replace(trace, missed=(copy.number,)).render("svg")
 

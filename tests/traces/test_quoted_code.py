@@ -147,7 +147,7 @@ def test_a_crash_prevents_a_statement_and_not_its_outcome(explain, statement, co
 faults {{ crash A at most 1 }}
 quiescent p {{ A.saved == A.sent }}""")
     assert trace.steps[-1].prevents == (code,)
-    assert "missing: A crashes before `sent := true`" in "".join(list_lines(trace))
+    assert "crashes before `sent := true`" in "".join(list_lines(trace))
 
 
 @pytest.mark.parametrize(

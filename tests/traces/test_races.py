@@ -229,11 +229,12 @@ def test_a_picture_states_its_race_once():
     assert len(re.findall(r">[^<]*race(?::| on)[^<]*</text>", svg)) == 1
 
 
-@pytest.mark.parametrize("format", ["svg", "dot", "mermaid"])
+@pytest.mark.parametrize("format", ["svg", "dot"])
 def test_a_trace_without_its_execution_is_drawn(format):
     """Its race and its reads are then stated without what only the execution knows."""
     trace = replace(explain(LOST_UPDATE), execution=None)
     assert "race: comes before step" in trace.render(format)
+    assert "race on" in trace.render("mermaid")
 
 
 LATE_UNLOCK = """

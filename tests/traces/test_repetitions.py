@@ -36,13 +36,14 @@ def retries():
 
 
 def test_the_first_and_the_last_round_are_drawn(retries):
-    assert [row.number for row in build_story(retries).rows] == [0, 1, 2, 3, 79, 80, 81]
+    assert [row.number for row in build_story(retries).rows] == [1, 2, 3, 79, 80, 81]
     comparison = Comparison(retries, retries.render("svg"))
     assert (comparison.falsehoods, comparison.counts["rounds"]) == ([], 1)
 
 
 def test_a_fold_says_what_it_hides(retries):
-    texts = [render_for_terminal(retries), *map(retries.render, ("svg", "dot", "mermaid"))]
+    texts = [render_for_terminal(retries), *map(retries.render, ("svg", "dot"))]
+    texts += [retries.render("mermaid").replace("<br/>", " "), retries.render("text", "brief")]
     for text in texts:
         assert "38 more rounds like steps 2 to 3" in text
         assert "4 to 79" in text

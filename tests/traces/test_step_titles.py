@@ -67,7 +67,7 @@ def test_the_report_names_a_failing_statement_and_an_imported_assertion(tmp_path
         "faults { fail write at most 1 }\ninvariant p { not Db.1.lost }\n"
     )
     output = CliRunner().invoke(main, ["check", str(tmp_path / "s.dsm"), "--threads", "1"]).output
-    assert "needs: `write` throws at Db, or the like; p holds" in output
+    assert "needs: `write` throws at Db, or another failure; p holds" in output
     assert "assert_line_3 (lib.dsm)  holds" in output
 
 

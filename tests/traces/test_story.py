@@ -62,7 +62,7 @@ guarantee linearizable(x)
 
 def test_bookkeeping_is_folded_and_the_missing_write_is_drawn(explain):
     trace = explain(LATE_WRITE, "linearizable")
-    assert "invokes x.read; pick r in Replica" in list_lines(trace)
+    assert "pick r in Replica" in list_lines(trace)
     assert "target" not in trace.render("svg")
     assert "let target = r" in trace.render()
     assert [trace.message(n).kind for n in trace.missed] == ["Write"]
@@ -95,7 +95,7 @@ def test_racing_threads_have_lanes_and_a_race(explain):
     assert late.title.startswith("n := seen + 1")
     assert early.title.startswith("let seen = n")
     assert story.steps[late.number].lane != story.steps[early.number].lane
-    assert sum(line.startswith("reads n = 0") for line in list_lines(trace)) == 2
+    assert sum("reads n = 0" in line for line in list_lines(trace)) == 2
     assert "n := 1 (unchanged)" in list_lines(trace)
 
 
@@ -144,8 +144,12 @@ role B[2] {
 }
 invariant p { B.1.seen == {} }""")
     code = "on Go(n) when seen == {} and (n == 0 or not CHECK)"
-    assert f"code: {code}" in list_lines(trace)
-    assert build_story(trace).notes[-1] == "constants: CHECK = false"
+    assert list_lines(trace)[-1].endswith("because CHECK is false")
+    assert code not in "".join(list_lines(trace))
+
+    untested = replace(trace, findings=(), culprits=(), causes=())
+    assert f"`{code}`" in list_lines(untested)
+    assert build_story(untested).notes[-1] == "constants: CHECK = false"
 
 
 def test_a_derived_constant_is_given_by_its_value(explain):
@@ -222,7 +226,7 @@ invariant p { not App.done }""")
     report = check(*load(path), Options(("p",), engine="python"))
     trace = report.result("p").trace
     assert trace.steps[1].title == "db: nothing to roll back"
-    assert list_lines(trace)[2] == "db: begin read_committed, rollback"
+    assert list_lines(trace)[0] == "db: begin read_committed, rollback"
     assert [name for name in report.configuration.describe() if "assume" in name] == [
         "db, other assume"
     ]

@@ -196,4 +196,4 @@ role A { var failed: bool = false
 invariant p { not A.failed }""")
     assert "kv: list {2} → {}, version 1" in trace.render()
     assert "kv: put 1 := true if absent, unknown outcome" in trace.render()
-    assert sum(line.startswith("trigger") for line in list_captions(trace)) == 1
+    assert trace.render("svg").count(">trigger") == 1

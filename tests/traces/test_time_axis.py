@@ -73,7 +73,7 @@ def test_a_pause_is_a_bar_until_its_node_resumes():
 faults { pause A at most 1 }
 invariant p { not A.is_late }""")
     assert measure_pause(picture) == ("A", "pause", "resume")
-    assert "hollow red bar: paused" in picture.legend
+    assert "paused" in picture.key
     lasting = draw(LEASE + "faults { pause Leader at most 1 }")
     assert measure_pause(lasting) == ("Leader", "pause", None)
 
@@ -107,7 +107,7 @@ def test_drifting_clocks_have_no_common_time():
 }
 faults { drift at most 1 }
 invariant p { forall w in Watch, v in Watch: w.rung implies v.now >= 3 }""")
-    assert list_titles(picture) == [("", "initial state"), ("now=3", "ring")]
+    assert list_titles(picture) == [("now=3", "ring")]
     assert not picture.bars
 
 

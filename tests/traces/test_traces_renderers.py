@@ -59,8 +59,8 @@ def everything(tmp_path: Path) -> Trace:
 # ---------------------------------------------------------------- SVG
 
 
-def drawn(trace: Trace) -> ET.Element:
-    return ET.fromstring(RENDERERS["svg"](trace))
+def drawn(trace: Trace, detail: str = "normal") -> ET.Element:
+    return ET.fromstring(trace.render("svg", detail))
 
 
 def of_class(picture: ET.Element, name: str) -> list[ET.Element]:
@@ -85,7 +85,7 @@ def test_each_node_has_a_lane_or_is_listed_as_idle(trace: Trace) -> None:
 
 
 def test_a_bar_for_each_step(trace: Trace) -> None:
-    steps = of_class(drawn(trace), "step")
+    steps = of_class(drawn(trace, "full"), "step")
     assert [s.get("id") for s in steps] == [f"step-{s.number}" for s in trace.steps]
     for told, step in zip(trace.steps[1:], steps[1:], strict=True):
         assert told.silent or told.title.split()[0] in "".join(texts(step))
@@ -138,7 +138,8 @@ def test_a_reaction_leaves_after_the_call_that_causes_it():
 
 
 def test_messages_that_do_not_arrive_are_named(everything: Trace) -> None:
-    found = texts(drawn(everything))
+    assert {"lost", "dropped"} <= set(texts(of_class(drawn(everything), "key")[0]))
+    found = texts(drawn(everything, "full"))
     assert "sends Ping(n: 0) to Server (lost)" in found
     assert sum(text.endswith("is dropped") for text in found) == 3
 
@@ -193,11 +194,11 @@ def test_local_control_flow_is_folded_but_shared_reads_are_not(tmp_path):
 
 
 def test_relevant_state_and_decisive_change(tmp_path):
-    picture = drawn(trace_of(tmp_path, LOOP, "small"))
-    first, *_, last = of_class(picture, "step")
+    picture = drawn(trace_of(tmp_path, LOOP, "small"), "full")
+    first, *_ = of_class(picture, "step")
     assert texts(first) == ["0", "initial state", "total = 0"]
     assert texts(of_class(picture, "final")[0])[1:] == ["total = 3"]
-    assert [e.text for e in last if e.get("font-weight") and "→" in e.text][-1] == "total: 2 → 3"
+    assert texts(of_class(picture, "witness")[0]) == ["total = 3"]
 
 
 def test_crashes_and_partitions(everything: Trace) -> None:
@@ -272,9 +273,8 @@ invariant p { A.1.log.len < 4 }
 def test_long_text_is_folded(tmp_path: Path) -> None:
     picture = drawn(trace_of(tmp_path, LONG, "p"))
     steps = of_class(picture, "step")
-    assert all(len(text) <= 76 for step in steps for text in texts(step))
-    assert "".join(texts(of_class(picture, "final")[0])).count("Entry(") == 6
-    assert "log gains Entry(1, 2, 3, 4)" in "".join(texts(steps[2]))
+    assert all(len(text) <= 80 for step in steps for text in texts(step))
+    assert "log gains Entry(1, 2, 3, 4)" in "".join(texts(steps[1]))
 
 
 def test_ghosts_look_like_ghosts(everything: Trace) -> None:

@@ -28,18 +28,16 @@ LEXERS = {"tokenize", "parse", "Source", "DsmLexer"}
 #: The only functions that may read a string, by the reason why none can change what a trace states.
 READERS = {
     "They wrap finished text, and change only its white space and where it is cut": {
-        "render/diagram.py:write_legend",
         "render/frame.py:_VALUE",
         "render/frame.py:frame",
         "render/frame.py:indent_text",
         "render/frame.py:wrap_values",
         "render/history_text.py:line",
-        "render/layout.py:_UNBROKEN",
-        "render/layout.py:_glue",
-        "render/layout.py:_is_cut",
-        "render/layout.py:_wrap",
         "render/mermaid.py:_join",
         "render/text.py:_frame",
+        "story/wrapping.py:_UNBROKEN",
+        "story/wrapping.py:_glue",
+        "story/wrapping.py:wrap_caption",
     },
     "They escape finished text or a name for the place where it is printed": {
         "page/names.py:name_variable",

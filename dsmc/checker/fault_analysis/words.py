@@ -41,7 +41,9 @@ def need_of(trace: Trace, group: Group, most: int, result: Result | KindResult) 
         what = _many(group.kind, 1)
     else:  # the search shows that the kind of fault is needed, not its place in this run
         what = _described(trace, group.steps)
-        what += "" if result.verdict is Verdict.VIOLATED else ", or the like"
+        if result.verdict is not Verdict.VIOLATED:
+            one, many = _words(group.kind)
+            what += f", or other {many}" if most else f", or another {one}"
     numbers = tuple(step.number for step in group.steps)
     text = _text(what, _less(group, most), trace, result)
     return Need(group.kind, numbers, most, result.verdict.value, text, _less(group, most))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.frozen import replace
+from dsmc.cli.detail import DETAIL
 from dsmc.cli.options import LIMIT, MAX_MEMORY, MAX_TIME, OK, OUT, SURPRISE, many_checks, max_states
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_traces
 from dsmc.cli.running import Reporter, each, show_progress
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 @MAX_MEMORY
 @OUT
 @TRACE_FORMAT
+@DETAIL
 @page_options
 def cap(jobs: Sequence[Job], options: Options, out: Path | None, as_json: bool) -> None:
     """Check consistency and availability under a partition.

@@ -10,6 +10,7 @@ import click
 from click.core import ParameterSource
 
 from dsmc.base.frozen import replace
+from dsmc.cli.detail import DETAIL, QUIET
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     CHECK_ENGINE,
@@ -60,7 +61,7 @@ def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
 
 #: How many rounds are looked at with `--strategy lineage`.
 _ROUNDS = 10
-_COMMON = "--model --property -D --faults --watch --out --open --json --max-time"
+_COMMON = "--model --property -D --faults --watch --out --detail --quiet --open --json --max-time"
 _EXAMPLES = """\b
 Example:
   # Allow one crash, and write counterexample diagrams to traces/
@@ -77,6 +78,8 @@ Example:
 @WATCH
 @OUT
 @TRACE_FORMAT
+@DETAIL
+@QUIET
 @page_options
 @SAVE_SCENARIOS
 @MAX_STATES

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.cli.detail import DETAIL
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     JSON,
@@ -123,6 +124,7 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
 @MAX_MEMORY
 @OUT
 @TRACE_FORMAT
+@DETAIL
 @page_options
 @click.option(
     "--junit",

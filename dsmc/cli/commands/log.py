@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.cli.detail import DETAIL
 from dsmc.cli.options import (
     JSON,
     LIMIT,
@@ -91,6 +92,7 @@ def log() -> None:
 @MAX_MEMORY
 @OUT
 @TRACE_FORMAT
+@DETAIL
 @page_options
 @click.option(
     "--junit",

@@ -13,6 +13,7 @@ import click
 
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
+from dsmc.cli.detail import DETAIL, QUIET
 from dsmc.cli.options import JSON, MAX_MEMORY, MAX_TIME, OUT, PROPERTY, SEED, models
 from dsmc.cli.pictures import TRACE_FORMAT, update_traces
 from dsmc.cli.running import Reporter, code_of, each
@@ -42,6 +43,8 @@ if TYPE_CHECKING:
 @MAX_MEMORY
 @OUT
 @TRACE_FORMAT
+@DETAIL
+@QUIET
 @JSON
 def prove(
     jobs: Sequence[Job],

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.limits import enforce
+from dsmc.cli.detail import DETAIL
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     JSON,
@@ -70,6 +71,7 @@ if TYPE_CHECKING:
 @PROPERTY
 @OUT
 @TRACE_FORMAT
+@DETAIL
 @page_options
 @MAX_TIME
 @MAX_MEMORY

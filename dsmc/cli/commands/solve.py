@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.frozen import replace
+from dsmc.cli.detail import DETAIL
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     LIMIT,
@@ -84,6 +85,7 @@ def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> di
 )
 @OUT
 @TRACE_FORMAT
+@DETAIL
 @NO_CACHE
 def solve(
     jobs: Sequence[Job], options: Options, names: tuple[str, ...], ranges: dict[str, range],

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.cli.detail import DETAIL, get_detail
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     ENGINE,
@@ -66,6 +67,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
     help="Write the traces of failed models to DIR.",
 )
 @TRACE_FORMAT
+@DETAIL
 @page_options
 @_report_option("--junit", "a JUnit XML report")
 @_report_option("--sarif", "a SARIF 2.1.0 log")
@@ -149,6 +151,7 @@ def test(
         with_updates=update,
         with_section=page.wanted,
         with_diagrams=github or markdown is not None,
+        detail=get_detail(),
     )
     outputs = Outputs(Pictures(out), junit, sarif, markdown, github, page)
     sys.exit(run_suite(items, skipped, settings, outputs))

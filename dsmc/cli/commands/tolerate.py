@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from dsmc.base.frozen import replace
+from dsmc.cli.detail import DETAIL
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     LIMIT,
@@ -79,6 +80,7 @@ def _add_up_to(command: Callable[..., Any]) -> Callable[..., Any]:
     help="Write the traces to DIR, and each property's lattice of budgets as DOT and SVG.",
 )
 @TRACE_FORMAT
+@DETAIL
 @page_options
 def tolerate(
     jobs: Sequence[Job],

@@ -21,8 +21,10 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import make_interrupter
 from dsmc.base.phases import get_phases
 from dsmc.base.resources import resident_bytes
+from dsmc.cli.detail import get_text_options
 from dsmc.cli.process.facts import forget_verdicts, keep
 from dsmc.cli.process.progress_line import join_fields, list_figures
+from dsmc.traces.formats import Detail
 
 if TYPE_CHECKING:
     from dsmc.checker.cache.store import Cache
@@ -59,15 +61,16 @@ class Display:
         self._last: tuple[list[str], Progress] | None = None
         self._waiting: list[tuple[str, Trace | None, str]] = []
         self._is_drawn = False
+        self.text_options = get_text_options()
         #: The counterexamples that were printed, by property; those of smaller instances, by headline.
         self.shown: dict[str, Trace] = {}
 
     @contextmanager
     def run(self) -> Iterator[Display]:
-        """Show progress during the block, unless `DSMC_PROGRESS` is 0."""
+        """Show progress during the block, unless `DSMC_PROGRESS` is 0 or the command is quiet."""
         done = threading.Event()
         thread = threading.Thread(target=self._tick, args=(done,), name="progress", daemon=True)
-        if os.environ.get("DSMC_PROGRESS") != "0":
+        if os.environ.get("DSMC_PROGRESS") != "0" and not self.text_options.is_quiet:
             with suppress(RuntimeError):  # no room for its stack
                 thread.start()
         try:
@@ -102,9 +105,12 @@ class Display:
     def _announce(self, line: str, trace: Trace | None, text: str) -> None:
         self._erase()
         if trace is not None:
+            from dsmc.reports.wrapping import wrap_lines
             from dsmc.traces.render.text import render_if_repeated
 
-            click.echo(render_if_repeated(trace, self.shown.values()) or text)
+            if self.text_options.detail is Detail.NORMAL:
+                text = render_if_repeated(trace, self.shown.values()) or text
+            click.echo(wrap_lines(text, self.text_options.width))
             key = trace.headline if trace.is_in_smaller_instance else trace.property_name
             self.shown[key] = trace
             keep(traces={key: ""})
@@ -188,9 +194,9 @@ class _Announcements:
         is_shown = not self._is_json and is_counterexample(self._job, result)
         trace, text = result.shown if is_shown else None, ""
         if trace:
-            from dsmc.traces.render.text import render_for_terminal
+            from dsmc.reports.text import render_trace
 
-            text = render_for_terminal(trace)
+            text = render_trace(trace, self._display.text_options)
         self._keep(result, text)
         if any(not one.unknown for one in unexpected(self._job, (result,))):
             keep(is_surprising=True)
@@ -203,12 +209,12 @@ class _Announcements:
     def add_smaller(self, instance: SmallerInstance) -> None:
         """Announce an instance, and show the counterexamples that are the first to their properties."""
         from dsmc.reports.smaller import describe_instance
-        from dsmc.traces.render.text import render_for_terminal
+        from dsmc.reports.text import render_trace
 
         new = [result for result in instance.violations if result.name not in self._smaller]
         self._smaller |= {result.name: (result, instance) for result in new}
         for trace in (result.shown for result in new if result.shown and not self._is_json):
-            self._display.add("", trace, render_for_terminal(trace))
+            self._display.add("", trace, render_trace(trace, self._display.text_options))
         self._display.add("a smaller instance: " + "\n".join(describe_instance(instance)), None, "")
         if new and self._preview:
             for line in self._preview(self._job, self._system, list(self._smaller.values())):

@@ -51,6 +51,7 @@ from dsmc.reports.excuses import describe_excuse, list_excuse_lines
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
 from dsmc.reports.stale_traces import find_settled, find_settled_class, name_class_folder
+from dsmc.traces.formats import Detail
 from dsmc.traces.wording import words
 
 if TYPE_CHECKING:
@@ -72,6 +73,7 @@ class Settings(Frozen):
     default_memory: int | None = None
     with_section: bool = False
     with_diagrams: bool = False
+    detail: Detail = Detail.NORMAL
 
 
 def run_case(settings: Settings, job: Job) -> Case:
@@ -113,7 +115,7 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         findings,
         report.warnings,
         title=title(report),
-        text=report_text(report, traces=bool(report.surprises)),
+        text=report_text(report, traces=bool(report.surprises), detail=settings.detail),
         statistics=report.statistics,
         cached=report.cached,
         interrupted=report.interrupted,

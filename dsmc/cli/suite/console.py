@@ -17,11 +17,13 @@ import click
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.frozen import replace
+from dsmc.cli.detail import get_text_options
 from dsmc.cli.pictures import Pictures, update_class_traces, update_smaller_traces
 from dsmc.cli.process.facts import keep
 from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
 from dsmc.reports.json import FORMAT, mistakes_as_data
 from dsmc.reports.text import table
+from dsmc.reports.wrapping import wrap_lines
 
 #: The width of the table if there is no terminal, and the least that its columns need.
 _PIPED, _NARROWEST = 100, 60
@@ -52,7 +54,8 @@ class Console:
                 files += update_smaller_traces(self._pictures, case.report)
                 files += update_class_traces(self._pictures, case.report)
             if not self._as_json:
-                click.echo(case.text + "".join(f"  {line}\n" for line in files))
+                text = wrap_lines(case.text, get_text_options().width)
+                click.echo(text + "".join(f"  {line}\n" for line in files))
         for settled in (case.settled, case.settled_class):
             if settled and (removed := self._pictures.remove_stale(settled)):
                 click.echo(f"removed stale traces: {removed}", err=self._as_json)

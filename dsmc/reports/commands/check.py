@@ -43,7 +43,8 @@ from dsmc.reports.document import (
 )
 from dsmc.reports.kinds import describe_further_kinds, list_further_traces, list_kind_rows
 from dsmc.reports.symbolic import describe_symbolic
-from dsmc.reports.text import render_text, table
+from dsmc.reports.text import TextOptions, render_text, table
+from dsmc.traces.formats import Detail
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
@@ -131,10 +132,15 @@ def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
 
 
 def report_text(
-    report: Report, *, traces: bool = True, printed: Mapping[str, Trace] | None = None
+    report: Report,
+    *,
+    traces: bool = True,
+    printed: Mapping[str, Trace] | None = None,
+    detail: Detail = Detail.NORMAL,
 ) -> str:
     """Return the report of a check as text."""
-    return render_text(build_check_document(report, traces=traces, printed=printed))
+    document = build_check_document(report, traces=traces, printed=printed)
+    return render_text(document, options=TextOptions(detail))
 
 
 def simulation_text(simulation: Simulation) -> str:

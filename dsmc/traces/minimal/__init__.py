@@ -2,7 +2,7 @@
 
 The order is in `order.py`: faults, then steps, then choices. A pass proposes lists of acts; the
 reference takes them (`attempts.py`), and what does not show the same is no candidate (`goals.py`).
-At the end, `arrangement.py` orders the independent steps for the reader.
+At the end, `arrangement.py` and `gathering.py` order the independent steps for the reader.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from dsmc.traces.minimal.attempts import Attempts
 from dsmc.traces.minimal.budget import FOLLOWED, SPENT, Budget, Spent
 from dsmc.traces.minimal.ddmin import remove_acts
 from dsmc.traces.minimal.faults import list_plain_crashes
+from dsmc.traces.minimal.gathering import gather_handlers
 from dsmc.traces.minimal.order import is_same_size
 from dsmc.traces.minimal.switches import list_regroupings
 from dsmc.traces.minimal.values import list_smaller_values
@@ -68,6 +69,7 @@ def _minimise(machine: PythonMachine, number: int, run: Run, effort: int) -> Min
         _run_passes(attempts)
         is_spent = False  # the run is minimal in any order
         arrange_steps(attempts)
+        gather_handlers(attempts)
     if run in _shown.get(machine, ()) and is_same_size(attempts.best.rank, first.rank):
         return Minimal(run, is_spent)
     return Minimal(run if attempts.best is first else attempts.best.run, is_spent)

@@ -16,6 +16,7 @@ from typing import Any, TypeAlias
 
 from dsmc.base.escaping import escape_markup, escape_script_json
 from dsmc.base.frozen import Frozen
+from dsmc.traces.formats import Detail
 
 Data: TypeAlias = dict[str, Any]
 
@@ -48,7 +49,9 @@ class Section(Frozen):
     roles: str = ""
 
 
-def render_page(title: str, sections: Sequence[Section], *, live: bool = False) -> str:
+def render_page(
+    title: str, sections: Sequence[Section], *, live: bool = False, detail: Detail = Detail.NORMAL
+) -> str:
     """Return the page. A `live` page is the explorer, which gets its data from the server."""
     names = ("dom", "diagram", "panels", "viewer", "results", "explorer" if live else "report")
     script = "\n".join(_read_asset(f"{name}.js") for name in names)
@@ -60,6 +63,7 @@ def render_page(title: str, sections: Sequence[Section], *, live: bool = False) 
         style=_read_asset("page.css"),
         data=escape_script_json(json.dumps(pack_sections(sections), separators=(",", ":"))),
         script=script,
+        detail=detail,
     )
 
 

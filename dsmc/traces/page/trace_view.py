@@ -11,6 +11,7 @@ from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.show import show
 from dsmc.ir.system import Purpose, System, Variable
 from dsmc.ir.types import Type, Value
+from dsmc.traces.formats import Detail
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_variable
 from dsmc.traces.record.changes import Values, shown
@@ -33,9 +34,10 @@ _EXPANDED_KEYS = 16
 
 
 def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
-    """Return the view of a trace: a diagram of all steps, and the short story of its picture."""
+    """Return the view of a trace: a full diagram and, `with_story`, a normal and a brief one."""
     trace = add_index_lanes(trace)
-    full, short = build_full_story(trace), build_story(trace) if with_story else None
+    full = build_full_story(trace)
+    short = build_story(trace) if with_story else None
     assert trace.execution is not None
     system = trace.execution.system
     variables = {v: name for v in system.variables if not v.shown_at and (name := name_variable(v))}
@@ -59,6 +61,7 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
         "good": trace.is_good,
         "diagram": _view_diagram(full),
         "story": short and _view_diagram(short),
+        "brief": short and _view_diagram(build_story(trace, Detail.BRIEF)),
         "loop": trace.loop,
         "lanes": [lane.name for lane in trace.lanes],
         "entries": [entry for entry, _ in entries],

@@ -105,6 +105,10 @@ class Message(Frozen):
         """The lane that really sent it."""
         return self.sender if self.forger is None else self.forger
 
+    def is_sent_with(self, other: Message) -> bool:
+        """Do both belong to one broadcast?"""
+        return (self.sent, self.sender, self.label) == (other.sent, other.sender, other.label)
+
 
 class Bar(Frozen):
     """An operation or transaction of a client, from the step that began it to the one that ended it

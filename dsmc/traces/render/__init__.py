@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
+from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import TraceData
 
 
-def render_as(extension: str, trace: TraceData) -> str:
-    """Return a trace in the format of a file extension."""
+def render_as(extension: str, trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
+    """Return a trace in the format of a file extension. Only text, SVG and DOT have levels of detail."""
     match extension:
         case "txt":
             from dsmc.traces.render.text import render
@@ -17,14 +18,18 @@ def render_as(extension: str, trace: TraceData) -> str:
         case "dot":
             from dsmc.traces.render.dot import render
         case "json":
-            from dsmc.traces.render.json import render
+            from dsmc.traces.render import json
+
+            return json.render(trace)
         case "mmd":
-            from dsmc.traces.render.mermaid import render
+            from dsmc.traces.render import mermaid
+
+            return mermaid.render(trace)
         case _:
             from dsmc.traces.render import itf
 
             return itf.render(trace, **itf.DIALECTS[extension])
-    return render(trace)
+    return render(trace, detail)
 
 
 #: The name in earlier releases for the source of PNG and PDF files.

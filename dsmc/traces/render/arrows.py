@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import math
+from itertools import chain
 
 from dsmc.base.frozen import replace
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import Circle, Curve, Group, Point, Shape, connect, draw_cross, move
 from dsmc.traces.story.model import Arrow
-from dsmc.traces.story.styles import GREY, RED, WHITE, Style
+from dsmc.traces.story.styles import BLUE, INK, SLATE, WHITE, Style
 
 #: The class of a message, by its fate.
 FATES = {"received": "received", "lost": "lost", "dropped": "dropped", "in flight": "flying"}
@@ -60,11 +61,18 @@ class Arrows:
                 continue
             bundle = {other.number: self._curves[other.number] for other in self._list_bundle(m)}
             curve, is_key = self._curves[m.number], bool(m.emphasis)
-            style = Style(curve.colour, bold=is_key, size=10 if is_key else 9)
+            colour = INK if curve.colour == BLUE else curve.colour
+            style = Style(colour, bold=is_key, size=10)
             labels = (router.label(curve, text, style, bundle.values()) for text in m.forms)
-            if label := next(filter(None, labels), None):
+            crowded = (router.label(curve, text, style, is_needed=True) for text in m.forms)
+            if label := next(filter(None, chain(labels, crowded)), None):
                 self._shapes[m.number] += label
                 labelled.update(bundle)
+        for m in self._drawn:
+            line = self._shapes[m.number][0]
+            if m.forms and m.number not in self._curves and isinstance(line, Curve):
+                style = Style(m.colour, size=10)
+                self._shapes[m.number] += router.label(line, m.forms[0], style, is_needed=True)
         return [self._group(m, self._shapes[m.number]) for m in self._drawn]
 
     def _start(self, m: Arrow) -> Point:
@@ -127,13 +135,13 @@ class Arrows:
     def _mark_end(self, m: Arrow) -> list[Shape]:
         x, y = self._end(m)
         if m.fate == "in flight":
-            return [Circle(x, y, DOT, WHITE, RED)]
+            return [Circle(x, y, DOT, WHITE, m.colour)]
         if m.fate != "received":
-            return draw_cross(x, y, RED if m.colour == RED else GREY)
-        return self._mark((x, y), m.receiver)
+            return draw_cross(x, y, m.colour)
+        return self._mark((x, y))
 
-    def _mark(self, point: Point, lane: int) -> list[Shape]:
-        return [] if point in self._steps else [Circle(*point, DOT, self._layout.colour(lane))]
+    def _mark(self, point: Point) -> list[Shape]:
+        return [] if point in self._steps else [Circle(*point, DOT, SLATE)]
 
     def _draw_stub(self, router: Router, m: Arrow) -> list[Shape]:
         side = 1 if self._layout.xs[m.receiver] > self._layout.xs[m.source] else -1
@@ -148,6 +156,6 @@ class Arrows:
         ended = m.fate if m.ended is None else f"{m.fate} in step {m.ended}"
         ends = f"from {self._story.name_lane(m.source)} to {self._story.name_lane(m.receiver)}"
         marks = (FATES[m.fate], m.emphasis, "duplicate" * (m.copy_of is not None), m.forgery)
-        parts = (*shapes, *self._mark(self._start(m), m.source))
+        parts = (*shapes, *self._mark(self._start(m)))
         tooltip = f"{m.label} {ends}: {sent}, {ended}"
         return Group("message", parts, f"message-{m.number}", tooltip, marks)

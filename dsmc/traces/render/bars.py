@@ -10,11 +10,12 @@ from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import Box, Group, Shape, centre
 from dsmc.traces.render.tags import PITCH, TAG_LOOKS
-from dsmc.traces.story.styles import BLUE, RED, WHITE, Style
+from dsmc.traces.story.styles import BLUE, ORANGE, RED, WHITE, Style
 
-TINTS = ("#dcfce7", "#e0f2fe", "#fae8ff", "#f5f5dc")
+TINTS = ("#ecfdf3", "#eef6ff", "#fbf3ff", "#f9f9e8")
+OUTAGE = "#fed7aa"
 #: The fill and outline of a bar, for each emphasis.
-BAR_LOOKS = {"": ("#ede9fe", "#a78bfa"), CITED: ("#bfdbfe", BLUE), CULPRIT: ("#fecaca", RED)}
+BAR_LOOKS = {"": ("#f1f5f9", "#94a3b8"), CITED: ("#bfdbfe", BLUE), CULPRIT: ("#fecaca", RED)}
 
 
 def draw_partitions(layout: Layout, router: Router) -> Iterator[Group]:
@@ -32,10 +33,11 @@ def draw_partitions(layout: Layout, router: Router) -> Iterator[Group]:
             shapes += (Box(a, top, b - a, bottom - top, tint) for a, b in spans)
         for x in walls:
             dashes = range(int(top) + 10, int(bottom) - 4, 14)
-            shapes += (Box(x - 2, y, 4, min(9, bottom - y), RED) for y in dashes)
-            label = centre(x, top, "partition", Style(RED, bold=True, size=10))
+            shapes += (Box(x - 2, y, 4, min(9, bottom - y), ORANGE) for y in dashes)
+            label = centre(x, top, "partition", Style(ORANGE, size=10))
             router.reserve(x - 3, top + 10, 6, bottom - top - 10)
-            shapes += router.place_text([(label.x, label.y)], label.text, label.style)
+            if layout.story.has_column:  # otherwise the step has a label
+                shapes += router.place_text([(label.x, label.y)], label.text, label.style)
         yield Group("partition", tuple(shapes), tooltip=cut.text)
 
 
@@ -44,8 +46,13 @@ def draw_outages(layout: Layout) -> Iterator[Group]:
     for one in layout.story.outages:
         if one.lane in layout.lanes.order:
             top, bottom = layout.follow_calls(one.begun, one.lane), layout.find_end(one.ended)
-            fill = WHITE if one.kind == "paused" else "#fecaca"
-            yield Group(one.kind, (Box(layout.xs[one.lane] - 3, top, 6, bottom - top, fill, RED),))
+            if any(bar.ended == one.begun for bar in layout.story.operations):  # it ends first
+                last_label = layout.ys[one.begun] + layout.measure_labels([one.begun]) - PITCH
+                top = max(top, last_label)
+            fill = WHITE if one.kind == "paused" else OUTAGE
+            yield Group(
+                one.kind, (Box(layout.xs[one.lane] - 3, top, 6, bottom - top, fill, ORANGE),)
+            )
 
 
 def draw_timers(layout: Layout, *routers: Router) -> list[Group]:
@@ -81,8 +88,7 @@ def draw_operations(layout: Layout) -> Iterator[Group]:
         )
         top, bottom = layout.ys[one.begun] - 12, layout.final.top
         if one.ended is not None:
-            tags = sum((tag.step, tag.lane) == (one.ended, one.lane) for tag in layout.story.tags)
-            last_tag = layout.ys[one.ended] + PITCH * (tags - 1)
+            last_tag = layout.ys[one.ended] + layout.measure_labels([one.ended]) - PITCH
             bottom = max(layout.follow_calls(one.ended, one.lane or 0), last_tag) + 12
         bar = Box(x - 12, top, 24, bottom - top, *BAR_LOOKS[one.emphasis], rounded=True)
         marks = ("open" * (one.ended is None), one.emphasis)

@@ -68,7 +68,7 @@ def _draw_cycle(anomaly: Anomaly) -> Drawing:
         width = max(map(Style().measure, (edge.before, *lines))) + 20
         shapes += [
             Box(x, top, width, height, "#eff6ff", BLUE, rounded=True),
-            Text(x + 10, top + 13, edge.before, Style(BLUE, bold=True)),
+            Text(x + 10, top + 13, edge.before, Style(bold=True)),
             *(Text(x + 10, top + 13 + n * LINE, line) for n, line in enumerate(lines, start=1)),
         ]
         if edge is anomaly.dependencies[-1]:
@@ -81,8 +81,7 @@ def _draw_cycle(anomaly: Anomaly) -> Drawing:
             tip = (label_x + max(map(_SMALL.measure, label)) + 10, y)
             points, x = connect((x + width, y), (tip[0] - TIP, y)), tip[0]
         shapes.append(Curve(points, colour, width=2, tip=tip))
-        style = Style(colour, size=_SMALL.size)
-        shapes += (Text(label_x, y + 14 * n, line, style) for n, line in enumerate(label, start=1))
+        shapes += (Text(label_x, y + 14 * n, line, _SMALL) for n, line in enumerate(label, start=1))
     bottom = y + 14 * len(label) + _PAD
     border = Box(0, 0, x + _PAD, bottom, WHITE, PALE, rounded=True)
     return Drawing("", border.width, bottom, (Group("cycle", (border, *shapes)),))

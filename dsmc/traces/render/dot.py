@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.escaping import escape_dot
+from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.render.diagram import draw_layout
 from dsmc.traces.render.layout import Layout
@@ -27,9 +28,9 @@ _DEFAULTS = (
 _INVISIBLE: Attributes = {"style": "invis"}
 
 
-def render(trace: TraceData) -> str:
+def render(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
     """Return the file, ended by a newline."""
-    layout = Layout(build_story(trace))
+    layout = Layout(build_story(trace, detail))
     drawing = draw_layout(trace, layout)
     about: Attributes = {
         "spec": trace.spec,
@@ -89,7 +90,7 @@ def _write_shape(name: str, shape: Shape, group_kind: str = "") -> Iterator[str]
         yield _write(f"{name}b", {"kind": "point", "pos": _write_point(shape.points[-1])})
         yield _write(f"{name}a -> {name}b", {"kind": "layout", **_style_edge(shape)})
     elif isinstance(shape, Text):
-        kind = "legend" if group_kind in ("legend", "verdict") else "caption"
+        kind = "legend" if group_kind in ("key", "legend", "verdict") else "caption"
         yield _write(name, {"kind": kind, **_style_node(shape)})
     else:
         yield _write(name, {"kind": "point", **_style_node(shape)})

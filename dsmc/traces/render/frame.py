@@ -12,7 +12,7 @@ from dsmc.traces.story.styles import CHAR, GREEN, GREY, PALE, RED, WHITE, Style
 MARGIN = 16.0
 HEAD_TOP, TOP = 6.0, 32.0  # where the names of the lanes begin, and the lanes
 LEAST_WIDTH = 640.0
-_VALUE = re.compile(r"`[^`]*`|\[[^][]*\]|\{[^{}]*\}|\([^()]*\)")
+_VALUE = re.compile(r"`[^`]*`|\[[^][]*\]|\{[^{}]*\}|\([^()]*\)| :?= ")
 _HEAD = Style(WHITE, bold=True)
 
 
@@ -59,8 +59,7 @@ def frame(
         for line in textwrap.wrap(sentence, int((room - 20) / CHAR), subsequent_indent=indent):
             lines.append(indent_text(MARGIN + 10, top + 15 + len(lines) * LINE, line, Style()))
     if lines:
-        fill, stroke = ("#f0fdf4", GREEN) if good else ("#fef2f2", RED)
-        box = Box(MARGIN, top, room, len(lines) * LINE + 14, fill, stroke, rounded=True)
+        box = Box(MARGIN, top, room, len(lines) * LINE + 14, "#f9fafb", PALE, rounded=True)
         groups.append(Group("verdict", (box, *lines)))
         top += box.height + MARGIN
     return Drawing(body.title, body.width, top, tuple(groups), body_top=offset)

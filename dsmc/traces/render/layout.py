@@ -7,28 +7,23 @@ therefore cannot cross that text, and long values do not widen the lanes.
 from __future__ import annotations
 
 import math
-import re
-import textwrap
-from collections import Counter
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Collection, Sequence
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, indent_text
 from dsmc.traces.render.lanes import Lanes
 from dsmc.traces.render.shapes import LINE, Point, Text
-from dsmc.traces.render.tags import PITCH
-from dsmc.traces.story.captions import COLUMNS
 from dsmc.traces.story.model import Caption, Marker, Story
 from dsmc.traces.story.styles import CHAR, Style
-from dsmc.traces.wording import words
+from dsmc.traces.story.wrapping import wrap_caption
 
 RADIUS = 9.0  # of a step's circle
 GUTTER = 36.0  # the width that each dependency takes, between the lanes and the text
-_LINES = 5  # longer text is cut off, and complete in a tooltip
 _PADDING = 7.0
-#: Quoted code, or a vector of numbers.
-_UNBROKEN = re.compile(r"`[^`]*`|\[[\d, ]+\]")
-_COLOURS = ("#2563eb", "#0f766e", "#7c3aed", "#a16207", "#be185d", "#475569")
+_ARROW_PITCH = 24.0  # between level arrows, each with a label above it
+#: A brief picture aims at this width for up to five lanes, and in proportion for more.
+_BRIEF_WIDTH = 996.0
 
 
 class Band(Frozen):
@@ -53,29 +48,31 @@ class Layout:
         self.story = story
         labels = (one.forms[0] for one in story.arrows if one.forms)
         label = max(map(Style(size=10).measure, labels), default=0)
-        self.lanes = Lanes(story, label)
+        gutters = GUTTER * len(story.edges)
+        times = (max(len(step.time) for step in story.steps) + 2) * CHAR if story.clock else 0
+        page = math.inf if story.has_column else _BRIEF_WIDTH * max(1, len(story.order) / 5)
+        self.lanes = Lanes(story, label, page - gutters - times - MARGIN)
         self.xs, self.right = self.lanes.xs, self.lanes.right
-        #: Where the column of step numbers begins.
-        self.numbers_x = self.right + GUTTER * len(story.edges)
-        #: Where the column of times begins, if there is one.
-        self.times_x = self.numbers_x
-        if story.clock:
-            self.numbers_x += (max(len(step.time) for step in story.steps) + 2) * CHAR
+        #: Where the columns begin: the times if there are any, the step numbers, and who acts.
+        self.times_x = self.right + gutters
+        self.numbers_x = self.times_x + times
+        titles = (line for row in story.rows for line in row.captions if line.steps)
+        self.actors_x = self.numbers_x + (max(len(title.numbers) for title in titles) + 1) * CHAR
         longest = max(len(story.name_row(row)) for row in story.rows)
-        self._text_x = self.numbers_x + (len(str(story.steps[-1].number)) + longest + 3) * CHAR
+        self._text_x = self.actors_x + (longest + 2) * CHAR if story.has_column else MARGIN
+
         self.bottom = TOP
         self.arrivals: dict[int, float] = {}
-        self.ys: dict[int, float] = {}
+        self.ys: dict[int, float] = {0: TOP}
         self.rows = {row.number: self._add_band(row.captions) for row in story.rows}
         self.ys |= {step.number: self.ys[step.fold] for step in story.steps if step.fold}
         self.epilogue = self._add_band(
-            story.late, self._count_tags([None]), 10.0 * bool(story.late)
+            story.late, self.measure_labels([None]), 10.0 * bool(story.late)
         )
         self.final = self._add_band(story.end)
-        rows = (*self.rows.values(), self.epilogue, self.final)
-        self.width = max(
-            LEAST_WIDTH, max(t.x + t.width for r in rows for t in r.texts) + MARGIN + 8
-        )
+        bands = (*self.rows.values(), self.epilogue, self.final)
+        ends = [text.x + text.width + 8 for band in bands for text in band.texts]
+        self.width = max(LEAST_WIDTH, max([self.numbers_x, *ends]) + MARGIN)
         #: The top and bottom of each partition.
         self.partitions = [
             (self.ys[p.begun], self.find_end(p.ended), p.cut) for p in story.partitions
@@ -103,75 +100,40 @@ class Layout:
         )
         return max((self.arrivals[m.number] for m in calls), default=self.ys[step])
 
-    def colour(self, lane: int) -> str:
-        """One colour per role, or per node if there is only one role."""
-        roles = list(dict.fromkeys(one.role for one in self.story.lanes))
-        index = (
-            roles.index(self.story.lanes[lane].role)
-            if len(roles) > 1
-            else self.story.lanes[lane].node
-        )
-        return _COLOURS[index % len(_COLOURS)]
+    def measure_labels(self, steps: Collection[int | None]) -> float:
+        """Return the height of the highest stack of labels beside some steps."""
+        heights: dict[int | None, float] = defaultdict(float)
+        for label in self.lanes.labels:
+            if label.tag.step in steps:
+                heights[label.tag.lane] += label.height
+        return max(heights.values(), default=0)
 
-    def _count_tags(self, steps: Iterable[int | None]) -> int:
-        """The height of the highest stack of tags beside some steps."""
-        lanes = Counter(tag.lane for step in steps for tag in self.story.tags if tag.step == step)
-        return max(lanes.values(), default=0)
-
-    def _add_band(self, lines: Iterable[Caption], tags: int = 0, padding: float = 0) -> Band:
+    def _add_band(self, lines: Sequence[Caption], labels: float = 0, padding: float = 0) -> Band:
+        """Add a band below the others. Its text and its level arrows each run down at their own pace."""
         top = self.bottom + padding
         y = top + _PADDING + LINE / 2
-        below_tags = y + tags * PITCH
+        below_drawing = y + labels
         texts: list[Text] = []
-        for caption in lines:
-            if caption.messages and texts:
-                y = max(y, below_tags) + 10  # room for a label above the arrow
-            elif caption.steps and texts:
-                y = max(y, below_tags) + 4
-            if caption.steps:
-                self.ys |= dict.fromkeys(caption.steps, y)
-                below_tags = y + self._count_tags(caption.steps) * PITCH
-            self.arrivals |= dict.fromkeys(caption.messages, y)
-            pieces = _wrap(caption.text)
-            tooltip = caption.text if _is_cut(pieces) else ""
+        for place, caption in enumerate(lines):
+            if caption.steps or caption.messages:
+                level = y
+                if place:
+                    gap = _ARROW_PITCH - LINE if caption.messages else 4
+                    level = max(y if caption.text else top, below_drawing) + gap
+                self.ys |= dict.fromkeys(caption.steps, level)
+                self.arrivals |= dict.fromkeys(caption.messages, level)
+                height = max(LINE, self.measure_labels(caption.steps))
+                below_drawing = max(below_drawing, level + height)
+                if caption.text:
+                    y = level
+            pieces = wrap_caption(caption.text, caption.most_lines)
+            tooltip = "" if pieces == wrap_caption(caption.text) else caption.text
             for piece in pieces:
-                texts.append(indent_text(self._text_x, y, piece, caption.style, tooltip))
+                text = indent_text(self._text_x, y, piece, caption.style, tooltip)
+                texts.append(replace(text, topic=caption.topic.name.lower()))
+                tooltip = ""
                 y += LINE
-        if texts or tags:
-            self.bottom = max(y, below_tags) - LINE / 2 + _PADDING + padding
+        if lines or labels:
+            spacing = 0 if self.story.has_column else _PADDING
+            self.bottom = max(y, below_drawing) - LINE / 2 + _PADDING + padding + spacing
         return Band(top, self.bottom, tuple(texts))
-
-
-def _is_cut(lines: list[str]) -> bool:
-    """Has `_wrap` left out some of the text?"""
-    return any(line.endswith(" …") for line in lines)
-
-
-def _glue(found: re.Match[str]) -> str:
-    """Hide the spaces of a short piece of text, so that it stays on one line."""
-    return found[0].replace(" ", "\0") if len(found[0]) <= COLUMNS // 2 else found[0]
-
-
-def _wrap(text: str) -> list[str]:
-    """Wrap text at a semicolon, before an equation or at an arrow. Field names stay with their values."""
-    if len(text) <= COLUMNS:
-        return [text]
-    glued = _UNBROKEN.sub(_glue, text)
-    first, semicolon, _ = glued.partition("; ")
-    if semicolon and len(first) < COLUMNS:
-        end = len(first) + 1
-        return [text[:end], *_wrap(f"    {text[end:].lstrip()}")]
-    if found := re.fullmatch(r"(.*`(?::| is)) ([-+*<>(),\w ]+ = -?\d+(?: \(with .*)?)", text):
-        *code, last = _wrap(found[1])
-        fits = len(last) + len(found[2]) < COLUMNS
-        return [*code, f"{last} {found[2]}"] if fits else [*code, last, *_wrap(f"    {found[2]}")]
-    was = glued.replace(": ", ":\0").replace(" = ", "\0=\0")
-    was, arrow, now = (
-        was.partition(f" {words.ARROW} ") if was.count(words.ARROW) == 1 else (was, "", "")
-    )
-    wrapper = textwrap.TextWrapper(
-        COLUMNS, subsequent_indent="    ", max_lines=_LINES, placeholder=" …"
-    )
-    return [
-        line.replace("\0", " ") for part in (was, f" {arrow}{now}") for line in wrapper.wrap(part)
-    ]

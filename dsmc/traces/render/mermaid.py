@@ -1,4 +1,4 @@
-"""A trace as a Mermaid sequence diagram. Its arrows are level, so each is drawn where it ends."""
+"""The brief story of a trace as a Mermaid diagram. Its arrows are level, so each is drawn where it ends."""
 
 from __future__ import annotations
 
@@ -7,57 +7,54 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 
 from dsmc.base.escaping import escape_mermaid
-from dsmc.traces.record.data import Message, Step, TraceData
-from dsmc.traces.selection.picture import Omit
-from dsmc.traces.story import captions
-from dsmc.traces.story.folding import describe_folded_rounds
-from dsmc.traces.story.repetitions import find_repetitions
-from dsmc.traces.story.texts import Texts
-from dsmc.traces.story.thread_lanes import ThreadLanes
-from dsmc.traces.wording import words
+from dsmc.traces.formats import Detail
+from dsmc.traces.record.data import TraceData
+from dsmc.traces.story.build import build_story
+from dsmc.traces.story.model import Row, Story
+from dsmc.traces.wording.values import abbreviate
 
 #: Mermaid's default `maxTextSize`: it refuses to draw a longer source.
 LIMIT = 50_000
-_DECISIVE, _FAULT = "rgba(250, 204, 21, 0.25)", "rgba(220, 38, 38, 0.18)"
+_DECISIVE, _FAULT = "rgba(220, 38, 38, 0.14)", "rgba(245, 158, 11, 0.18)"
 _SEPARATOR = "\n  "
+#: The characters in a line of a label, for each lane that it spans.
+_COLUMNS = 24
 
 
 def render(trace: TraceData) -> str:
-    """The Mermaid source, ended by a newline. If it is too long, a note replaces the first steps."""
-    head = [
-        "sequenceDiagram",
-        *(
-            f"participant n{n} as {escape_mermaid(lane.name or trace.spec)}"
-            for n, lane in enumerate(trace.lanes)
-        ),
-        *([_note(trace, None, [trace.diagnosis.sentence])] if trace.diagnosis else []),
-    ]
-    if trace.witness is not None:
-        headline = trace.witness.sentence if trace.diagnosis else words.title(trace)
-        head.append(_note(trace, None, [headline, trace.witness.context]))
-    texts = Texts(trace)
-    late = captions.describe_late(trace, texts, ThreadLanes(trace, ()))
-    final = (caption.text for caption in chain(late, captions.describe_end(trace)))
-    repetitions = find_repetitions(trace)
-    texts.repeated = {number for one in repetitions for number in one.steps}
-    folded = {*texts.selection.find_steps(*Omit), *texts.repeated}
-    drawn = set(range(len(trace.steps))) - folded | {*texts.axis.ticks, *texts.repeated}
-    notes = captions.describe_omitted(trace, drawn, texts.selection.find_messages(Omit.UNRELATED))
-    end = _note(trace, None, [*final, *words.why(trace), texts.axis.key, *notes])
-    if _measure([end]) > LIMIT // 2:
-        end = _note(trace, None, [words.ending(trace), "the text trace has the explanation"])
-    blocks = [[] if s.number in folded else _render_block(trace, texts, s) for s in trace.steps]
-    for one in repetitions:
-        summary = (line.text for line in describe_folded_rounds(trace, one))
-        blocks[one.steps[-1]] = [_note(trace, None, summary)]
-    cycle = None if trace.stays else trace.loop
-    first, size = 0, _measure([*head, end, *chain(*blocks), "loop forever", "end"])
-    while first < len(blocks) and size + _measure(_note_omission(trace, first)) > LIMIT:
-        first, size = first + 1, size - _measure(blocks[first])
-    start = len(blocks) if cycle is None else max(first, cycle + 1)
-    loop = [] if cycle is None else ["loop forever", *chain(*blocks[start:]), "end"]
-    lines = [*head, *_note_omission(trace, first), *chain(*blocks[first:start]), *loop, end]
-    return _SEPARATOR.join(lines) + "\n"
+    """Return the source, ended by a newline. If it is too long, a note replaces the first steps."""
+    story = build_story(trace, Detail.BRIEF)
+    head = ["sequenceDiagram"]
+    for lane in story.order:
+        name = escape_mermaid(story.name_lane(lane) or story.spec)
+        head.append(f"participant {_identify(story, lane)} as {name}")
+    head.append(_write_note(story, None, [story.title, story.context]))
+
+    end = list(_write_end(story))
+    if _measure(end) > LIMIT // 2:
+        end = [_write_note(story, None, [story.outcome, "the text trace has the explanation"])]
+
+    blocks = {row.number: _write_block(story, row) for row in story.rows}
+    size = _measure([*head, *end, *chain(*blocks.values()), "loop forever", "end"])
+    omission: list[str] = []
+    for row in story.rows:
+        if size + _measure(omission) <= LIMIT:
+            break
+        size -= _measure(blocks.pop(row.number))
+        steps = f"steps 0 to {row.steps[-1].number}"
+        text = f"{steps} are omitted to fit Mermaid's limit of {LIMIT:,} characters"
+        omission = [_write_note(story, None, [text])]
+
+    stem: list[str] = []
+    cycle: list[str] = []
+    for number, block in blocks.items():
+        if story.loop is not None and number > story.loop:
+            cycle += block
+        else:
+            stem += block
+    if cycle:
+        cycle = ["loop forever", *cycle, "end"]
+    return _SEPARATOR.join([*head, *omission, *stem, *cycle, *end]) + "\n"
 
 
 def _measure(lines: Iterable[str]) -> int:
@@ -65,42 +62,83 @@ def _measure(lines: Iterable[str]) -> int:
     return sum(len((line + _SEPARATOR).encode("utf-16-le")) // 2 for line in lines)
 
 
-def _note_omission(trace: TraceData, count: int) -> list[str]:
-    text = f"steps 0 to {count - 1} are omitted to fit Mermaid's limit of {LIMIT:,} characters"
-    return [_note(trace, None, [text])] if count else []
+def _write_block(story: Story, row: Row) -> list[str]:
+    """Return the lines of a row. A fault and the decisive step have a coloured background."""
+    title, *details = row.captions
+    lines = list(_write_arrows(story, title.messages))
+    for step in row.steps:
+        lines += _write_labels(story, step.number)
+    for detail in details:
+        lines += _write_arrows(story, detail.messages)
+
+    first = row.steps[0]
+    if lines and (first.is_faulty or first.mark == "decisive"):
+        return [f"rect {_FAULT if first.is_faulty else _DECISIVE}", *lines, "end"]
+    return lines
 
 
-def _render_block(trace: TraceData, texts: Texts, step: Step) -> list[str]:
-    """A fault and the decisive step have a coloured background."""
-    lines = list(_render_step(trace, texts, step))
-    colour = _FAULT if words.is_faulty(trace, step) else _DECISIVE * (step.number == trace.decisive)
-    return [f"rect {colour}", *lines, "end"] if colour else lines
+def _write_end(story: Story) -> Iterator[str]:
+    for caption in story.late:
+        yield from _write_arrows(story, caption.messages)
+    placed = {n for row in story.rows for caption in row.captions for n in caption.messages}
+    placed.update(n for caption in story.late for n in caption.messages)
+    stubs = (arrow.number for arrow in story.arrows if arrow.forms and arrow.number not in placed)
+    yield from _write_arrows(story, stubs)
+    yield from _write_labels(story, None)
+    texts = [edge.because for edge in story.edges]
+    texts += [caption.text for caption in story.end]
+    texts += story.reasons
+    if texts:
+        yield _write_note(story, None, texts)
 
 
-def _render_step(trace: TraceData, texts: Texts, step: Step) -> Iterator[str]:
-    title, *details = captions.describe_step(trace, texts, step)
-    details += captions.describe_traffic(
-        trace, texts, step, texts.selection.find_messages(Omit.UNRELATED)
-    )
-    yield from (_arrow(trace.message(n)) for n in title.messages)
-    heading = f"{step.number}. {'FAULT: ' * words.is_faulty(trace, step)}{title.text}"
-    plain = (one.text for one in details if not one.messages)
-    yield _note(trace, step.lane, [heading, texts.axis.labels[step.number], *plain])
-    yield from (_arrow(trace.message(n)) for one in details for n in one.messages)
+def _write_labels(story: Story, step: int | None) -> Iterator[str]:
+    """Yield a note for each lane that has labels in a step, or with None, after the last step."""
+    labels: dict[int | None, list[str]] = {}
+    for tag in story.tags:
+        if tag.step == step:
+            labels.setdefault(tag.lane, []).append(tag.text)
+    for lane, texts in labels.items():
+        if step is not None:
+            texts[0] = f"{step}. {texts[0]}"
+            texts.append(story.steps[step].time)
+        yield _write_note(story, lane, texts)
 
 
-def _arrow(m: Message) -> str:
-    arrow, fate = ("->>", "") if m.fate == "received" else ("--x", f", {m.fate}")
-    fate += ", duplicate" * (m.copy_of is not None) + f", {m.forgery}" * (m.forger is not None)
-    sent = [f"(sent in step {m.sent})"] if m.sent != m.ended else []
-    return f"n{m.source}{arrow}n{m.receiver}: {_join([m.label + fate, *sent], 44)}"
+def _write_arrows(story: Story, numbers: Iterable[int]) -> Iterator[str]:
+    for number in numbers:
+        arrow = story.arrows[number]
+        if arrow.is_hidden:
+            continue
+        remarks = [] if arrow.fate == "received" else [arrow.fate]
+        if arrow.copy_of is not None:
+            remarks.append("duplicate")
+        if arrow.forgery:
+            remarks.append(arrow.forgery)
+        if arrow.ended is None or arrow.ended > arrow.sent + 1:
+            remarks.append(f"sent in step {arrow.sent}")
+
+        label = abbreviate(arrow.label)
+        lines = [label if arrow.ended is None else f"{arrow.ended}. {label}"]
+        if remarks:
+            lines.append(f"({', '.join(remarks)})")
+        source, receiver = _identify(story, arrow.source), _identify(story, arrow.receiver)
+        line = "->>" if arrow.fate == "received" else "--x"
+        yield f"{source}{line}{receiver}: {_join(lines, _COLUMNS + 8)}"
 
 
-def _note(trace: TraceData, lane: int | None, texts: Iterable[str]) -> str:
-    """Mermaid sizes a note to its text only over a single lane, so a global one takes the middle."""
-    if lane is None:
-        return f"Note over n{(len(trace.lanes) - 1) // 2}: {_join(texts, 72)}"
-    return f"Note over n{lane}: {_join(texts, 44)}"
+def _identify(story: Story, lane: int) -> str:
+    return f"n{story.find_place(lane)}"
+
+
+def _write_note(story: Story, lane: int | None, texts: Iterable[str]) -> str:
+    """Return a note over a lane, or with None, over all. Mermaid widens only the former to its text."""
+    gaps = len(story.order) - 1
+    if lane is not None:
+        return f"Note over {_identify(story, lane)}: {_join(texts, _COLUMNS)}"
+    if not gaps:
+        return f"Note over n0: {_join(texts, 3 * _COLUMNS)}"
+    return f"Note over n0,n{gaps}: {_join(texts, gaps * _COLUMNS + 4)}"
 
 
 def _join(texts: Iterable[str], columns: int) -> str:

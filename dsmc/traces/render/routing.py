@@ -117,11 +117,18 @@ class Router:
         return move(start, end, self._radii.get(start, 0)), end
 
     def label(
-        self, curve: Curve, text: str, style: Style, bundle: Iterable[Curve] = ()
+        self,
+        curve: Curve,
+        text: str,
+        style: Style,
+        bundle: Iterable[Curve] = (),
+        *,
+        is_needed: bool = False,
     ) -> list[Shape]:
         """A label beside an arrow, if it can be placed where no other arrow is as close. A bold
         label belongs to a highlighted arrow, and its colour is enough to tell which. The label
-        also stands for the arrows in its `bundle`, so these may be close.
+        also stands for the arrows in its `bundle`, so these may be close. Any arrow may be close to
+        a label that `is_needed`.
         """
         points, width = _sample(curve.points), style.measure(text)
         others = self._arrows.difference(map(_locate, points))
@@ -133,7 +140,9 @@ class Router:
         if points[0][1] == points[-1][1]:  # between level arrows, a label belongs to the lower one
             places.sort(key=lambda place: place[1][1] > 0)
 
-        margins = (*_LABEL_MARGINS, 0) if style.bold else _LABEL_MARGINS
+        margins: Sequence[int] = (*_LABEL_MARGINS, 0) if style.bold else _LABEL_MARGINS
+        if is_needed:
+            margins = (0,)
         # Where other arrows cross this one all along, there may still be room above its tip.
         side = 1 if points[0][0] < points[-1][0] else -1
         at_tip = [(-1, (-width / 2, -_ABOVE_TIP)), (-1, (side * 14 - width / 2, -_ABOVE_TIP))]
@@ -187,6 +196,9 @@ def _detours(start: Point, end: Point) -> Iterator[tuple[Point, ...]]:
     ):
         for x in (x1 + side * offset, x2 - side * offset):
             yield (x, y1 + slope), (x, y2 - slope)
+    if dx:  # between two crowded rows
+        for part in (0.5, 0.35, 0.65):
+            yield (x1 + side * 20, y1 + dy * part), (x2 - side * 20, y1 + dy * part)
 
 
 def _sample(points: Sequence[Point]) -> list[Point]:

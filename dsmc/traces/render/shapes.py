@@ -25,6 +25,8 @@ class Text(Frozen):
     text: str
     style: Style = Style()
     tooltip: str = ""
+    #: What a caption is about. It becomes the class of the text.
+    topic: str = ""
 
     @property
     def width(self) -> float:

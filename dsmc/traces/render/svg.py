@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.escaping import escape_markup as escape
+from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.render.diagram import draw
 from dsmc.traces.render.shapes import Box, Circle, Curve, Drawing, Point, Shape, Text
@@ -11,9 +12,9 @@ from dsmc.traces.story.styles import FONT
 _FONTS = "ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace"
 
 
-def render(trace: TraceData) -> str:
+def render(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
     """The space-time diagram of a trace."""
-    return serialise(draw(trace))
+    return serialise(draw(trace, detail))
 
 
 def serialise(drawing: Drawing) -> str:
@@ -38,6 +39,7 @@ def _shape(shape: Shape) -> str:
         case Text(x, y, text, style, tooltip):
             look = ' font-weight="bold"' * style.bold + ' font-style="italic"' * style.italic
             look += f' font-size="{style.size:g}"' * (style.size != FONT)
+            look += f' class="{shape.topic}"' if shape.topic else ""
             place = f'x="{x:.1f}" y="{y + style.size * 0.35:.1f}"'
             return (
                 f'<text {place} fill="{style.colour}"{look}>{escape(text)}{_title(tooltip)}</text>'

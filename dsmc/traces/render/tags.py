@@ -2,56 +2,90 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from dsmc.traces.record.data import CITED, CULPRIT, STATE, WITNESS, Tag
 from dsmc.traces.render.routing import Area, Router
-from dsmc.traces.render.shapes import Box, Group, Point, centre
-from dsmc.traces.story.model import TIMER_LOOKS
+from dsmc.traces.render.shapes import Box, Group, Point, Text
+from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, TIMER_LOOKS
 from dsmc.traces.story.state_tags import LONGEST
-from dsmc.traces.story.styles import BLUE, BROWN, PURPLE, RED, WHITE, Style
+from dsmc.traces.story.styles import BLUE, INK, ORANGE, PALE, RED, WHITE, Style
 from dsmc.traces.wording.values import abbreviate, elide
 
 REACH = 16.0  # from a lane to its tags
 PITCH = 18.0  # between the tags of one step
-_HEIGHT = 16.0
-#: The text colour, fill and outline for each emphasis.
+_GAP = 2.0
+_LINE = 12.0  # between the lines of one tag
+_MOST_LINES = 4
+
+
+class Look(NamedTuple):
+    """The colours of a label."""
+
+    text: str
+    fill: str
+    outline: str = ""
+
+
+#: The look of each emphasis.
 TAG_LOOKS = {
-    "": (PURPLE, "#f5f3ff", "#c4b5fd"),
-    CITED: (WHITE, BLUE, ""),
-    CULPRIT: (WHITE, RED, ""),
-    STATE: (BROWN, "#fffbeb", "#d6b27c"),
-    WITNESS: (WHITE, BROWN, ""),
-    TIMER_LOOKS[0]: ("#155e75", "#a5f3fc", "#0891b2"),
-    TIMER_LOOKS[1]: ("#3f6212", "#d9f99d", "#65a30d"),
-    TIMER_LOOKS[2]: ("#86198f", "#f5d0fe", "#c026d3"),
-    TIMER_LOOKS[3]: ("#334155", "#e2e8f0", "#64748b"),
+    "": Look(INK, "#eff6ff", "#93c5fd"),
+    CITED: Look(WHITE, BLUE),
+    CULPRIT: Look(WHITE, RED),
+    STATE: Look(INK, WHITE, PALE),
+    WITNESS: Look(WHITE, RED),
+    FAULT: Look(ORANGE, "#fff7ed", ORANGE),
+    ACTION: Look(INK, "#e5e7eb"),
+    ROUNDS: Look(INK, "#e5e7eb"),
+    TIMER_LOOKS[0]: Look(INK, "#cffafe", "#0891b2"),
+    TIMER_LOOKS[1]: Look(INK, "#ecfccb", "#65a30d"),
+    TIMER_LOOKS[2]: Look(INK, "#fae8ff", "#c026d3"),
+    TIMER_LOOKS[3]: Look(INK, "#e2e8f0", "#64748b"),
 }
 _STYLE = Style(size=10)
 
 
-def measure_tag(tag: Tag) -> float:
-    """The width of a tag."""
-    return _STYLE.measure(_shorten(tag)) + 10
+class Label(NamedTuple):
+    """A tag whose text is broken into lines."""
+
+    tag: Tag
+    lines: Sequence[str]
+
+    @property
+    def width(self) -> float:
+        """The width of its box."""
+        return max(map(_STYLE.measure, self.lines), default=0) + 10
+
+    @property
+    def height(self) -> float:
+        """The height of its box, and of the gap below it."""
+        return PITCH + _LINE * (len(self.lines) - 1)
 
 
-def _shorten(tag: Tag) -> str:
-    forms = (tag.text, abbreviate(tag.text))
-    return next((text for text in forms if len(text) <= LONGEST), elide(tag.text))
+def wrap_tag(tag: Tag, columns: int) -> Label:
+    """Break a tag into lines. One that belongs to no lane may run across them."""
+    text = tag.text if len(tag.text) <= columns else abbreviate(tag.text)
+    if tag.lane is None:
+        columns = 2 * LONGEST
+    wrapper = textwrap.TextWrapper(columns, break_long_words=False)
+    lines = wrapper.wrap(text)
+    return Label(tag, lines if len(lines) <= _MOST_LINES else wrapper.wrap(elide(text)))
 
 
 class Stack:
-    """The tags of one lane in one row. `side` is the preferred one, left (-1) or right (1)."""
+    """The labels of one lane in one row. `side` is the preferred one, left (-1) or right (1)."""
 
-    def __init__(self, tags: Sequence[Tag], anchor: Point, side: int) -> None:
-        self._tags, self._lane_x = tags, anchor[0]
-        width, height = max(map(measure_tag, tags)), PITCH * (len(tags) - 1) + _HEIGHT
-        x, top = anchor[0], anchor[1] - _HEIGHT / 2
-        self._areas: list[Area] = [
-            (x + REACH if to_right else x - REACH - width, top + dy, width, height)
-            for dy in (0, 12, -12)
-            for to_right in (side > 0, side < 0)
-        ]
+    def __init__(self, labels: Sequence[Label], anchor: Point, side: int) -> None:
+        self._labels = labels
+        self._lane_x, y = anchor
+        width = max(label.width for label in labels)
+        height = sum(label.height for label in labels) - _GAP
+        top = y - (PITCH - _GAP) / 2
+        on_left, on_right = self._lane_x - REACH - width, self._lane_x + REACH
+        xs = (on_right, on_left) if side > 0 else (on_left, on_right)
+        self._areas: list[Area] = [(x, top + dy, width, height) for dy in (0, 12, -12) for x in xs]
 
     def choose_area(self, sketch: Router, router: Router) -> None:
         """Make the router avoid the area that the fewest straight arrows cross."""
@@ -65,14 +99,17 @@ class Stack:
         router.reserve(*area)
         left, top, total, _ = area
         groups = []
-        for n, tag in enumerate(self._tags):
-            colour, fill, stroke = TAG_LOOKS[tag.emphasis]
-            width, y = measure_tag(tag), top + n * PITCH
-            x = left if left > self._lane_x else left + total - width
-            style = Style(colour, bold=colour == WHITE, size=_STYLE.size)
-            shapes = (
-                Box(x, y, width, _HEIGHT, fill, stroke, rounded=True),
-                centre(x + width / 2, y + _HEIGHT / 2, _shorten(tag), style),
-            )
-            groups.append(Group("tag", shapes, marks=(tag.emphasis,)))
+        for label in self._labels:
+            x = left if left > self._lane_x else left + total - label.width
+            groups.append(_draw_label(label, x, top))
+            top += label.height
         return groups
+
+
+def _draw_label(label: Label, left: float, top: float) -> Group:
+    look = TAG_LOOKS[label.tag.emphasis]
+    style = Style(look.text, bold=look.text == WHITE, size=_STYLE.size)
+    box = Box(left, top, label.width, label.height - _GAP, look.fill, look.outline, rounded=True)
+    y = top + (PITCH - _GAP) / 2
+    lines = [Text(left + 5, y + n * _LINE, line, style) for n, line in enumerate(label.lines)]
+    return Group("tag", (box, *lines), marks=(label.tag.emphasis,))

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from operator import attrgetter
 
 from dsmc.base.frozen import replace
+from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.selection.picture import list_kept, select_lines
 from dsmc.traces.story.decisions import add_arithmetic_lines
@@ -26,13 +27,19 @@ _get_setting = attrgetter("lanes", "constants", "messages")
 _get_facts = attrgetter("lane", "action", "labels", "changes", "said", "leap", "error", "abstract")
 
 
-def render(trace: TraceData) -> str:
+def render(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
     """The text, ended by a newline."""
-    return _render(trace, trace.steps)
+    if detail is Detail.BRIEF:
+        from dsmc.traces.render.brief_text import render_brief
+
+        return render_brief(trace)
+    return _render(trace, trace.steps, detail)
 
 
-def render_for_terminal(trace: TraceData) -> str:
-    """The same, with one entry for a long wait, and one for many rounds that differ only in their numbers."""
+def render_for_terminal(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
+    """The same. The normal level has one entry for a long wait, and one for many similar rounds."""
+    if detail is not Detail.NORMAL:
+        return render(trace, detail)
     folds = [one for one in find_repetitions(trace) if len(one.steps) >= _REPEATED_STEPS]
     entries = {one.steps[-1]: _fold_rounds(trace, one) for one in folds}
     hidden = {number for one in folds for number in one.steps[:-1]}
@@ -90,8 +97,8 @@ def _fold(ticks: Sequence[Step]) -> Step:
     return folded if is_one_clock else replace(folded, lane=None, place="")
 
 
-def _render(trace: TraceData, steps: Sequence[Step]) -> str:
-    run = [*render_steps(trace, steps), ""]
+def _render(trace: TraceData, steps: Sequence[Step], detail: Detail = Detail.NORMAL) -> str:
+    run = [*render_steps(trace, steps, detail), ""]
     if waiting := words.in_flight(trace):
         run += ["  still in flight:", *(f"    {line}" for line in waiting)]
     return _frame(trace, run)
@@ -108,7 +115,9 @@ def _frame(trace: TraceData, run: Sequence[str]) -> str:
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
-def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
+def render_steps(
+    trace: TraceData, steps: Sequence[Step], detail: Detail = Detail.NORMAL
+) -> list[str]:
     """Return the lines of some of a trace's steps."""
     lines: list[str] = []
     lanes = ThreadLanes(trace, trace.steps)
@@ -116,6 +125,8 @@ def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     width = max((len(track.name) for track in lanes.tracks), default=0)
     for step in steps:
         stated = decisions.get(step.number, []) if step.distances else []
+        if detail is Detail.FULL:
+            stated = [*step.branches, *step.sources]
         lines += _step(trace, step, lanes.name_actor(step), width, stated)
         if step.number == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")

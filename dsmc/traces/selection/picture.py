@@ -19,6 +19,8 @@ from dsmc.traces.record.terms import Shown, Term
 from dsmc.traces.selection.bystanders import find_bystanders
 from dsmc.traces.selection.evaluations import ESSENTIAL
 
+#: Distances for the layers that do not import the graph: what is close, and what hardly matters.
+CLOSE, REMOTE = NEAR, UNRELATED
 #: A picture explains what is not near the violation only until it has this many lines.
 _ROOM = 10
 
@@ -159,7 +161,7 @@ def _rank_lines(trace: TraceData) -> dict[tuple[int, str], Reason]:
         if line.distance <= NEAR:
             is_first_or_last = line.text not in texts or line.step == last_near[line.text]
             return Keep.NEAR if is_first_or_last else Omit.REPEATED
-        if _find_outline(line.text) in outlines:
+        if find_outline(line.text) in outlines:
             return Omit.REPEATED
         # Of the equally near lines of a step, such as two iterations, either may be the faulty one.
         is_tied = (line.distance, line.step) in ties
@@ -170,12 +172,12 @@ def _rank_lines(trace: TraceData) -> dict[tuple[int, str], Reason]:
         reason = reasons.setdefault((line.step, line.text), find_reason(line))
         if isinstance(reason, Keep):
             texts.add(line.text)
-            outlines.add(_find_outline(line.text))
+            outlines.add(find_outline(line.text))
             ties.add((line.distance, line.step))
     return reasons
 
 
-def _find_outline(line: str) -> object:
+def find_outline(line: str) -> object:
     """Return a line without its values."""
     return tuple(part for part in list_parts(line) if not isinstance(part, Shown | Equation | Term))
 
@@ -186,7 +188,7 @@ def find_last_tests(trace: TraceData) -> set[int]:
     for step in trace.explained:
         for text, distance in step.distances:
             if (step.is_branch or step.received) and distance <= NEAR and text in step.branches:
-                last[_find_outline(text)] = step.number
+                last[find_outline(text)] = step.number
     return set(last.values())
 
 

@@ -9,7 +9,7 @@ from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.findings import Outdated
 from dsmc.traces.record.phrases import join
 from dsmc.traces.story.model import Arrow, Caption
-from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, PURPLE, RED
+from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, RED
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording.labels import LONGEST, list_labels
@@ -81,10 +81,9 @@ def _emphasise(trace: TraceData, m: Message) -> str:
 
 def _colour(trace: TraceData, m: Message) -> str:
     emphasis = _emphasise(trace, m)
-    if m.fate == "lost" or m.forger is not None or emphasis == "missed":
+    if emphasis == "missed":
         return RED
-    if m.copy_of is not None:
-        return PURPLE
-    if emphasis == "late":
+    is_fault = m.fate == "lost" or m.forger is not None or m.copy_of is not None
+    if is_fault or emphasis == "late":
         return ORANGE
     return BLUE if emphasis == "chain" else INK if m.fate == "received" else GREY

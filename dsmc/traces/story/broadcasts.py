@@ -1,29 +1,25 @@
 """Merges the rows in which several nodes answer a broadcast alike.
 
-    2 Replica.1  on Read from Client               2 Replica ×2  on Read from Client
-    3 Client     receive Data(0) from Replica.1    5 Client      receive Data(0) from Replica.1, Replica.2
-    4 Replica.2  on Read from Client
+    2 Replica.1  on Read from Client              2-3 Replica ×2  on Read from Client
+    3 Replica.2  on Read from Client              4-5 Client      receive Data(0) from Replica.1, Replica.2
+    4 Client     receive Data(0) from Replica.1
     5 Client     receive Data(0) from Replica.2
 
-On the right, step 4 is drawn level with step 2, and so above step 3. That is the same run only if
-these steps are independent, so none of them may touch shared state, and the client must send
-nothing in between. A step that the explanation marks keeps its own row. The merged receipts have the
-number of the last one, or else an arrow would lead from step 4 to step 3.
+Only successive rows merge, so the numbers still increase down the page. `minimal.gathering` has put the
+run in this order. Steps are drawn side by side only if they are independent, so none of them may touch
+shared state. A step that the explanation marks keeps its own row.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import groupby
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import CITED, CULPRIT, TraceData
-from dsmc.traces.record.phrases import Code, Phrase, Quorum, fill, join, list_parts, select
-from dsmc.traces.story.captions import ABSENT
-from dsmc.traces.story.model import Caption, Marker, Row, Story
-from dsmc.traces.story.styles import Style
+from dsmc.traces.record.phrases import Code, Phrase, fill, join, list_parts, select
+from dsmc.traces.story.model import Caption, Marker, Row, Story, Topic
 from dsmc.traces.wording import words
 
 _MOST_LISTED = 3  # the names of more receivers rarely fit into a line
@@ -104,12 +100,12 @@ class _Merger:
             if not self._is_same_period(first, row):
                 break
             is_new_lane = all(row.lane != handler.lane for handler in handlers)
-            if is_new_lane and self._find_reaction(row) == reaction:
+            if is_new_lane and not collecting and self._find_reaction(row) == reaction:
                 handlers.append(row)
             elif row.lane == reaction.sender and self._collects(row, handlers):
                 collecting.append(row)
-                if any(step.sent or not self._is_movable(step) for step in row.steps):
-                    break  # a later handler cannot move above this row
+                if any(step.sent for step in row.steps):
+                    break
             else:
                 break
         return handlers, collecting
@@ -138,7 +134,7 @@ class _Merger:
         )
 
     def _is_movable(self, marker: Marker) -> bool:
-        """May a step change places with the steps of other nodes?"""
+        """May a step be drawn level with the steps of other nodes?"""
         if marker.mark or marker.is_faulty or marker.number in self._fixed:
             return False
         step = self._trace.steps[marker.number]
@@ -170,24 +166,23 @@ class _Merger:
             messages=tuple(number for row in rows for number in row.captions[0].messages),
         )
 
-        nodes_by_detail: dict[Caption, list[str]] = defaultdict(list)
+        details: dict[str, Caption] = {}
+        nodes_by_text: dict[str, list[str]] = defaultdict(list)
         for row in rows:
-            for detail in dict.fromkeys(_split_details(row.captions[1:])):
-                nodes_by_detail[detail].append(self._story.name_lane(row.lane))
+            own = {detail.text: detail for detail in row.captions[1:]}
+            details |= own
+            for text in own:
+                nodes_by_text[text].append(self._story.name_lane(row.lane))
 
-        lines: dict[tuple[str, Style], list[str]] = defaultdict(list)
-        absences = []
-        for detail, nodes in nodes_by_detail.items():
-            if detail.style == ABSENT:
-                absences.append(detail)  # it names its node itself
-                continue
-            prefix = "" if len(nodes) == len(rows) else fill("at {}: ", join(", ", nodes))
-            lines[prefix, detail.style].append(detail.text)
-
-        captions = [title]
-        for (prefix, style), texts in lines.items():
-            captions.append(Caption(Phrase(prefix, join("; ", texts)), style))
-        return Row(tuple(row.steps[0] for row in rows), (*captions, *absences), rows[0].place)
+        common, particular = [], []
+        for text, nodes in nodes_by_text.items():
+            detail = details[text]
+            if len(nodes) == len(rows) or detail.topic is Topic.ABSENCE:  # that names its node
+                common.append(detail)
+            else:
+                qualified = fill("at {}: {}", join(", ", nodes), text)
+                particular.append(replace(detail, text=qualified, short_text=""))
+        return Row(tuple(row.steps[0] for row in rows), (title, *common, *particular))
 
     def _merge_receipts(self, rows: Sequence[Row]) -> Row:
         """Return one row for all, in which successive receipts of equal answers share a title."""
@@ -197,15 +192,12 @@ class _Merger:
             if not caption.steps:
                 captions.append(caption)
             elif captions and self._can_share_title(captions[latest_title:], caption):
-                title, *details = captions[latest_title:]
-                outdated = self._list_quorum_counts(title.steps[-1])
-                details = [detail for detail in details if detail.text not in outdated]
-                captions[latest_title:] = [_add_sender(title, caption), *details]
+                captions[latest_title] = _add_sender(captions[latest_title], caption)
             else:
                 latest_title = len(captions)
                 captions.append(caption)
         steps = tuple(step for row in rows for step in row.steps)
-        return Row(steps, tuple(captions), rows[0].place)
+        return Row(steps, tuple(captions))
 
     def _can_share_title(self, lines: Sequence[Caption], following: Caption) -> bool:
         """Can the next receipt join the `lines` of earlier ones? Only its sender may differ."""
@@ -229,20 +221,6 @@ class _Merger:
         sender = self._trace.message(title.messages[-1]).sender
         return str(list_parts(title.text)[-1]) == words.who(self._trace, sender)
 
-    def _list_quorum_counts(self, number: int) -> list[str]:
-        """Return the lines such as `has 2 towards a quorum` of a step."""
-        step = self._trace.steps[number]
-        counts = (change for change in step.changes if select(change.name, Quorum))
-        return [words.change(self._trace, count, step.lane) for count in counts]
-
-
-def _split_details(captions: Sequence[Caption]) -> Iterator[Caption]:
-    """Yield each statement by itself. Short ones share a line."""
-    for caption in captions:
-        for is_separator, parts in groupby(list_parts(caption.text), lambda part: part == "; "):
-            if not is_separator:
-                yield Caption(Phrase(*parts), caption.style)
-
 
 def _add_sender(title: Caption, receipt: Caption) -> Caption:
     sender = list_parts(receipt.text)[-1]
@@ -251,5 +229,4 @@ def _add_sender(title: Caption, receipt: Caption) -> Caption:
         text=Phrase(title.text, ", ", sender),
         messages=title.messages + receipt.messages,
         steps=title.steps + receipt.steps,
-        merges_receipts=True,
     )

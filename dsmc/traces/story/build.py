@@ -9,15 +9,23 @@ from typing import NamedTuple
 from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
+from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, Tag, TraceData
-from dsmc.traces.record.phrases import Phrase, StepRef, fill, join, select
+from dsmc.traces.record.phrases import StepRef, select
 from dsmc.traces.record.timers import Ending
 from dsmc.traces.selection.picture import Keep, Omit, find_last_tests, find_marked
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
+from dsmc.traces.story.brief import abridge
 from dsmc.traces.story.broadcasts import merge_broadcasts
-from dsmc.traces.story.excerpts import describe_constants, list_mentions
-from dsmc.traces.story.folding import describe_folded_rounds, describe_row, fold_steps
+from dsmc.traces.story.column import drop_repeats, fit_rows
+from dsmc.traces.story.folding import (
+    describe_folded_rounds,
+    describe_row,
+    fold_steps,
+    spell_caption,
+)
+from dsmc.traces.story.footer import list_notes, list_reasons
 from dsmc.traces.story.model import (
     RACE,
     TIMER_LOOKS,
@@ -36,7 +44,7 @@ from dsmc.traces.story.state_tags import list_state_tags
 from dsmc.traces.story.texts import DiagramTexts, Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes, add_index_lanes, order_lanes
 from dsmc.traces.wording import words
-from dsmc.traces.wording.values import describe_spelling, spell
+from dsmc.traces.wording.values import spell
 
 
 class _Rows(NamedTuple):
@@ -49,72 +57,82 @@ class _Rows(NamedTuple):
     repetitions: Sequence[Repetition] = ()
 
 
+def build_story(trace: TraceData, detail: Detail = Detail.NORMAL) -> Story:
+    """Return what a picture shows at a level of detail."""
+    if detail is Detail.FULL:
+        return build_full_story(trace)
+    draft = _draft_story(trace)
+    if detail is Detail.BRIEF:
+        story = abridge(draft.trace, draft.texts, draft.story)
+    else:
+        story = replace(draft.story, rows=tuple(fit_rows(draft.story.rows)))
+    story = replace(story, order=_list_used_lanes(story))
+    return replace(story, notes=tuple(list_notes(draft.trace, draft.texts, story, draft.implied)))
+
+
+class _Draft(NamedTuple):
+    """The story from which the brief and the normal level select."""
+
+    trace: TraceData
+    texts: Texts
+    story: Story
+    #: The steps that the time axis or a row of rounds stands for.
+    implied: Collection[int]
+
+
 @cache_on_node
-def build_story(trace: TraceData) -> Story:
-    """Return the story of a picture: folded rows, with the steps of the property's slice."""
+def _draft_story(trace: TraceData) -> _Draft:
+    """Return the steps of the property's slice in folded rows, with all that the drawing leaves unsaid."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
     trace = add_index_lanes(replace(trace, needs=needs))
     texts = DiagramTexts(trace, find_marked(trace), set(list_referenced(trace)))
-    hidden = texts.selection.find_messages(Omit.UNRELATED)
-    aside = texts.selection.find_messages(Omit.BYSTANDER)
-    rows = _write_rows(trace, texts, hidden | aside)
+    hidden = texts.selection.find_messages(Omit.UNRELATED, Omit.BYSTANDER)
+    rows = _write_rows(trace, texts, hidden)
+
+    idle_steps = [step for series in rows.series for step in series.steps]
+    hidden.update(number for step in idle_steps for number in step.sent)
+    hidden.update(_list_folded_messages(trace, rows.repetitions))
     drawn = [step for row in rows.steps for step in row]
-    idle_steps = [step for one in rows.series for step in one.steps]
-    idle_messages = {n for step in idle_steps for n in step.sent}
-    undrawn = hidden | aside | idle_messages | set(_list_folded_messages(trace, rows.repetitions))
-    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, undrawn)
-    lines = (words.title(trace), *trace.reasons, *(c.text for row in rows.lines for c in row))
-    shown = {step.number for step in (*drawn, *idle_steps)} | {*texts.axis.ticks, *texts.repeated}
-    notes = captions.describe_omitted(trace, shown, hidden)
-    notes += describe_constants(trace, lines)
-    idle = _find_idle(story, (*lines, *story.reasons))
-    busy = {trace.steps[number].lane for number in texts.selection.find_steps(Omit.BYSTANDER)}
-    for label, is_busy in (("bystanders", True), ("idle", False)):
-        if names := [story.name_lane(n) for n in idle if (n in busy) == is_busy]:
-            notes = (fill("not drawn ({}): {}", label, join(", ", names)), *notes)
-    captioned = words.list_captioned(trace)
+    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, hidden)
     story = replace(
         story,
-        order=tuple(n for n in story.order if n not in idle),
-        notes=notes,
-        reasons=tuple(one for one in story.reasons if one not in map(texts.relabel, captioned)),
+        detail=Detail.NORMAL,
+        title=spell(story.title),
+        context=spell(story.context),
+        rows=story.rows[1:] if _has_empty_start(story) else story.rows,
+        tags=tuple(replace(tag, text=spell(tag.text)) for tag in story.tags),
+        late=tuple(map(spell_caption, drop_repeats(story.late))),
+        end=tuple(map(spell_caption, drop_repeats(story.end))),
+        reasons=tuple(map(spell, list_reasons(trace, texts))),
     )
-    return _spell_values(merge_broadcasts(trace, story, rows.named))
+    implied = {*texts.axis.ticks, *texts.repeated, *(step.number for step in idle_steps)}
+    return _Draft(trace, texts, merge_broadcasts(trace, story, rows.named), implied)
 
 
-def _spell_values(story: Story) -> Story:
-    """Return the story with one spelling for each value, and a note on how to read it."""
-    texts: list[str] = []
-
-    def respell(text: str) -> str:
-        texts.append(text)
-        return spell(text)
-
-    def respell_lines(lines: Sequence[Caption]) -> tuple[Caption, ...]:
-        return tuple(replace(line, text=respell(line.text)) for line in lines)
-
-    story = replace(
-        story,
-        title=respell(story.title),
-        context=respell(story.context),
-        rows=tuple(replace(row, captions=respell_lines(row.captions)) for row in story.rows),
-        tags=tuple(replace(tag, text=respell(tag.text)) for tag in story.tags),
-        late=respell_lines(story.late),
-        end=respell_lines(story.end),
-        reasons=tuple(map(respell, story.reasons)),
-    )
-    if patterns := describe_spelling(texts):
-        note = Phrase("values are in this order: ", join(", ", patterns))
-        return replace(story, notes=(note, *story.notes))
-    return story
+def _has_empty_start(story: Story) -> bool:
+    """Would the row of step 0 say only that there is an initial state?"""
+    start, *later = story.rows
+    if not later or len(start.captions) > 1 or start.captions[0].text != captions.START:
+        return False
+    sends = any(arrow.sent == 0 and not arrow.is_hidden for arrow in story.arrows)
+    has_label = any(tag.step == 0 for tag in story.tags)
+    return not (sends or has_label or story.steps[0].mark)
 
 
 def build_full_story(trace: TraceData) -> Story:
-    """Return the story with a row for every step, and every message."""
+    """Return the story with every step and message. Successive ticks share a row."""
+    trace = add_index_lanes(trace)
     texts = Texts(trace)
-    groups = [[step] for step in trace.steps if not step.is_merged]
-    rows = _Rows(groups, [describe_row(trace, texts, group, ()) for group in groups])
-    return _assemble(trace, texts, ThreadLanes(trace, trace.steps), rows, ())
+    rows = _Rows(steps=[], lines=[])
+    first = 0
+    for step in trace.steps:
+        if not step.is_merged:
+            title, *details = describe_row(trace, texts, [step], hidden=())
+            title = replace(title, steps=tuple(range(first, step.number + 1)))
+            rows.steps.append([step])
+            rows.lines.append((title, *details))
+            first = step.number + 1
+    return _assemble(trace, texts, ThreadLanes(trace, trace.steps), rows, hidden=())
 
 
 def _assemble(
@@ -127,10 +145,10 @@ def _assemble(
     partitions = tuple(_list_partitions(trace, lanes))
     late = captions.describe_late(trace, texts, lanes)
     timers = tuple(_list_timers(texts, rows))
-    folded = {one.steps[-1].number for one in rows.series} | folds.keys()
+    single = [step for step in drawn if step.number not in texts.summaries]
     tags = (
         *trace.tags,
-        *list_state_tags(trace, texts, [step for step in drawn if step.number not in folded]),
+        *list_state_tags(trace, texts, single),
         *(Tag(one.begun, one.lane, one.text, one.look) for one in timers),
     )
     used = {markers[step.number].lane for step in drawn}
@@ -144,7 +162,7 @@ def _assemble(
         order=order_lanes(lanes.tracks, used, partitions, arrows),
         steps=markers,
         rows=tuple(
-            Row(tuple(markers[step.number] for step in steps), lines, steps[0].place)
+            Row(tuple(markers[step.number] for step in steps), lines)
             for steps, lines in zip(rows.steps, rows.lines, strict=True)
         ),
         arrows=arrows,
@@ -161,46 +179,62 @@ def _assemble(
         end=tuple(captions.describe_end(trace)),
         reasons=tuple(words.why(replace(trace, causes=tuple(map(texts.relabel, trace.causes))))),
         has_turning_point=bool(trace.turning_point),
-        has_state=bool(trace.relevant),
+        colour=captions.colour_verdict(trace),
+        detail=Detail.FULL,
         has_chain=bool(trace.chain),
     )
 
 
 def _write_rows(trace: TraceData, texts: Texts, hidden: Collection[int]) -> _Rows:
-    """Every step that a text refers to has a line with its number."""
-    others = [
+    """Return the rows. A step that a text cites needs a line, which may cite further steps."""
+    prose = [
         words.title(trace),
+        *list_reasons(trace, texts),
         *words.why(trace),
-        *(c.text for c in captions.describe_end(trace)),
+        words.ending(trace),
     ]
-    others += [trace.witness.context] if trace.witness else []
-    kept = find_marked(trace) | {tag.step or 0 for tag in trace.tags}
-    calculating = {step.number for step in trace.steps if step.picks or step.calculations}
-    unfolded = (
-        calculating
-        | texts.selection.find_steps(Omit.BYSTANDER, Keep.ABSENCE)
-        | find_last_tests(trace)
-    )
-    resets = (one for one in texts.countdowns if trace.loop and one.ending is not Ending.EXPIRED)
-    kept |= {one.begun for one in resets if one.begun <= (trace.loop or 0) < (one.ended or 0)}
+    if trace.witness:
+        prose.append(trace.witness.context)
+
     named: set[int] = set()
     while True:
-        series = find_series(trace, texts.countdowns, kept | named | unfolded)
-        idle = {one.steps[-1].number: describe_series(trace, texts, one) for one in series}
-        timed = {step.number for one in series for step in one.steps}
-        repetitions = find_repetitions(trace, {*kept, *named, *timed, *texts.held.values()})
-        texts.repeated = {number for one in repetitions for number in one.steps}
-        idle |= {one.steps[-1]: describe_folded_rounds(trace, one) for one in repetitions}
-        groups = fold_steps(trace, texts, named, series, repetitions)
-        rows = [
-            idle.get(group[0].number) or describe_row(trace, texts, group, hidden, named, spell)
-            for group in groups
-        ]
-        lines = (*others, *(caption.text for row in rows for caption in row))
-        found = {one.number for line in lines for one in select(line, StepRef)}
-        if found <= named:
-            return _Rows(groups, rows, named, series, repetitions)
-        named |= found
+        rows = _fold_rows(trace, texts, hidden, named)
+        lines = (*prose, *(caption.text for row in rows.lines for caption in row))
+        cited = {reference.number for line in lines for reference in select(line, StepRef)}
+        if cited <= named:
+            return rows
+        named |= cited
+
+
+def _fold_rows(trace: TraceData, texts: Texts, hidden: Collection[int], named: set[int]) -> _Rows:
+    """Return the rows with repeated rounds folded, and record the folded steps in `texts`."""
+    kept = named | find_marked(trace) | {tag.step or 0 for tag in trace.tags}
+    for timer in texts.countdowns:
+        reaches_cycle = trace.loop and timer.begun <= trace.loop < (timer.ended or 0)
+        if reaches_cycle and timer.ending is not Ending.EXPIRED:
+            kept.add(timer.begun)
+    busy = {step.number for step in trace.steps if step.picks or step.calculations}
+    busy |= texts.selection.find_steps(Omit.BYSTANDER, Keep.ABSENCE) | find_last_tests(trace)
+
+    all_series = find_series(trace, texts.countdowns, kept | busy)
+    summaries = {}
+    for series in all_series:
+        summaries[series.steps[-1].number] = describe_series(trace, texts, series)
+        kept.update(step.number for step in series.steps)
+    repetitions = find_repetitions(trace, kept.union(texts.held.values()))
+    for repetition in repetitions:
+        summaries[repetition.steps[-1]] = describe_folded_rounds(trace, repetition)
+    texts.repeated = {number for repetition in repetitions for number in repetition.steps}
+    texts.summaries = summaries.keys()
+
+    groups = fold_steps(trace, texts, named, all_series, repetitions)
+    lines = []
+    for group in groups:
+        if summary := summaries.get(group[0].number):
+            lines.append(tuple(map(spell_caption, summary)))
+        else:
+            lines.append(describe_row(trace, texts, group, hidden, named))
+    return _Rows(groups, lines, named, all_series, repetitions)
 
 
 def _list_folded_messages(trace: TraceData, repetitions: Sequence[Repetition]) -> Iterator[int]:
@@ -211,16 +245,17 @@ def _list_folded_messages(trace: TraceData, repetitions: Sequence[Repetition]) -
             yield m.number
 
 
-def _find_idle(story: Story, texts: Sequence[str]) -> list[int]:
-    """Return the lanes on which nothing is drawn, and which the text does not mention."""
+def _list_used_lanes(story: Story) -> tuple[int, ...]:
+    """Return the lanes on which something is drawn, from left to right; all if there is none."""
     used = {step.lane for row in story.rows for step in row.steps}
-    used |= {one.lane for group in (story.tags, story.operations, story.outages) for one in group}
-    used |= {n for one in story.arrows if not one.is_hidden for n in (one.source, one.receiver)}
-    used |= {n for one in story.partitions for pair in one.cut.pairs for n in pair}
-    names = set().union(*map(list_mentions, texts))
-    by_node = sorted(story.order, key=lambda lane: story.lanes[lane].node)
-    idle = [n for n in by_node if n not in used and story.name_lane(n) not in names]
-    return idle if len(idle) < len(story.order) and story.has_nodes else []
+    for marks in (story.tags, story.operations, story.outages):
+        used.update(mark.lane for mark in marks)
+    for arrow in story.arrows:
+        if not arrow.is_hidden:
+            used |= {arrow.source, arrow.receiver}
+    for partition in story.partitions:
+        used.update(*partition.cut.pairs)
+    return tuple(lane for lane in story.order if lane in used) or story.order
 
 
 def _list_markers(
@@ -228,11 +263,17 @@ def _list_markers(
 ) -> Iterator[Marker]:
     marked = find_marked(trace)
     for step in trace.steps:
-        n = step.number
-        mark = "decisive" if n == trace.decisive else "cause" if n in marked else ""
-        is_faulty = not step.is_merged and words.is_faulty(trace, step)
-        lane = lanes.locate(step.lane, n)
-        yield Marker(n, lane, step.sent, is_faulty, mark, texts.axis.labels[n], folds.get(n))
+        mark = "cause" if step.number in marked else ""
+        yield Marker(
+            number=step.number,
+            actor=lanes.locate(step.lane, step.number),
+            sent=step.sent,
+            is_faulty=not step.is_merged and words.is_faulty(trace, step),
+            mark="decisive" if step.number == trace.decisive else mark,
+            time=texts.axis.labels[step.number],
+            place=step.place,
+            fold=folds.get(step.number),
+        )
 
 
 def _list_timers(texts: Texts, rows: _Rows) -> Iterator[Timer]:

@@ -1,20 +1,24 @@
-"""The text that diagrams show beside each step."""
+"""Everything that a diagram can say beside a step. `column` selects from it by topic."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
-from itertools import dropwhile, groupby, islice
+from collections.abc import Collection, Iterator, Sequence
+from itertools import groupby
 
+from dsmc.base.frozen import replace
+from dsmc.base.plurals import many
 from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.code import write_code
 from dsmc.traces.record.components import is_operation
 from dsmc.traces.record.data import Change, Message, Step, TraceData
+from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import (
     Arguments,
     Code,
     Phrase,
+    Place,
     Prose,
     Quorum,
     Start,
@@ -29,23 +33,27 @@ from dsmc.traces.record.phrases import (
     quote,
     select,
 )
+from dsmc.traces.record.terms import expand, is_zero
 from dsmc.traces.record.timers import Ending
-from dsmc.traces.selection.picture import list_required
+from dsmc.traces.selection.picture import CLOSE, REMOTE, find_outline
+from dsmc.traces.selection.state import measure_change
 from dsmc.traces.story.decisions import add_arithmetic_lines
 from dsmc.traces.story.excerpts import list_mentions
-from dsmc.traces.story.model import Caption
-from dsmc.traces.story.styles import BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
+from dsmc.traces.story.model import Caption, Topic
+from dsmc.traces.story.styles import GREEN, GREY, INK, ORANGE, RED, Style
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
+from dsmc.traces.wording.absences import CRASHES
 from dsmc.traces.wording.causes import write_caption
+from dsmc.traces.wording.labels import LONGEST
+from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import is_relevant
 
-DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
-#: What did not happen, whatever was in the way.
-ABSENT = Style(RED, bold=True)
-COLUMNS = 76  # longer text is wrapped
-_SOON = 8  # an arrow across more steps is hard to follow back
+DETAIL = Style("#4b5563")
+TRIGGER = Style(ORANGE)
+VIOLATION = Style(RED)
+START = "initial state"
 _FATES = {"received": "delivered", "lost": "lost", "dropped": "dropped", "in flight": "undelivered"}
 
 
@@ -53,11 +61,13 @@ def describe_omitted(
     trace: TraceData, drawn: Collection[int], hidden: Collection[int]
 ) -> tuple[str, ...]:
     """Return notes that list the steps that are not `drawn`, and count the hidden messages."""
-    omitted = [step.number for step in trace.steps if step.number not in drawn]
-    steps = f"step{'s' * (len(omitted) > 1)} {join(', ', map(str, omitted))}"
-    notes = [f"not drawn: {steps}"] * bool(omitted)
-    messages = f"{len(hidden)} message{'s' * (len(hidden) > 1)}"
-    return (*notes, *[f"not drawn (undelivered): {messages}"] * bool(hidden))
+    notes = []
+    if omitted := [str(step.number) for step in trace.steps[1:] if step.number not in drawn]:
+        noun = "steps" if len(omitted) > 1 else "step"
+        notes.append(f"not drawn: {noun} {join(', ', omitted)}")
+    if hidden:
+        notes.append(f"not drawn (undelivered): {many(len(hidden), 'message')}")
+    return tuple(notes)
 
 
 def list_changes(texts: Texts, step: Step) -> list[Change]:
@@ -65,15 +75,21 @@ def list_changes(texts: Texts, step: Step) -> list[Change]:
     names are always shown, and so is the only change of a handler.
     """
     shows_all = step.is_summary or (step.received and len(step.changes) == 1)
-    barred = [one.change for one in texts.countdowns if one.begun == step.number]
-    changes = (
-        one for one in step.changes if shows_all or one in step.picks or one not in step.incidental
-    )
-    if texts.is_picture and not step.thread:  # an unchanged value matters if it may lose an update
-        sourced = set().union(*map(list_mentions, step.sources))
-        unchanged = (c for c in step.changes if c.was == c.now and c not in step.cited)
-        barred += [c for c in unchanged if c.place and c.place.name not in sourced]
-    return [one for one in dict.fromkeys(changes) if one not in barred]
+    barred = [timer.change for timer in texts.countdowns if timer.begun == step.number]
+    changes = []
+    for change in dict.fromkeys(step.changes):
+        if change in barred or (texts.is_picture and _is_idle_write(step, change)):
+            continue
+        if shows_all or change in step.picks or change not in step.incidental:
+            changes.append(change)
+    return changes
+
+
+def _is_idle_write(step: Step, change: Change) -> bool:
+    """Does a handler assign the value that is there already? In a thread, that may lose an update."""
+    if step.thread or change.was != change.now or change in step.cited or change.place is None:
+        return False
+    return not any(change.place.name in list_mentions(source) for source in step.sources)
 
 
 def _list_operations(trace: TraceData, step: Step) -> list[int]:
@@ -84,86 +100,225 @@ def _list_operations(trace: TraceData, step: Step) -> list[int]:
 def describe_step(
     trace: TraceData, texts: Texts, step: Step, tagged: Collection[Change] = ()
 ) -> Iterator[Caption]:
-    """The title of a step, then its effects other than messages and the `tagged` changes."""
+    """Yield the title of a step, then its effects other than messages and the `tagged` changes."""
+    title, stated = _state_updates(trace, texts, step)
+    yield _caption_title(trace, texts, step, title)
+    yield from _describe_code(trace, texts, step, title)
+    yield from _describe_events(trace, texts, step)
+    if not step.number:
+        yield from describe_state(trace, final=False, with_zeros=not texts.is_picture)
+    yield from _describe_reads(trace, texts, step)
+    yield from _describe_changes(trace, texts, step, [*tagged, *stated])
+    yield from _describe_causes(trace, step)
+    if not step.is_interrupted:  # a crash inside a step comes after its messages
+        yield from _describe_absences(texts, step)
+    if step.number == trace.decisive and trace.turning_point:
+        text = Phrase("from here on, ", trace.turning_point)
+        yield Caption(text, VIOLATION, topic=Topic.VIOLATION)
+    if step.error:
+        yield Caption(Phrase("error: ", Prose(step.error)), VIOLATION, topic=Topic.VIOLATION)
+    yield from _describe_abstract(step)
+
+
+def is_statement(step: Step) -> bool:
+    """Is it a plain statement of a process, and no receipt, operation or fault?"""
+    is_notable = step.received or step.operations or step.said or step.fault
+    return step.thread is not None and not step.starts_thread and not is_notable
+
+
+def has_event_label(trace: TraceData, step: Step) -> bool:
+    """Does a label on a lane show what the step does in a history?"""
+    return any(tag.step == step.number for tag in trace.tags)
+
+
+def _caption_title(trace: TraceData, texts: Texts, step: Step, title: str) -> Caption:
+    """Return the first line of a step. The arrows that it receives end there."""
     earlier = [n for n in step.received if trace.message(n).sent != step.number]
     forged = [n for n in step.received if trace.message(n).forger is not None]
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
-    title, tagged = _state_updates(trace, texts, step, tagged)
-    if (suspended := _find_suspended(trace, step)) and suspended.number not in texts.repeated:
+    arrows = (*earlier, *forged, *lost, *_list_operations(trace, step))
+
+    is_crash_explained = texts.is_picture and describe_crash(step)
+    if is_crash_explained and step.interrupted_in and not step.operations:
+        title = texts.relabel(step.interrupted_in)
+    suspended = _find_suspended(trace, step)
+    if suspended and suspended.number not in texts.repeated:
         title = fill("{} (continuing {})", title, StepRef(suspended.number))
-    is_faulty = words.is_faulty(trace, step)
-    yield Caption(
-        title,
-        Style(RED if is_faulty else INK, bold=True),
-        (*earlier, *forged, *lost, *_list_operations(trace, step)),
-        (step.number,),
-    )
-    if code := texts.excerpts.get(step.number):
-        yield Caption(Phrase("code: ", code), CODE)
-    decisions = texts.decisions.get(step.number, ())
-    lines = [one for one in add_arithmetic_lines(step, decisions) if one != texts.write_title(step)]
-    if lines and (parts := list_parts(lines[0]))[0] == "then ":  # nothing comes before it
-        lines[0] = Phrase("after a write, ", *parts[1:])
-    for text in lines:
-        yield _caption_source(text, title) if text in step.sources else Caption(text, DETAIL)
-    for original in (one.number for one in _find_repeated(trace, texts, step)):
-        if original not in texts.repeated:
-            yield Caption(Phrase("again, as in ", StepRef(original)), Style(PURPLE, bold=True))
+    colour = ORANGE if words.is_faulty(trace, step) else INK
+    return Caption(title, Style(colour, bold=not is_statement(step)), arrows, (step.number,))
+
+
+def _list_reversals(trace: TraceData, step: Step) -> list[Reversal]:
+    reversals = (finding for finding in trace.findings if isinstance(finding, Reversal))
+    return [reversal for reversal in reversals if reversal.step == step.number]
+
+
+def _describe_code(trace: TraceData, texts: Texts, step: Step, title: str) -> Iterator[Caption]:
+    """Yield what a step tests and computes. A decision that a replay has reversed replaces its tests."""
+    test_topic = Topic.REPEAT if _list_reversals(trace, step) else Topic.TEST
+    if guard := texts.excerpts.get(step.number):
+        yield Caption(quote(guard), DETAIL, topic=test_topic, distance=REMOTE)
+
+    distances = dict(step.distances)
+    lines = add_arithmetic_lines(step, texts.decisions.get(step.number, ()))
+    lines = [line for line in lines if line != texts.write_title(step)]
+    for line in lines:
+        distance = min(distances.get(line, 0), REMOTE)
+        if line in step.sources:
+            text = _drop_known_values(line, title)
+            yield Caption(text, DETAIL, topic=Topic.SOURCE, distance=distance)
+        elif line in step.branches:
+            opening, *rest = list_parts(line)
+            follows_nothing = opening == "then " and line == lines[0]
+            text = Phrase("after an assignment, ", *rest) if follows_nothing else line
+            topic = Topic.REPEAT if _is_restated(texts, step, line) else test_topic
+            yield Caption(text, DETAIL, topic=topic, distance=distance)
+        else:
+            yield Caption(line, DETAIL, topic=Topic.ARITHMETIC)
+
+
+def _is_restated(texts: Texts, step: Step, test: str) -> bool:
+    """Is a test part of a longer one in its step, or shown with this outcome both earlier and later?"""
+    quoted = set(select(test, Code))
+    if any(quoted < set(select(other, Code)) for other in texts.decisions[step.number]):
+        return True
+    steps = texts.steps_by_test[find_outline(test)]
+    return step.number not in (steps[0], steps[-1], *texts.marked)
+
+
+def _describe_events(trace: TraceData, texts: Texts, step: Step) -> Iterator[Caption]:
+    """Yield the events of a step, and what its fault does to the nodes."""
+    original = _find_repeated(trace, texts, step)
+    if original and original.number not in texts.repeated:
+        text = Phrase("again, as in ", StepRef(original.number))
+        yield Caption(text, DETAIL, topic=Topic.EVENT)
     if events := [event for event in step.said if event not in step.stated]:
-        yield Caption(join("; ", events), Style(PURPLE))
-    for mark in words.marks(trace, step, has_bars=texts.is_picture):
-        yield Caption(mark, Style(RED if is_faulty else GREEN))
-    if not step.number:
-        yield from describe_state(trace, final=False)
-    for read in step.reads:  # a handler does not repeat what its node knows of the shared state
-        own = (one for one in trace.steps[: step.number] if one.lane == step.lane)
-        if step.thread or read.owner is not None or not any(read in one.reads for one in own):
-            value = words.change(trace, read, step.lane)
-            origin = _name_origin(trace, texts, step, read)
-            if origin or not any(_states(text, read) for text in decisions):
-                yield Caption(Phrase("reads ", value, origin), DETAIL)
-    changes = [c for c in list_changes(texts, step) if c not in tagged]
-    for change in sorted(
-        (c for c in changes if c.was or c.place or select(c.name, Quorum) or c in step.picks),
-        key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
-    ):
-        text = words.brief(trace, change, step.lane)
-        if not is_relevant(trace, change):
-            yield Caption(text, Style(GREY, italic=True) if change.ghost else DETAIL)
-        elif step.number:  # the initial state has listed it already
-            yield Caption(text, Style(BROWN, step.number == trace.decisive, change.ghost))
-    yield from (
-        Caption(Phrase("recovers ", equate(one.name, one.now)), DETAIL) for one in step.recovered
-    )
-    if not step.is_interrupted:  # a crash inside a step comes after its messages
-        yield from (Caption(texts.relabel(line), ABSENT) for line in step.absences)
-    if step.number == trace.decisive and trace.turning_point:
+        is_labelled = has_event_label(trace, step)
         yield Caption(
-            Phrase("decisive step: from here on, ", trace.turning_point), Style(RED, bold=True)
+            join("; ", events), DETAIL, topic=Topic.REPEAT if is_labelled else Topic.EVENT
         )
-    yield from (Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, step))
-    if step.error:
-        yield Caption(Phrase("error: ", Prose(step.error)), Style(RED, bold=True))
-    if (abstract := step.abstract) is not None:
-        action, *state = words.describe_abstract(step)
-        colour = PURPLE if abstract.allowed else RED
-        stutters = step.number and abstract.allowed and not abstract.actions
-        yield Caption(action, Style(colour, bold=not stutters))
-        yield from (Caption(line, Style(colour)) for line in state if not stutters)
+    if texts.is_picture and _list_reversals(trace, step):
+        step = replace(step, erases=())
+    for mark in words.marks(trace, step, has_bars=texts.is_picture):
+        yield Caption(mark, DETAIL, topic=Topic.EVENT)
 
 
-def _caption_source(source: str, title: str) -> Caption:
+def _describe_reads(trace: TraceData, texts: Texts, step: Step) -> Iterator[Caption]:
+    """Yield the values that a step reads or recovers, unless another of its lines has them."""
+    lines = [cause.text for cause in _describe_causes(trace, step)]
+    if not _list_reversals(trace, step):
+        lines += texts.decisions.get(step.number, ())
+    replaced = {(change.place, change.was) for change in list_changes(texts, step)}
+
+    facts = []
+    for read in step.reads:
+        if _is_known(trace, step, read):
+            continue
+        value = words.change(trace, read, step.lane)
+        is_stated = (read.place, read.now) in replaced or any(_states(line, read) for line in lines)
+        if origin := _name_origin(trace, texts, step, read):
+            facts.append(Phrase("reads ", value, origin))
+        elif not is_stated:
+            facts.append(Phrase("reads ", value))
+    if recovered := [equate(kept.name, kept.now) for kept in step.recovered]:
+        facts.append(Phrase("recovers ", join(", ", recovered)))
+    for fact in facts:
+        yield Caption(fact, DETAIL, topic=Topic.READ, distance=CLOSE)
+
+
+def _is_known(trace: TraceData, step: Step, read: Change) -> bool:
+    """Does a handler read a shared value that its node has read before?"""
+    if step.thread or read.owner is not None:
+        return False
+    earlier = trace.steps[: step.number]
+    return any(read in other.reads for other in earlier if other.lane == step.lane)
+
+
+def _describe_changes(
+    trace: TraceData, texts: Texts, step: Step, stated: Collection[Change]
+) -> Iterator[Caption]:
+    """Yield the changes that are not `stated` elsewhere, those of other nodes last."""
+
+    def rank_owner(change: Change) -> int:
+        return -1 if change.owner is None or change.owner == step.lane else change.owner
+
+    for change in sorted(list_changes(texts, step), key=rank_owner):
+        quorums = select(change.name, Quorum)
+        is_local_name = not (change.was or change.place or quorums or change in step.picks)
+        is_in_initial_state = not step.number and is_relevant(trace, change)
+        if change in stated or is_local_name or is_in_initial_state:
+            continue
+        counts_arrows = any(not quorum.is_reached for quorum in quorums)
+        yield Caption(
+            words.brief(trace, change, step.lane),
+            replace(DETAIL, italic=change.ghost),
+            topic=Topic.REPEAT if counts_arrows else Topic.CHANGE,
+            distance=rank_change(trace, step, change),
+        )
+
+
+def rank_change(trace: TraceData, step: Step, change: Change) -> float:
+    """Return the distance of a change. One that nothing reads is shown only for want of other effects."""
+    if is_relevant(trace, change) or change in step.picks:
+        return 0
+    distance = measure_change(trace, step, change)
+    has_other_effect = step.fault or step.sent or has_event_label(trace, step)
+    return distance if has_other_effect else min(distance, REMOTE)
+
+
+def _describe_absences(texts: Texts, step: Step) -> Iterator[Caption]:
+    """Yield what fails to happen. If that is only the arrival of a message, its arrow shows it."""
+    for absence in step.absences:
+        text = abbreviate(texts.relabel(_shorten_crash(step, absence) or absence))
+        adds_to_arrow = CRASHES in list_parts(absence) or select(absence, Code)
+        yield Caption(text, TRIGGER, topic=Topic.ABSENCE if adds_to_arrow else Topic.REPEAT)
+
+
+def describe_crash(step: Step) -> str:
+    """Return `crashes before …`, if the trace says what the crash of the acting node prevents."""
+    crashes = (_shorten_crash(step, absence) for absence in step.absences)
+    return next(filter(None, crashes), "")
+
+
+def _shorten_crash(step: Step, absence: str) -> str:
+    """Return an absence from its verb on, if it is about a crash of the acting node; else nothing."""
+    parts = list_parts(absence)
+    if CRASHES not in parts or step.crashed != (step.lane,):
+        return ""
+    return Phrase(*parts[parts.index(CRASHES) :])
+
+
+def _describe_abstract(step: Step) -> Iterator[Caption]:
+    """Yield what the abstract spec of a refinement does, and its state if that has changed."""
+    abstract = step.abstract
+    if abstract is None:
+        return
+    action, *state = words.describe_abstract(step)
+    if step.number and abstract.allowed and not abstract.actions:
+        yield Caption(action, DETAIL, topic=Topic.REPEAT)
+        return
+    text = join(": ", [action, join(", ", state)])
+    if abstract.allowed:
+        yield Caption(text, DETAIL, topic=Topic.ABSTRACT, short_text=action)
+    else:
+        yield Caption(text, VIOLATION, topic=Topic.VIOLATION)
+
+
+def _drop_known_values(source: str, title: str) -> str:
     """Return a source, without its values if the title has them all by the same names."""
-    known = {one.name: str(one.term) for term in list_terms(title) for one in term.items}
-    known |= {a.name: str(a.value) for one in select(title, Arguments) for a in one.items}
+    known = {field.name: str(field.term) for term in list_terms(title) for field in term.items}
+    for arguments in select(title, Arguments):
+        known |= {argument.name: str(argument.value) for argument in arguments.items}
     code, *names = select(source, Code)
     values = join(", ", [fill("{} = {}", name, known.get(str(name), "")) for name in names])
-    return Caption(quote(code) if source == fill("`{}`: {}", code, values) else source, CODE)
+    return quote(code) if source == fill("`{}`: {}", code, values) else source
 
 
 def _states(decision: str, read: Change) -> bool:
     """Does a decision have the name and the value of a variable?"""
-    return read.name in list_mentions(decision) and find_value(read.now) in list_parts(decision)
+    values = map(str, list_terms(decision))
+    names = list_mentions(decision).union(map(str, select(decision, Place)))
+    return read.name in names and read.now in values
 
 
 def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> str:
@@ -182,15 +337,14 @@ def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> st
     return ""
 
 
-def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
-    """Yield the part that a step has in causing the violation."""
-    yield from filter(None, (write_caption(trace, one, step.number) for one in trace.findings))
-    outcome = f"{trace.name} would hold"
-    if trace.is_further_kind:
-        outcome = "this kind of violation would not occur"
-    for need in list_required(trace):
-        if step.number in need.steps[:1]:
-            yield f"trigger: {need.restriction}, {outcome}" if need.restriction else need.text
+def _describe_causes(trace: TraceData, step: Step) -> Iterator[Caption]:
+    """Yield what replays have found out about a step."""
+    for finding in trace.findings:
+        if text := write_caption(trace, finding, step.number):
+            short_text = ""
+            if isinstance(finding, Reversal):
+                short_text = write_caption(trace, replace(finding, overruled=()), step.number)
+            yield Caption(text, TRIGGER, topic=Topic.FINDING, short_text=short_text)
 
 
 def _find_suspended(trace: TraceData, step: Step) -> Step | None:
@@ -208,34 +362,38 @@ def _find_suspended(trace: TraceData, step: Step) -> Step | None:
     return None
 
 
-def _find_repeated(trace: TraceData, texts: Texts, step: Step) -> Iterator[Step]:
-    """Yield the step whose work this one does again, because of a fault or a failure in between."""
-    sources = (trace.steps[trace.message(n).sent] for n in step.received)
-    is_resent = any(words.is_faulty(trace, s) or s.restarted for s in sources)
-    if is_resent or (step.starts_thread and step.operations):
-        earlier = reversed(trace.steps[1 : step.number + 1])
-        before = dropwhile(lambda s: not (is_resent or words.is_faulty(trace, s)), earlier)
-        title = _write_title(trace, texts, step)
-        repeats = (s for s in islice(before, 1, None) if _write_title(trace, texts, s) == title)
-        yield from islice((s for s in repeats if s.lane == step.lane or step.operations), 1)
+def _find_repeated(trace: TraceData, texts: Texts, step: Step) -> Step | None:
+    """Return the step whose work this one does again, because of a fault or a failure in between."""
+    senders = (trace.steps[trace.message(number).sent] for number in step.received)
+    is_resent = any(words.is_faulty(trace, sender) or sender.restarted for sender in senders)
+    if not is_resent and not (step.starts_thread and step.operations):
+        return None
 
-
-def _state_updates(
-    trace: TraceData, texts: Texts, step: Step, stated: Collection[Change]
-) -> tuple[str, Collection[Change]]:
-    """Return the title with values in place of `updates x`, and the changes that need no further line."""
     title = _write_title(trace, texts, step)
-    is_bare = step.is_summary and not (step.operations or select(title, Arguments))
-    names = {str(one) for part in select(title, Updates) if is_bare for one in part.places}
-    shown = [c for c in step.changes if c.was and c.name in names]
-    plain = [c for c in shown if not (step.number == trace.decisive and is_relevant(trace, c))]
-    return join("; ", [words.brief(trace, c, step.lane) for c in shown]) or title, [*stated, *plain]
+    has_passed_fault = is_resent or words.is_faulty(trace, step)
+    for earlier in reversed(trace.steps[1 : step.number]):
+        may_repeat = has_passed_fault and (earlier.lane == step.lane or step.operations)
+        if may_repeat and _write_title(trace, texts, earlier) == title:
+            return earlier
+        has_passed_fault |= words.is_faulty(trace, earlier)
+    return None
+
+
+def _state_updates(trace: TraceData, texts: Texts, step: Step) -> tuple[str, list[Change]]:
+    """Return the title with values in place of `updates x`, and the changes that it then states."""
+    title = _write_title(trace, texts, step)
+    if not step.is_summary or step.operations or select(title, Arguments):
+        return title, []
+    names = {str(place) for updates in select(title, Updates) for place in updates.places}
+    stated = [change for change in step.changes if change.was and change.name in names]
+    values = join("; ", [words.brief(trace, change, step.lane) for change in stated])
+    return values or title, stated
 
 
 def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
     """Return the title of a step, with the outcome of an `if` that it quotes."""
     if select(step.title, Start):
-        return "initial state"
+        return START
     title = texts.write_plain_title(step)
     if step.is_branch and trace.execution is not None:
         origin = trace.execution.steps[step.number - 1].action.origin
@@ -244,60 +402,98 @@ def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
     return title
 
 
-def describe_state(trace: TraceData, *, final: bool) -> Iterator[Caption]:
-    """The variables that the property reads, node by node; `Role.*` if all nodes of a role agree."""
+def describe_state(trace: TraceData, *, final: bool, with_zeros: bool = True) -> Iterator[Caption]:
+    """Yield the variables that the property reads, node by node; `Role.*` if all nodes of a role agree."""
     values: dict[int, list[str]] = {}
-    for one in trace.relevant:
-        text = equate(one.name, one.now if final else one.was)
-        if one.owner is None:
-            yield Caption(text, Style(BROWN, italic=one.ghost))
+    for variable in trace.relevant:
+        text = variable.now if final else variable.was
+        value = find_value(text)
+        if not with_zeros and value is not None and is_zero(expand(value)):
+            continue
+        equation = equate(variable.name, text)
+        if variable.owner is None:
+            yield Caption(equation, replace(DETAIL, italic=variable.ghost), topic=Topic.CHANGE)
         else:
-            values.setdefault(one.owner, []).append(text)
+            values.setdefault(variable.owner, []).append(equation)
+
     for role, lanes in groupby(sorted(values), lambda lane: trace.lanes[lane].role):
         lines = {words.who(trace, lane): join(", ", values[lane]) for lane in lanes}
-        if role and len(lines) > 1 and len(set(lines.values())) == 1:
+        has_all_nodes = len(lines) == sum(lane.role == role for lane in trace.lanes)
+        if role and has_all_nodes and len(lines) > 1 and len(set(lines.values())) == 1:
             lines = {f"{role}.*": lines.popitem()[1]}
-        yield from (Caption(join(": ", [node, text]), Style(BROWN)) for node, text in lines.items())
+        for node, line in lines.items():
+            yield Caption(join(": ", [node, line]), DETAIL, topic=Topic.CHANGE)
 
 
 def describe_traffic(
     trace: TraceData, texts: Texts, step: Step, hidden: Collection[int] = ()
 ) -> Iterator[Caption]:
-    """What a step sends, then the earlier messages that it drops, and what its crash prevents.
-
-    If all its messages arrive soon, they are left to their arrows and to the receiving steps' titles.
-    """
-
-    def identify(m: Message) -> tuple[int, str, tuple[int, ...]]:
-        return m.sender, m.label, (m.number,) if m.ended == step.number else ()
-
-    omitted = {*hidden, *texts.held, *_list_operations(trace, step)}
-    every = [texts.messages[n] for n in step.sent if trace.message(n).copy_of is None]
-    sent = [texts.messages[n] for n in words.list_sent(trace, step) if n not in omitted]
-    shown = [m for m in sent if m.forger is None and (m.copy_of is None or m.ended == step.number)]
-    is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
-    is_plain &= not words.is_faulty(trace, step)
-    is_plain &= not (trace.turning_point and step.number == trace.decisive)  # it may be a choice
-    for (sender, label, ending), messages in groupby(shown, identify):
-        copies = [m for m in every if identify(m) == (sender, label, ending)] or list(messages)
-        ends = [(words.who(trace, m.receiver), _name_fate(trace, m)) for m in copies]
-        text = words.sending(trace, step, sender, label, [name for name, _ in ends])
-        if ending or not (is_plain or text in map(texts.relabel, step.stated)):
-            if len({fate for _, fate in ends}) > 1:
-                receivers: list[str] = [fill("{} ({})", name, fate) for name, fate in ends]
-                text = words.sending(trace, step, sender, label, receivers)
-            elif ends[0][1] != _FATES["received"]:
-                text = fill("{} ({}{})", text, "all " if len(ends) > 1 else "", ends[0][1])
-            yield Caption(text, DETAIL, ending)
-    for m in (texts.messages[n] for n, since in texts.held.items() if since == step.number):
-        origin = "" if m.source == step.lane else fill(" from {}", words.who(trace, m.source))
-        route = fill("{}{} to {}", m.label, origin, words.who(trace, m.receiver))
-        yield Caption(Phrase("the partition holds back ", route), Style(RED), (m.number,))
-    for m in (texts.messages[n] for n in step.dropped):
-        if m.sent != step.number and m.number not in hidden:
-            yield Caption(words.drop(trace, m), Style(GREY), (m.number,))
+    """Yield what a step sends, then the earlier messages that it drops, and what its crash prevents."""
+    for copies in _group_sent(trace, texts, step, hidden):
+        yield _describe_sending(trace, texts, step, copies)
+    for number, since in texts.held.items():
+        if since == step.number:
+            text = _describe_held(trace, step, texts.messages[number])
+            yield Caption(text, DETAIL, (number,), topic=Topic.REPEAT)
+    for number in step.dropped:
+        message = texts.messages[number]
+        if message.sent != step.number and number not in hidden:
+            yield Caption(words.drop(trace, message), DETAIL, (number,), topic=Topic.REPEAT)
     if step.is_interrupted:
-        yield from (Caption(texts.relabel(line), ABSENT) for line in step.absences)
+        yield from _describe_absences(texts, step)
+
+
+def _group_sent(
+    trace: TraceData, texts: Texts, step: Step, hidden: Collection[int]
+) -> list[list[Message]]:
+    """Return the drawn messages of a step, by broadcast. One that ends within the step stands alone."""
+    omitted = {*hidden, *texts.held, *_list_operations(trace, step)}
+    groups: list[list[Message]] = []
+    for number in words.list_sent(trace, step):
+        message = texts.messages[number]
+        ends_here = message.ended == step.number
+        is_duplicate = message.copy_of is not None and not ends_here
+        if number in omitted or message.forger is not None or is_duplicate:
+            continue
+        can_join = groups and not ends_here and groups[-1][0].ended != step.number
+        if can_join and message.is_sent_with(groups[-1][0]):
+            groups[-1].append(message)
+        else:
+            groups.append([message])
+    return groups
+
+
+def _describe_sending(
+    trace: TraceData, texts: Texts, step: Step, copies: Sequence[Message]
+) -> Caption:
+    """Return the line for a broadcast. It is a repeat unless no arrow or title has the message."""
+    first = copies[0]
+    if first.ended == step.number:
+        arrows: tuple[int, ...] = (first.number,)
+        is_repeat = len(abbreviate(first.label)) <= LONGEST
+    else:
+        arrows = ()
+        late = {*trace.missed, *trace.awaited}
+        is_repeat = any(copy.ended is not None or copy.number in late for copy in copies)
+
+    receivers = [words.who(trace, copy.receiver) for copy in copies]
+    fates = [_name_fate(trace, copy) for copy in copies]
+    text = words.sending(trace, step, first.sender, first.label, receivers)
+    if text in map(texts.relabel, step.stated):
+        text = ""
+    elif len(set(fates)) > 1:
+        receivers = [fill("{} ({})", *pair) for pair in zip(receivers, fates, strict=True)]
+        text = words.sending(trace, step, first.sender, first.label, receivers)
+    elif first.fate != "received":
+        text = fill("{} ({}{})", text, "all " if len(copies) > 1 else "", fates[0])
+    topic = Topic.REPEAT if is_repeat or not text else Topic.TRAFFIC
+    return Caption(text, DETAIL, arrows, topic=topic, distance=CLOSE)
+
+
+def _describe_held(trace: TraceData, step: Step, message: Message) -> str:
+    sender, receiver = words.who(trace, message.source), words.who(trace, message.receiver)
+    origin = "" if message.source == step.lane else Phrase(" from ", sender)
+    return fill("the partition holds back {}{} to {}", message.label, origin, receiver)
 
 
 def _name_fate(trace: TraceData, m: Message) -> str:
@@ -306,18 +502,17 @@ def _name_fate(trace: TraceData, m: Message) -> str:
 
 
 def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:
-    """The messages in flight that could have avoided the violation. The missed ones stand out."""
+    """Yield the messages in flight that could have avoided the violation."""
     cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
-    for m in (texts.messages[n] for n in dict.fromkeys((*trace.missed, *trace.awaited))):
-        if m.ended is None:
-            fate = "cut off" if (m.source, m.receiver) in cut else "still in flight"
-            moved = lanes.move_message(m)
-            route = lanes.tracks[moved.source].name, lanes.tracks[moved.receiver].name
-            yield Caption(
-                fill("{} from {} to {} is {}", m.label, *route, fate),
-                ABSENT if m.number in trace.missed else DETAIL,
-                (m.number,),
-            )
+    for number in dict.fromkeys((*trace.missed, *trace.awaited)):
+        message = texts.messages[number]
+        if message.ended is not None:
+            continue
+        fate = "cut off" if (message.source, message.receiver) in cut else "still in flight"
+        moved = lanes.move_message(message)
+        sender, receiver = lanes.tracks[moved.source].name, lanes.tracks[moved.receiver].name
+        text = fill("{} from {} to {} is {}", message.label, sender, receiver, fate)
+        yield Caption(text, DETAIL, (number,), topic=Topic.REPEAT)
 
 
 def colour_verdict(trace: TraceData) -> str:
@@ -326,8 +521,11 @@ def colour_verdict(trace: TraceData) -> str:
 
 
 def describe_end(trace: TraceData) -> Iterator[Caption]:
-    """How the run ends, and the final values that the property reads."""
+    """Yield how the run ends, and the final values of the property. The headline may have both."""
+    has_headline = trace.witness is not None or trace.diagnosis is not None
     ending = words.ending(trace) if trace.name else "current state"  # the explorer's own path
-    yield Caption(ending, Style(colour_verdict(trace), bold=True))
+    topic = Topic.REPEAT if has_headline and trace.loop is None else Topic.VIOLATION
+    yield Caption(ending, Style(colour_verdict(trace)), topic=topic)
     if trace.length:
-        yield from describe_state(trace, final=True)
+        for caption in describe_state(trace, final=True):
+            yield replace(caption, topic=Topic.REPEAT) if has_headline else caption

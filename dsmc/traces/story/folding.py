@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir.descriptions import Sense
@@ -11,14 +11,16 @@ from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.record.timers import list_ticking
 from dsmc.traces.selection.picture import Omit, find_marked
 from dsmc.traces.story import captions
-from dsmc.traces.story.captions import COLUMNS
-from dsmc.traces.story.model import Caption
+from dsmc.traces.story.column import drop_repeats
+from dsmc.traces.story.model import Caption, Topic
 from dsmc.traces.story.repetitions import Repetition, describe_repetition, list_net_changes
 from dsmc.traces.story.rounds import Series
 from dsmc.traces.story.state_tags import find_tagged
-from dsmc.traces.story.styles import BROWN, GREY, Style
+from dsmc.traces.story.styles import GREY, Style
 from dsmc.traces.story.texts import Texts
+from dsmc.traces.story.wrapping import COLUMNS
 from dsmc.traces.wording import words
+from dsmc.traces.wording.values import spell
 
 #: A picture with more rows also folds the unrelated steps that a node takes in succession, then its faults.
 ROWS = 20
@@ -89,35 +91,33 @@ def describe_row(
     row: Sequence[Step],
     hidden: Collection[int],
     named: Collection[int] = (),
-    shorten: Callable[[str], str] = Phrase,
 ) -> tuple[Caption, ...]:
-    """Return what the steps of a row do. Their titles share a line where they can, but a line shows only
-    its first number, so a `named` step begins one.
+    """Return what the steps of a row do. Their titles share a line where they can, but a step that
+    another text has `named` begins one.
     """
-
-    def adapt(found: Iterable[Caption]) -> list[Caption]:
-        return [replace(c, text=shorten(c.text)) for c in found]
-
     lines: list[Caption] = []
     for step in row:
-        tagged = [one for one in find_tagged(trace, texts, step) if one.owner is not None]
-        title, *details = adapt(captions.describe_step(trace, texts, step, tagged))
-        joined = _join_titles(trace, lines[-1], title) if lines and lines[-1].steps else ""
-        if joined and step.number not in named:
+        own = [
+            *captions.describe_step(trace, texts, step, find_tagged(trace, texts, step)),
+            *captions.describe_traffic(trace, texts, step, hidden),
+        ]
+        if texts.is_picture:
+            own = [spell_caption(caption) for caption in drop_repeats(own)]
+        title, *details = own
+
+        follows_title = lines and lines[-1].steps and step.number not in named
+        if follows_title and (joined := _join_titles(trace, lines[-1], title)):
             last = lines.pop()
-            steps, messages = last.steps + title.steps, last.messages + title.messages
-            title = Caption(joined, last.style, messages, steps)
-        lines.append(title)
-        for detail in details:
-            text = join("; ", [lines[-1].text, detail.text])
-            if lines[-1].style == detail.style == captions.DETAIL and len(text) <= COLUMNS:
-                detail = replace(lines.pop(), text=text)
-            lines.append(detail)
-        for send in adapt(captions.describe_traffic(trace, texts, step, hidden)):
-            if send.text == lines[-1].text and not lines[-1].messages:  # the title is that send
-                send = replace(lines.pop(), messages=send.messages)
-            lines.append(send)
+            title = Caption(
+                joined, last.style, last.messages + title.messages, last.steps + title.steps
+            )
+        lines += [title, *details]
     return tuple(lines)
+
+
+def spell_caption(caption: Caption) -> Caption:
+    """Return a caption with its values as pictures spell them."""
+    return replace(caption, text=spell(caption.text), short_text=spell(caption.short_text))
 
 
 def describe_folded_rounds(trace: TraceData, one: Repetition) -> tuple[Caption, ...]:
@@ -128,15 +128,15 @@ def describe_folded_rounds(trace: TraceData, one: Repetition) -> tuple[Caption, 
     messages = tuple(m.number for m in arriving)
     rounds, steps = describe_repetition(one)
     lines = [
-        Caption(rounds, Style(GREY, bold=True), messages, (one.steps[-1],)),
-        Caption(steps, Style(GREY)),
+        Caption(rounds, Style(GREY), messages, (one.steps[-1],)),
+        Caption(steps, Style(GREY), topic=Topic.EVENT),
     ]
     timers = {v.name for v in list_ticking(trace.execution.system)} if trace.execution else ()
     for change in list_net_changes(trace, one, only_relevant=True):
         if not one.rounds and change.place and change.place.variable in timers:
             continue
-        style = Style(BROWN if words.is_relevant(trace, change) else GREY, italic=change.ghost)
-        lines.append(Caption(words.brief(trace, change, None), style))
+        style = replace(captions.DETAIL, italic=change.ghost)
+        lines.append(Caption(words.brief(trace, change, None), style, topic=Topic.CHANGE))
     return tuple(lines)
 
 

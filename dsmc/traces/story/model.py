@@ -5,29 +5,68 @@ Steps and messages keep the numbers that they have in the trace. A lane is an in
 
 from __future__ import annotations
 
+import enum
+
 from dsmc.base.frozen import Frozen
+from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Anomaly, Bar, Cut, Tag
 from dsmc.traces.story.styles import Style
 
 RACE = "race"
+#: The emphasis of a label that names a fault, another step, or folded rounds.
+FAULT, ACTION, ROUNDS = "fault", "action", "rounds"
 #: The looks that tell timers apart.
 TIMER_LOOKS = ("countdown1", "countdown2", "countdown3", "countdown4")
 
 
+class Topic(enum.Enum):
+    """What a caption is about. The level of detail selects by it."""
+
+    TITLE = enum.auto()
+    #: How the step violates the property, or makes that inevitable.
+    VIOLATION = enum.auto()
+    #: A race, a decision or a failure that a replay has tested.
+    FINDING = enum.auto()
+    ABSENCE = enum.auto()
+    #: What the abstract spec of a refinement does.
+    ABSTRACT = enum.auto()
+    #: An event, or an effect of a fault.
+    EVENT = enum.auto()
+    #: A pick, or arithmetic that rounds, wraps or caps.
+    ARITHMETIC = enum.auto()
+    TEST = enum.auto()
+    #: A statement that computes or passes on a value.
+    SOURCE = enum.auto()
+    READ = enum.auto()
+    CHANGE = enum.auto()
+    TRAFFIC = enum.auto()
+    #: Something that an arrow, a label, a bar or another text of the picture shows too.
+    REPEAT = enum.auto()
+
+
 class Caption(Frozen):
-    """A statement about a step. The arrows of `messages` end level with it. A title has its `steps`."""
+    """A statement about a step. A title has its `steps`.
+
+    The arrows of `messages` end level with it. Without a text, it only gives them a place to end.
+    """
 
     text: str
     style: Style = Style()
     messages: tuple[int, ...] = ()
     steps: tuple[int, ...] = ()
-    #: Whether it is the title of several receipts by one node.
-    merges_receipts: bool = False
+    topic: Topic = Topic.TITLE
+    #: How far its subject is from the violation, in the dependence graph.
+    distance: float = 0
+    #: The text to use if there is no room for the whole.
+    short_text: str = ""
+    #: The text is cut off after this many lines.
+    most_lines: int | None = None
 
     @property
-    def number(self) -> int:
-        """The step number beside a title. Only the last of merged receipts follows all the sendings."""
-        return self.steps[-1] if self.merges_receipts else self.steps[0]
+    def numbers(self) -> str:
+        """The step number beside a title, or the range of its steps."""
+        first, last = self.steps[0], self.steps[-1]
+        return str(first) if first == last else f"{first}\N{EN DASH}{last}"
 
 
 class Track(Frozen):
@@ -49,6 +88,8 @@ class Marker(Frozen):
     mark: str
     #: Such as `t=3`; empty if no time passes in the run.
     time: str
+    #: Where its code is.
+    place: str
     #: If it is in folded rounds, the number of their row.
     fold: int | None = None
 
@@ -61,12 +102,11 @@ class Marker(Frozen):
 class Row(Frozen):
     """The drawn steps that one lane takes in succession, or in which several handle a broadcast alike.
 
-    The first caption is the title of the first step, and `place` is where its code is.
+    The first caption is the title of the first step.
     """
 
     steps: tuple[Marker, ...]
     captions: tuple[Caption, ...]
-    place: str
 
     @property
     def number(self) -> int:
@@ -86,12 +126,18 @@ class Row(Frozen):
     @property
     def heads(self) -> tuple[Marker, ...]:
         """The step in the numbered circle on each of its lanes."""
-        if self.is_shared:
-            return self.steps
-        title = self.captions[0]
-        if title.merges_receipts:
-            return tuple(step for step in self.steps if step.number == title.number)
-        return self.steps[:1]
+        return self.steps if self.is_shared else self.steps[:1]
+
+    def list_parts(self) -> list[Row]:
+        """Return a row for each title, with the captions below it."""
+        rows: list[Row] = []
+        for caption in self.captions:
+            if caption.steps:
+                steps = tuple(step for step in self.steps if step.number in caption.steps)
+                rows.append(Row(steps, (caption,)))
+            else:
+                rows[-1] = Row(rows[-1].steps, (*rows[-1].captions, caption))
+        return rows
 
 
 class Arrow(Frozen):
@@ -112,7 +158,7 @@ class Arrow(Frozen):
     #: `missed`, `late`, `chain` or empty.
     emphasis: str
     is_hidden: bool
-    #: The texts to try beside it, longest first. Only an arrow that arrives somewhere has any.
+    #: The texts to try beside it, longest first.
     forms: tuple[str, ...]
 
 
@@ -185,8 +231,10 @@ class Story(Frozen):
     end: tuple[Caption, ...]
     reasons: tuple[str, ...]
     has_turning_point: bool
-    #: Whether the property reads any state, and whether some messages lead to the violation.
-    has_state: bool
+    #: The colour of the verdict and of the decisive step.
+    colour: str
+    detail: Detail
+    #: Whether some messages lead to the violation.
     has_chain: bool
     #: What is left out, and the values of constants.
     notes: tuple[str, ...] = ()
@@ -195,6 +243,18 @@ class Story(Frozen):
     def has_nodes(self) -> bool:
         """If not, the only lane stands for the whole system."""
         return bool(self.lanes[0].name)
+
+    @property
+    def has_column(self) -> bool:
+        """Is there text beside the lanes?"""
+        return self.detail is not Detail.BRIEF
+
+    def find_place(self, lane: int) -> int:
+        """Return the index of a lane in `order`. The first thread stands in for a node without a lane."""
+        if lane in self.order:
+            return self.order.index(lane)
+        nodes = [self.lanes[drawn].node for drawn in self.order]
+        return nodes.index(lane) if lane in nodes else 0
 
     def name_row(self, row: Row) -> str:
         """Return who acts in a row, such as `Client` or `Replica ×3`."""

@@ -15,7 +15,7 @@ from dsmc.traces.record.data import Change, Execution, Step, TraceData
 from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import fill, join
 from dsmc.traces.record.timers import Countdown, counts_down, list_ticking
-from dsmc.traces.story.model import Caption
+from dsmc.traces.story.model import Caption, Topic
 from dsmc.traces.story.repetitions import is_crowded
 from dsmc.traces.story.styles import GREY, Style
 from dsmc.traces.story.texts import Texts
@@ -218,4 +218,7 @@ def describe_series(trace: TraceData, texts: Texts, series: Series) -> tuple[Cap
             ranges.append([step.number, step.number])
     listed = join(", ", [str(a) if a == b else f"{a} to {b}" for a, b in ranges])
     detail = join(" in ", [join(", ", labels), f"steps {listed}"])
-    return Caption(title, Style(GREY, bold=True), (), (last.number,)), Caption(detail, Style(GREY))
+    return (
+        Caption(title, Style(GREY), steps=(last.number,)),
+        Caption(detail, Style(GREY), topic=Topic.EVENT),
+    )

@@ -7,8 +7,10 @@ import unicodedata
 from dsmc.base.frozen import Frozen
 
 INK, GREY, PALE, WHITE = "#1f2937", "#6b7280", "#c4c9d1", "#ffffff"
-RED, GREEN, PURPLE, BLUE = "#b91c1c", "#15803d", "#6d28d9", "#1d4ed8"
-BROWN, ORANGE = "#92400e", "#c2410c"
+#: Red marks the violation, and orange a trigger or a race. Blue is for evidence, and never for text.
+RED, ORANGE, BLUE = "#b91c1c", "#b45309", "#1d4ed8"
+#: A goal that is reached, and the lanes with their steps.
+GREEN, SLATE = "#15803d", "#475569"
 FONT = 11.0
 CHAR = 6.75  # width of a character at that size
 

@@ -17,7 +17,7 @@ from dsmc.traces.wording.evaluations import describe_test
 
 
 class Texts:
-    """The trace's own wording, as the viewer and Mermaid have it."""
+    """The trace's own wording, as the full level of detail has it."""
 
     #: Whether outages are drawn as bars, and unchanged values are left out.
     is_picture = False
@@ -31,12 +31,20 @@ class Texts:
         self._referenced: Collection[int] | None = None
         #: The decisions to state below each title.
         self.decisions = picture.list_kept(self._lines)
+        self.marked = marked or ()
+        #: The steps that state each of them, whatever its values.
+        self.steps_by_test: dict[object, list[int]] = {}
+        for number, lines in self.decisions.items():
+            for line in lines:
+                self.steps_by_test.setdefault(picture.find_outline(line), []).append(number)
         self.axis = TimeAxis(trace)
         #: The timers that have a bar, and the step at which a partition holds back each message.
         self.countdowns: list[Countdown] = []
         self.held: dict[int, int] = {}
         #: The steps in folded rounds. No caption refers to them.
         self.repeated: Collection[int] = ()
+        #: The steps whose rows stand for several rounds.
+        self.summaries: Collection[int] = ()
         self._titles: dict[int, str] = {}
         self._labels: dict[Part | None, Part] = {}
 

@@ -14,6 +14,9 @@ from dsmc.traces.selection.absences import is_confirmed, select_absences
 from dsmc.traces.wording.titles import place
 from dsmc.traces.wording.words import who
 
+#: The verb is a part of its own, so that a picture can leave out the node before it.
+CRASHES = "crashes before "
+
 
 def state_absences(trace: AnyTrace) -> AnyTrace:
     """Return the trace with a line for each selected absence, at the step that it belongs to."""
@@ -34,13 +37,13 @@ def _describe(trace: TraceData, absence: Absence) -> str:
     if unsent := absence.unsent:
         _, kind = split_qualified(unsent.name)
         receiver = who(trace, unsent.receiver)
-        return fill("{} crashes before it sends {} to {}", node, Name(kind), receiver)
+        return fill("{} {}it sends {} to {}", node, CRASHES, Name(kind), receiver)
 
     write = quote_code(absence.code)
     if write:
         write = fill("{} ({})", write, place(absence.code, trace.execution.system.file))
     if absence.obstacle is Obstacle.CRASH:
-        return fill("{} crashes before {}", node, write or quote(absence.step_title))
+        return Phrase(node, " ", CRASHES, write or quote(absence.step_title))
     if absence.obstacle is Obstacle.UNREACHED:
         return fill("{} has not reached {}", node, write)
 

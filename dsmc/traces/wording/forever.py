@@ -36,7 +36,7 @@ def goes_on(run: Run) -> str:
     start, last = run.start, len(run.states) - 1
     assert start is not None
     if start == last:
-        return Phrase("the run stutters forever ", describe_time(start))
+        return Phrase("nothing more happens ", describe_time(start))
     cycle: Part = StepRef(last) if start + 1 == last else f"steps {start + 1} to {last}"
     return join(
         ", ", [fill("the run repeats {} forever", cycle), describe_time(start) if start else ""]

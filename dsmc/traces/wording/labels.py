@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dsmc.traces.record.data import Message
 from dsmc.traces.record.phrases import find_value
 from dsmc.traces.record.terms import Form, Item, Term, expand
-from dsmc.traces.wording.values import OMITTED, abbreviate_term, omit_some
+from dsmc.traces.wording.values import OMITTED, abbreviate_term, is_vector, omit_some
 
 LONGEST = 36
 
@@ -48,13 +48,19 @@ def _list_differing(term: Term, others: Sequence[Term]) -> list[int]:
 
 
 def _list_needed(term: Term, others: Sequence[Term]) -> list[int]:
-    """Return just enough fields to tell a term from the others."""
-    needed = _list_differing(term, others)
-    for n in reversed(needed.copy()):
-        rest = [k for k in needed if k != n]
-        if all(any(other.items[k] != term.items[k] for k in rest) for other in others):
+    """Return the fields with a vector, such as a clock, and just enough more to tell the terms apart."""
+    vectors = {n for n, item in enumerate(term.items) if _has_short_vector(item.term)}
+    needed = vectors.union(_list_differing(term, others))
+    for field in sorted(needed - vectors, reverse=True):
+        rest = needed - {field}
+        if all(any(other.items[n] != term.items[n] for n in rest) for other in others):
             needed = rest
-    return needed
+    return sorted(needed)
+
+
+def _has_short_vector(term: Term) -> bool:
+    vectors = filter(is_vector, term.walk())
+    return any(len(str(abbreviate_term(vector))) <= LONGEST // 2 for vector in vectors)
 
 
 def _narrow(term: Term, others: Sequence[Term]) -> Term:

@@ -32,7 +32,7 @@ def _spell_term(term: Term) -> Term:
     The result depends on the value alone, so that a reader recognises it everywhere.
     """
     term = _map_items(omit_some(term), _spell_term)
-    if term.form is Form.RECORD or _is_vector(term):
+    if term.form is Form.RECORD or is_vector(term):
         return _omit_labels(term)
     if term.form is Form.MAP:
         return _merge_zeros(term)
@@ -51,7 +51,7 @@ def describe_spelling(texts: Iterable[str]) -> list[str]:
         if term.source is None or not term.items:
             continue
         whole = expand(term.source)
-        if whole.form is Form.RECORD or _is_vector(whole):
+        if whole.form is Form.RECORD or is_vector(whole):
             labels = tuple(Item(Term(Form.ATOM, item.label)) for item in whole.items)
             patterns.append(str(whole._replace(items=labels)))
     return list(dict.fromkeys(patterns))
@@ -98,7 +98,7 @@ def _has_all_keys(term: Term) -> bool:
     return all(item.key is not None for item in term.items)
 
 
-def _is_vector(term: Term) -> bool:
+def is_vector(term: Term) -> bool:
     """Is it a map from all nodes of a role, or all symbols, to values without square brackets?"""
     if len(term.items) < 2 or not _has_all_keys(term):
         return False

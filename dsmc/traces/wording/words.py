@@ -138,7 +138,7 @@ def marks(trace: TraceData, step: Step, *, has_bars: bool = False) -> list[str]:
     """
     down = _DOWN.get(step.fault, "down")
     found: list[str] = [Phrase("emits ", event) for event in step.emits]
-    is_evident = step.fault not in _DOWN and {*step.crashed, *step.restarted} == {step.lane}
+    is_evident = step.fault != "crash" and {*step.crashed, *step.restarted} == {step.lane}
     if not (has_bars and is_evident):
         found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
     found += [_describe_unsynced(trace, write, step.lane) for write in step.unsynced]
@@ -166,7 +166,7 @@ def describe_abstract(step: Step) -> list[str]:
     if not one.allowed:
         does = "has no such step" if step.number else "has no such initial state"
     elif step.number:
-        does = Phrase("takes ", actions) if actions else "stutters"
+        does = Phrase("takes ", actions) if actions else "takes no step"
     else:
         does = Phrase("starts and takes ", actions) if actions else "starts"
     lines: list[str] = [fill("{} {}", one.spec, does)]
@@ -233,7 +233,7 @@ def title_ticks(title: str, ticks: Sequence[Step]) -> str:
 
 def goes_on(trace: TraceData) -> str:
     """How a run that has no end goes on where it begins to go round."""
-    return "the run stutters forever" if trace.stays else CYCLE_STARTS
+    return "nothing more happens" if trace.stays else CYCLE_STARTS
 
 
 def ending(trace: TraceData) -> str:

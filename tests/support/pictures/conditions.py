@@ -25,7 +25,7 @@ def list_claims(text, find_values):
 
     `find_values(name)` returns the values that a name may have in the step, or None if that is unknown.
     """
-    parts = [re.sub(r"^(\w+: )*(when |then |after a write, )?", "", text)]
+    parts = [re.sub(r"^(\w+: )*(when |then |after an assignment, )?", "", text)]
     for separator in (", so ", ", as ", ", where "):
         parts = [piece for part in parts for piece in split(part, separator)]
     for part in parts:

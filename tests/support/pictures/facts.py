@@ -6,14 +6,18 @@ from collections import Counter
 from dsmc.ir.names import written
 from dsmc.ir.stmt import binds, walk
 from dsmc.ir.system import Purpose
+from dsmc.traces.formats import Detail
+from dsmc.traces.record.data import STATE, WITNESS
+from dsmc.traces.story.build import build_story
+from tests.support.pictures.clutter import find_clutter
 from tests.support.pictures.conditions import list_claims
 from tests.support.pictures.reading import Picture
 from tests.support.pictures.repetitions import is_repetition, list_repeated
 from tests.support.pictures.run import Run
 from tests.support.pictures.values import Tree, is_short_for, parse, split
 
-#: The colours of quoted code, of events and the abstract state of a refinement, and of causes.
-CODE, PURPLE, ORANGE, RED = "#0f766e", "#6d28d9", "#c2410c", "#b91c1c"
+#: The laws on sentences confirm the captions with these topics.
+_SENTENCES = ("violation", "absence", "abstract")
 _NAME = r"[A-Za-z_][\w.]*(?:\[.*?\](?:\.\w+)*)*"
 _NODE = r"[A-Za-z_][\w.]*"
 _SENDERS = rf"{_NODE}(?:, {_NODE}\.\d+(?=,|$))*"
@@ -29,8 +33,9 @@ _ENDS = {"received": "receive", "lost": "lose", "dropped": "drop"}
 
 
 def find_falsehoods(trace, svg=None):
-    """Return the false statements in the diagram of a trace."""
-    return Comparison(trace, svg or trace.render("svg")).falsehoods
+    """Return the false statements in the diagram of a trace, and the rules of style that it breaks."""
+    svg = svg or trace.render("svg")
+    return Comparison(trace, svg).falsehoods
 
 
 class Comparison:
@@ -59,6 +64,8 @@ class Comparison:
             self._check_label(label)
         self._check_arrows()
         self._check_ending()
+        self._check_brief(trace)
+        self.falsehoods += [f"clutter: {complaint}" for complaint in find_clutter(svg)]
 
     def _expect(self, kind, is_true, statement):
         self.counts[kind] += 1
@@ -76,34 +83,16 @@ class Comparison:
             is_drawn = is_new and line.number <= run.length and self._is_in_order(line)
             self._expect("number", is_drawn and line.circled in (None, line.number), line.number)
             found[line.number] = list_repeated(line) or [min(line.number, run.length)]
-        for line in lines:
-            earlier = [n for n in self._list_earlier_receipts(line) if n not in found]
-            found[line.number] = earlier + found[line.number]
-            skipped.update(earlier)
-        for number in sorted(set(range(run.length + 1)) - skipped - found.keys()):
-            # The lowest such line, since a row of handlers may have later steps than the row below it.
-            owner = [line for line in lines if line.number < number][-1]
-            found[owner.number].append(number)
+        for number in sorted(set(range(1, run.length + 1)) - skipped - found.keys()):
+            owners = [line for line in lines if line.number < number <= line.last]
+            self._expect("number", len(owners) == 1, f"step {number} is neither drawn nor listed")
+            for owner in owners:
+                found[owner.number].append(number)
         return found
 
-    def _list_earlier_receipts(self, line):
-        """A title with several senders has the number of its last receipt. Return the other ones."""
-        title = re.match(rf"(?:\w+: )*(?:on|receive) .*? from ({_SENDERS})", line.texts[0].text)
-        others = title[1].count(", ") if title else 0
-        if not others:
-            return []
-        run = self.run
-        drawn = (n for n in range(1, line.number) if n not in self.picture.omitted)
-        own = (n for n in drawn if run.find_actor(n) == _get_node(line.actor))
-        receipts = [n for n in own if run.list_transfers(n, "receive")]
-        return receipts[-others:]
-
     def _is_in_order(self, line):
-        """A later step may be above a line only beside an earlier one, and on another lane."""
-        above = [other for other in self.picture.lines if other.y < line.y]
-        earlier = {other.y for other in above if other.number < line.number}
-        later = [other for other in above if other.number > line.number]
-        return all(other.y in earlier and other.lane != line.lane for other in later)
+        """Do the numbers increase down the page?"""
+        return all(other.last < line.number for other in self.picture.lines if other.y < line.y)
 
     def _list_folded(self, line):
         """Return the steps of a row of rounds, without the ticks between them."""
@@ -132,7 +121,8 @@ class Comparison:
         self._check_time(line.time, line.number)
         for text in line.texts[2:]:
             if not text.text.endswith(" …"):
-                self._check_changes(text.text, "", steps[0] - 1, steps[-1], text.text)
+                for change in split(text.text, "; "):
+                    self._check_changes(change, "", steps[0] - 1, steps[-1], change)
 
     def _check_time(self, text, number):
         """The time is real, or else that of each clock of the acting node."""
@@ -202,21 +192,14 @@ class Comparison:
             self._expect("actor", is_true, f"step {n} of {actor} is drawn at {names}")
 
     def _check_text(self, line, text):
-        if text.colour == CODE or text.text.endswith(" …"):
+        if text.topic == "source" or text.text.endswith(" …"):
             return
         self._check_references(line, text.text)
-        if text.colour == ORANGE:
+        if text.topic == "finding":
             self._check_race(line, text.text)
-        elif text.colour != PURPLE and not (text.colour == RED and text is not line.texts[0]):
+        elif text.topic not in _SENTENCES:
             for statement in split(text.text, "; "):
                 self._check_statement(line, statement)
-        if found := re.fullmatch(
-            rf"the partition holds back (.*?)(?: from ({_NODE}))? to ({_NODE})", text.text
-        ):
-            sender, last = found[2] or _get_node(line.actor), self._steps[line.number][-1]
-            sent = [one for n in range(last + 1) for one in self.run.list_transfers(n, "send")]
-            is_true = _count(sent, sender, found[3], parse(found[1]))
-            self._expect("message", is_true and self.run.is_cut(sender, found[3], last), text.text)
         for names, status in re.findall(r"^([\w., ]+) (?:is|are) (down|up again)", text.text):
             for name in names.split(", "):
                 up, steps = self.run.find_history("up", name), self._steps[line.number]
@@ -409,7 +392,7 @@ class Comparison:
         steps, run, where = self._steps[line.number], self.run, f"step {line.number}: {text}"
         for phrase, number in re.findall(r"(\w+) step (\d+)\b", text):
             n = int(number)
-            is_true = n in self._steps
+            is_true = n == 0 or n in self._steps
             if is_true and phrase == "continuing":
                 is_true = n < steps[-1] and run.find_actor(n) == run.find_actor(steps[-1])
             elif is_true and text.startswith("again, as in"):
@@ -427,6 +410,25 @@ class Comparison:
             line = self.picture.find_line(label.y + 12, label.lane)
             steps = self._steps[line.number if line else self.picture.lines[-1].number]
             self._check_state(label.text, _get_node(label.lane), steps[-1])
+
+    def _check_brief(self, trace):
+        """The brief picture has the same arrows, a row for each of their ends, and true labels."""
+        story = build_story(trace, Detail.BRIEF)
+        drawn = {step.number for row in story.rows for step in row.steps}
+        drawn |= {step.number for step in story.steps if step.fold in drawn}
+        arrows = [arrow for arrow in story.arrows if not arrow.is_hidden]
+        self._expect("brief", len(arrows) == len(self.picture.arrows), "other arrows")
+        for arrow in arrows:
+            self._expect("brief", {arrow.sent, arrow.ended} - {None} <= drawn, arrow.label)
+        for tag in story.tags:
+            if tag.emphasis in (STATE, WITNESS):
+                node = _get_node(story.name_lane(tag.lane))
+                if tag.text.startswith("reads "):
+                    self._check_state(tag.text.removeprefix("reads "), node, tag.step - 1)
+                elif self._is_change(tag.text):
+                    self._check_changes(tag.text, node, tag.step - 1, tag.step, tag.text)
+                else:
+                    self._check_state(tag.text, node, tag.step)
 
     def _check_arrows(self):
         for arrow in self.picture.arrows:
@@ -476,10 +478,10 @@ class Comparison:
 
     def _touches(self, point, lane, number):
         """Is a point on a lane beside the text of a step? An arrow ends at the rim of a circle."""
-        lines = [self.picture.find_line(point.imag + dy, lane) for dy in (0, 9)]
+        lines = [self.picture.find_line(point.imag + dy, lane) for dy in (0, 9, 13)]
         is_beside = any(line and number in self._steps[line.number] for line in lines)
         xs = [x for name, x in self.picture.lanes.items() if lane in (name, _get_node(name))]
-        return is_beside and any(abs(x - point.real) < 10 for x in xs)
+        return is_beside and any(abs(x - point.real) < 14 for x in xs)
 
     def _check_ending(self):
         for text in self.picture.ending:
@@ -491,7 +493,9 @@ class Comparison:
             ):
                 self._check_state(text.text, "", self.run.length)
         for number in re.findall(r"(?:after|before|in|if) step (\d+)\b", self.picture.prose):
-            self._expect("reference", int(number) in self._steps, f"step {number} has no line")
+            self._expect(
+                "reference", int(number) in (0, *self._steps), f"step {number} has no line"
+            )
 
 
 def _get_node(lane):

@@ -6,7 +6,7 @@ from xml.etree import ElementTree as ET
 
 from tests.support.geometry import SVG, parse_points
 
-WHITE, GREY = "#ffffff", "#6b7280"
+WHITE = "#ffffff"
 
 
 @dataclass
@@ -15,6 +15,7 @@ class Text:
     y: float
     text: str
     colour: str
+    topic: str = ""
 
 
 @dataclass
@@ -28,6 +29,8 @@ class Line:
     circled: int | None
     texts: list[Text] = field(default_factory=list)
     time: str = ""
+    #: The end of its range of numbers.
+    last: int = 0
 
 
 @dataclass
@@ -68,6 +71,7 @@ class Picture:
             _read_texts(group)[0].text: _measure(group.find(f"{SVG}rect"))[0] + 0.75
             for group in self._select("lane")
         }
+        self._actor = ""
         self.lines = [line for group in self._select("step") for line in self._read_row(group)]
         self.arrows = [_read_arrow(group) for group in self._select("message")]
         self.labels = [self._read_label(group) for group in self._select("state", "witness")]
@@ -75,12 +79,13 @@ class Picture:
         self.pauses = [self._read_pause(group) for group in self._select("paused")]
         for text in (text for group in self._select("time") for text in _read_texts(group)):
             for line in self.lines:
-                if abs(line.y - text.y) < 1:
+                if line.y > text.y - 1:
                     line.time = text.text
         (final,) = self._select("final")
         self.bottom = parse_points(final.find(f"{SVG}path").get("d"))[0].imag
         self.ending = _unwrap(_read_texts(final))
         self.legend = self._read_prose("legend")
+        self.key = [text.text for group in self._select("key") for text in _read_texts(group)]
         self.prose = self._read_prose("heading", "verdict")
         listed = re.search(r"not drawn: steps? (\d+(?:, \d+)*)", self.legend)
         self.omitted = set(map(int, listed[1].split(", "))) if listed else set()
@@ -108,12 +113,14 @@ class Picture:
 
     def _read_row(self, group):
         texts = _read_texts(group)
-        circled = [int(text.text) for text in texts if text.colour == WHITE]
-        texts = [text for text in texts if text.colour != WHITE]
-        numbers = []
-        while texts[0].colour == GREY and texts[0].text.isdigit():
-            numbers.append(texts.pop(0))
-        actor = texts.pop(0).text if texts[1:] and texts[0].y == texts[1].y else ""
+        circled = [_read_range(text.text)[0] for text in texts if text.colour == WHITE]
+        margin = [text for text in texts if text.colour != WHITE and not text.topic]
+        numbers = [text for text in margin if text.text[0].isdigit()]
+        actor = next((text.text for text in margin if text not in numbers), "")
+        if circled:  # a name is not repeated
+            actor = actor or self._actor
+        self._actor = actor
+        texts = [text for text in texts if text.topic]
         if len(circled) > 1:
             return self._read_shared_row(group, actor, circled, _unwrap(texts))
         circles = {float(one.get("cy")): float(one.get("cx")) for one in group.iter(f"{SVG}circle")}
@@ -121,7 +128,8 @@ class Picture:
         for number in numbers:
             lanes = [self.find_lane(x) for y, x in circles.items() if abs(y - number.y) < 1]
             inner = None if lines or not circled else circled[0]
-            lines.append(Line(int(number.text), number.y, actor, next(iter(lanes), None), inner))
+            first, last = _read_range(number.text)
+            lines.append(Line(first, number.y, actor, next(iter(lanes), None), inner, last=last))
         for text in _unwrap(texts):
             [line for line in lines if line.y <= text.y][-1].texts.append(text)
         return lines
@@ -132,7 +140,7 @@ class Picture:
         for number, circle in zip(numbers, group.iter(f"{SVG}circle"), strict=True):
             lane = self.find_lane(float(circle.get("cx")))
             assert actor == f"{lane.rpartition('.')[0]} ×{len(numbers)}"
-            line = Line(number, texts[0].y, lane, lane, number)
+            line = Line(number, texts[0].y, lane, lane, number, last=number)
             for text in texts:
                 nodes, statement = re.fullmatch(r"(?:at (.*?): )?(.*)", text.text).groups()
                 if nodes is None or lane in nodes.split(", "):
@@ -161,11 +169,17 @@ class Picture:
         return Bar(self.find_lane(x), top, top + height, "", False, [])
 
     def _read_label(self, group):
-        x, y, width, height = _measure(group.find(f"{SVG}rect"))
+        x, _, width, _ = _measure(group.find(f"{SVG}rect"))
         gaps = {
             name: min(abs(x - at - 16), abs(at - x - width - 16)) for name, at in self.lanes.items()
         }
-        return Label(min(gaps, key=gaps.get), y + height / 2, _read_texts(group)[0].text)
+        texts = _read_texts(group)
+        return Label(min(gaps, key=gaps.get), texts[0].y, " ".join(text.text for text in texts))
+
+
+def _read_range(text):
+    numbers = text.split("\N{EN DASH}")
+    return int(numbers[0]), int(numbers[-1])
 
 
 def _measure(rect):
@@ -177,7 +191,9 @@ def _read_texts(group):
     found = []
     for one in group.iter(f"{SVG}text"):
         y = float(one.get("y")) - 0.35 * float(one.get("font-size", 11))
-        found.append(Text(float(one.get("x")), y, one.text or "", one.get("fill")))
+        found.append(
+            Text(float(one.get("x")), y, one.text or "", one.get("fill"), one.get("class", ""))
+        )
     return found
 
 

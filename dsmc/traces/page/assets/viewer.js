@@ -2,6 +2,7 @@
 
 /** Browsers ignore a page that changes its address too often, as holding a key would. */
 const ADDRESS_INTERVAL_MS = 350;
+const DETAILS = ["brief", "normal", "full"];
 
 /** Adds the full state after each step and the widest value of each variable. */
 function prepareView(view) {
@@ -54,7 +55,8 @@ class Viewer {
       PageUp: () => this.move(-10),
       Home: ($("#first").onclick = () => this.go(0)),
       End: ($("#last").onclick = () => this.go(this.last)),
-      a: () => this.showDiagram(!this.showsAll),
+      a: () => this.toggleDetail("full"),
+      b: () => this.toggleDetail("brief"),
       f: () => this.goToFault(),
       "[": () => this.travel("ended", "sent"),
       "]": () => this.travel("sent", "ended"),
@@ -62,8 +64,7 @@ class Viewer {
       "?": ($("#show-help").onclick = () => $("#help").showModal()),
     };
     onKey((key) => keys[key]);
-    $("#short-story").onclick = () => this.showDiagram(false);
-    $("#all-steps").onclick = () => this.showDiagram(true);
+    for (const detail of DETAILS) $(`#${detail}`).onclick = () => this.showDiagram(detail);
     addEventListener("resize", () => this.diagram?.placePanels());
     $("#slider").oninput = (event) => this.go(Number(event.target.value));
     $("#link").onclick = (event) => copyText(event.target, new URL(this.hash, location.href).href);
@@ -85,18 +86,23 @@ class Viewer {
     $("#slider").max = this.last;
     $("#detail").hidden = !view.story;
     showHeader(view);
-    this.showDiagram(address.steps === "all");
+    const detail = address.steps === "all" ? "full" : address.steps;
+    this.showDiagram(DETAILS.includes(detail) ? detail : document.body.dataset.detail);
   }
 
-  /** Shows all steps, or the short story if the view has one. */
-  showDiagram(showsAll) {
-    const { story, diagram } = this.view;
-    this.showsAll = showsAll || !story;
-    this.address.steps = story && showsAll ? "all" : null;
-    $("#short-story").setAttribute("aria-pressed", !this.showsAll);
-    $("#all-steps").setAttribute("aria-pressed", this.showsAll);
-    this.diagram = new Diagram(this, this.showsAll ? diagram : story);
+  /** Shows the diagram at a level of detail. Some views have only the full one. */
+  showDiagram(detail) {
+    const drawings = { brief: this.view.brief, normal: this.view.story, full: this.view.diagram };
+    this.detail = drawings[detail] ? detail : "full";
+    const isDefault = !drawings.normal || this.detail === document.body.dataset.detail;
+    this.address.steps = isDefault ? null : this.detail.replace("full", "all");
+    for (const level of DETAILS) $(`#${level}`).setAttribute("aria-pressed", level === this.detail);
+    this.diagram = new Diagram(this, drawings[this.detail]);
     this.draw();
+  }
+
+  toggleDetail(detail) {
+    this.showDiagram(this.detail === detail ? "normal" : detail);
   }
 
   draw() {
@@ -140,7 +146,7 @@ class Viewer {
     const open = (view.operations ?? []).filter((o) => o.lane === step.lane && o.begun < number && number < (o.ended ?? Infinity));
     const lines = [...step.effects, ...open.map(({ text }) => `during ${text}`)];
     fill($("#step"), stepTitle(view, step),
-      this.isOmitted(number) && muted("The short story leaves out this step."),
+      this.isOmitted(number) && muted("This diagram leaves out this step."),
       lines.map((line) => html("div", { class: "effects" }, line)));
     showMessages(this);
     (view.history ? showHistory : showState)(this);
@@ -161,7 +167,7 @@ class Viewer {
   }
 
   isOmitted(number) {
-    return !this.showsAll && !this.diagram.isDrawn[number];
+    return this.detail !== "full" && !this.diagram.isDrawn[number];
   }
 
   move(distance) {

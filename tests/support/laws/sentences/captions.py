@@ -32,11 +32,14 @@ def overtakes(scene, title, name, since):
     return is_unfinished(scene, title, name, since, scene.number)
 
 
-@CAPTION("trigger: {rest}")
-def is_required(scene, text):
+@CAPTION("trigger in step {n}: {rest}")
+def is_required(scene, number, text):
     trace = scene.run.trace
-    needs = (one for one in trace.needs if one.verdict == "holds" and scene.number in one.steps)
-    return any(text == f"{one.restriction}, {trace.name} would hold" for one in needs)
+    needs = (one for one in trace.needs if one.verdict == "holds" and number in one.steps)
+    outcome = f"{trace.name} would hold"
+    if trace.is_further_kind:
+        outcome = "this kind of violation would not occur"
+    return any(text == f"{one.restriction}, {outcome}" for one in needs)
 
 
 @CAPTION("<|race: |after this step, >{rest}")

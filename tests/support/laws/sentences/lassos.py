@@ -16,7 +16,7 @@ EXCUSE = Category("excuse")
 _MOST_NAMED = 8
 
 
-@HEADLINE("{name} is violated: the run stutters forever {time}")
+@HEADLINE("{name} is violated: nothing more happens {time}")
 def stutters(scene, name, time):
     return name == scene.run.prop.name and time() == scene.run.loop == scene.run.length
 

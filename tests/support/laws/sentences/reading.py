@@ -6,8 +6,8 @@ import re
 
 from dsmc.backends.python.wide import needs_sampling
 from dsmc.ir import system as y
-from dsmc.traces.story.build import build_full_story
-from dsmc.traces.story.styles import ORANGE
+from dsmc.traces.story.build import build_full_story, build_story
+from dsmc.traces.story.model import Topic
 from dsmc.traces.wording.words import list_causes, marks
 from tests.support.laws.evidence import Refuted
 from tests.support.laws.following import Unfollowed
@@ -67,8 +67,9 @@ def _list_paragraphs(run, trace):
             yield CHOICE, step.number, [f"picks {pick.name} = {pick.now}" for pick in step.picks]
     story = build_full_story(trace)
     for row in story.rows:
-        yield CAPTION, row.number, [c.text for c in row.captions if c.style.colour == ORANGE]
+        yield CAPTION, row.number, [c.text for c in row.captions if c.topic is Topic.FINDING]
     yield CAPTION, end, [one.text for one in story.late]
+    yield CAPTION, end, [line for line in build_story(trace).reasons if line.startswith("trigger")]
 
 
 def _confirm(trace, category, text, scenes):

@@ -1,0 +1,33 @@
+"""Wraps the long lines of a report at words, for a terminal."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+import click
+
+#: A word with the spaces before it. Short quoted code and a short bracket count as one word.
+_WORD = re.compile(r" *(?:`[^`]{1,30}`|\[[^][\x1b]{1,20}\]|[^ ])+")
+_HANG = 2
+
+
+def wrap_lines(text: str, width: int | None) -> str:
+    """Return a text whose lines fit into a width, if there is one. No word or path is split."""
+    if width is None:
+        return text
+    return "\n".join(piece for line in text.split("\n") for piece in _wrap_line(line, width))
+
+
+def _wrap_line(line: str, width: int) -> Iterator[str]:
+    """Yield the pieces of a line. The later ones hang below its last column that leaves enough room."""
+    gaps = re.finditer(r"  +", click.unstyle(line)[: width // 3])
+    indent = " " * (max((gap.end() for gap in gaps), default=0) + _HANG)
+    piece = ""
+    for word in _WORD.findall(line):
+        if piece and len(click.unstyle(piece + word)) > width:
+            yield piece
+            piece = indent + word.lstrip()
+        else:
+            piece += word
+    yield piece

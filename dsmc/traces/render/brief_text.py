@@ -1,0 +1,55 @@
+"""The brief story of a trace as text: the headline, and a line for each step of the brief picture."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.traces.formats import Detail
+from dsmc.traces.record.data import TraceData
+from dsmc.traces.story.build import build_story
+from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, Marker, Story
+from dsmc.traces.wording import words
+from dsmc.traces.wording.values import abbreviate, spell
+
+
+def render_brief(trace: TraceData) -> str:
+    """Return the text, ended by a newline."""
+    story = build_story(trace, Detail.BRIEF)
+    heading = dict.fromkeys([story.title, story.context, trace.headline])
+    lines = [*filter(None, heading), ""]
+
+    steps = [step for row in story.rows for step in row.steps if step.number]
+    width = max((len(story.name_lane(step.lane)) for step in steps), default=0)
+    for step in (story.steps[0], *steps):
+        mark = "!" if step.is_faulty and step.number else " "
+        actor = story.name_lane(step.lane)
+        facts = "; ".join(_list_facts(trace, story, step))
+        lines.append(f"{step.number:>4} {mark} {actor:<{width}}  {facts}")
+
+    late = [trace.message(number) for caption in story.late for number in caption.messages]
+    routes = [abbreviate(words.describe_route(trace.lanes, message)) for message in late]
+    ending = [f"still in flight: {route}" for route in routes]
+    ending += [caption.text for caption in story.end]
+    ending += story.reasons
+    if ending:
+        lines += ["", *(f"  {line}" for line in ending)]
+    return "\n".join(lines) + "\n"
+
+
+def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]:
+    """Yield the title of a step, its labels, and what it sends."""
+    step = trace.steps[marker.number]
+    tags = [tag for tag in story.tags if tag.step == step.number]
+    if summaries := [tag.text for tag in tags if tag.emphasis == ROUNDS]:
+        yield from summaries
+        return
+
+    yield abbreviate(step.title)
+    yield from (abbreviate(event) for event in step.said if event not in step.stated)
+    for tag in tags:
+        is_event = any(tag.text == spell(event.text) for event in trace.tags) and step.said
+        if tag.emphasis in (ACTION, FAULT) or is_event:
+            continue
+        is_own = tag.lane in (None, marker.lane)
+        yield tag.text if is_own else f"{story.name_lane(tag.lane)}: {tag.text}"
+    yield from (abbreviate(sent) for sent in words.sends(trace, step) if sent not in step.stated)

@@ -1,0 +1,146 @@
+"""Reduces a story to the figure of a textbook, which has no text beside the lanes.
+
+Labels on the lanes take over what a reader cannot do without: the faults, the actions that start
+something, and the changes of state that are nearest to the violation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.base.frozen import replace
+from dsmc.traces.formats import Detail
+from dsmc.traces.record.components import describe_operations
+from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
+from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, select
+from dsmc.traces.selection.picture import CLOSE, REMOTE
+from dsmc.traces.story import captions
+from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, Arrow, Caption, Row, Story
+from dsmc.traces.story.state_tags import LONGEST, find_tagged
+from dsmc.traces.story.texts import Texts
+from dsmc.traces.wording import words
+from dsmc.traces.wording.values import abbreviate
+
+#: A step gets labels for this many changes, or for all that the property reads.
+_MOST_CHANGES = 2
+
+
+def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
+    """Return the story with labels in place of its captions, and without the rows that are then empty."""
+    rows = [part for row in story.rows for part in row.list_parts()]
+    names: list[Tag] = []
+    values: list[Tag] = []
+    for row in rows:
+        if row.number in texts.summaries:
+            summary = join("; ", [caption.text for caption in row.captions])
+            names.append(Tag(row.number, None, summary, ROUNDS))
+            continue
+        for marker in row.steps:
+            step = trace.steps[marker.number]
+            labels = list(_label_state(trace, texts, step, marker.lane))
+            if name := _name_step(trace, texts, step, has_values=bool(labels)):
+                tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
+                (labels if step.is_interrupted else names).append(tag)
+            values += labels
+
+    has_headline = trace.witness is not None or trace.diagnosis is not None
+    story = replace(
+        story,
+        detail=Detail.BRIEF,
+        tags=(*names, *story.tags, *values),
+        arrows=tuple(_label_stubs(story)),
+        late=tuple(map(_erase, story.late)),
+        reasons=() if has_headline else story.reasons,
+    )
+    needed = set(_list_needed_steps(story))
+    kept = [row for row in rows if any(step.number in needed for step in row.steps)]
+    erased = (Row(row.steps, tuple(map(_erase, row.captions))) for row in kept or rows[:1])
+    return replace(story, rows=tuple(erased))
+
+
+def _label_stubs(story: Story) -> Iterator[Arrow]:
+    """Yield the arrows, with a label for each broadcast that arrives nowhere."""
+    labelled = {(arrow.sent, arrow.label) for arrow in story.arrows if arrow.forms}
+    for arrow in story.arrows:
+        if arrow.is_hidden or (arrow.sent, arrow.label) in labelled:
+            yield arrow
+        else:
+            labelled.add((arrow.sent, arrow.label))
+            yield replace(arrow, forms=(arrow.kind,))
+
+
+def _erase(caption: Caption) -> Caption:
+    return replace(caption, text="")
+
+
+def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) -> str:
+    """Return what a step is, or nothing if its arrows and other labels show that."""
+    title = abbreviate(texts.relabel(step.plain_title))
+    if crash := captions.describe_crash(step):
+        return crash
+    if step.is_interrupted:
+        return "crash"
+    if failures := [operation for operation in step.operations if operation.is_failure]:
+        return describe_operations(failures)
+    if words.is_faulty(trace, step) and step.number:
+        return step.fault if step.received else title
+    if step.restarted or step.sort == "timeout":
+        return title
+
+    if not step.number or step.received or step.sent or captions.has_event_label(trace, step):
+        return ""
+    if captions.is_statement(step):
+        is_in_cycle = trace.loop is not None and step.number > trace.loop
+        is_needed = is_in_cycle or step.number == trace.decisive
+        if has_values or find_tagged(trace, texts, step) or not is_needed:
+            return ""
+    return title
+
+
+def _label_state(trace: TraceData, texts: Texts, step: Step, lane: int | None) -> Iterator[Tag]:
+    """Yield labels for what a step reads of the shared state, changes and emits."""
+    for read in step.reads:
+        if step.thread and read.owner is None and not captions.has_event_label(trace, step):
+            text = Phrase("reads ", equate(read.name, abbreviate(read.now)))
+            yield Tag(step.number, lane, text, STATE)
+
+    for change in _select_changes(trace, texts, step):
+        text = equate(change.name, abbreviate(change.now))
+        if len(text) > LONGEST:
+            text = min(text, abbreviate(words.brief(trace, change, change.owner)), key=len)
+        owner = lane if change.owner in (None, step.lane) else change.owner
+        yield Tag(step.number, owner, text, WITNESS if change in step.cited else STATE)
+
+    for event in step.emits:
+        yield Tag(step.number, lane, event)
+
+
+def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
+    """Return the changes that matter most, apart from those that have a label at every level."""
+    tagged = find_tagged(trace, texts, step)
+    distances = {}
+    for change in captions.list_changes(texts, step):
+        if change.place and change.was != change.now and change not in tagged:
+            distances[change] = captions.rank_change(trace, step, change)
+
+    horizon = CLOSE if captions.has_event_label(trace, step) else REMOTE
+    related = [change for change in distances if distances[change] < horizon]
+    room = max(0, _MOST_CHANGES - len(tagged))
+    nearest = sorted(related, key=distances.__getitem__)[:room]
+    return [change for change in related if change in nearest or words.is_relevant(trace, change)]
+
+
+def _list_needed_steps(story: Story) -> Iterator[int | None]:
+    """Yield the steps at which something is drawn, and those that a sentence cites."""
+    yield from (step.number for step in story.steps if step.mark or step.fold)
+    yield from (tag.step for tag in story.tags)
+    for arrow in story.arrows:
+        if not arrow.is_hidden:
+            yield from (arrow.sent, arrow.ended)
+    for spans in (story.operations, story.outages, story.partitions, story.timers):
+        for span in spans:
+            yield from (span.begun, span.ended)
+    for edge in story.edges:
+        yield from (edge.source, edge.target)
+    for text in (story.title, story.context, *story.reasons, *(line.text for line in story.end)):
+        yield from (reference.number for reference in select(text, StepRef))
