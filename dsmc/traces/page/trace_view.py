@@ -40,35 +40,44 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     short = build_story(trace) if with_story else None
     assert trace.execution is not None
     system = trace.execution.system
-    variables = {v: name for v in system.variables if not v.shown_at and (name := name_variable(v))}
+    variables = {}
+    for variable in system.variables:
+        if not variable.shown_at and (name := name_variable(variable)):
+            variables[variable] = name
     declared = (v.span for v in variables if v.span.source.name and not v.is_in_component)
     spans = [next(declared, NOWHERE), *map(where, trace.execution.steps)]
     steps = [
         {**view_step(trace, step), "source": locate(span), "values": {}}
         for step, span in zip(trace.steps, spans, strict=True)
     ]
+
     threads = list(_list_threads(trace, system))
-    previous: list[str] = []
-    for step, state, told in zip(steps, trace.states, trace.steps, strict=False):
-        entries = [*_list_abstract(trace, told), *_list_entries(variables, state)]
-        entries += [(entry, values[told.number]) for entry, values in threads]
-        texts = [text for _, text in entries]
-        step["values"] = {n: text for n, text in enumerate(texts) if previous[n : n + 1] != [text]}
+    previous: dict[int, str] = {}
+    for view, state, step in zip(steps, trace.states, trace.steps, strict=False):
+        entries = [*_list_abstract(trace, step), *_list_entries(variables, state)]
+        entries += [(entry, values[step.number]) for entry, values in threads]
+        texts = {row: text for row, (_, text) in enumerate(entries)}
+        view["values"] = {row: text for row, text in texts.items() if previous.get(row) != text}
         previous = texts
+
+    operations = [{name: getattr(bar, name) for name in bar._fields} for bar in trace.operations]
+    sources = {span.source.name: span.source.text for span in spans if span.source.name}
+    diagrams = {"diagram": _view_diagram(full), "story": None, "brief": None}
+    if short:
+        diagrams["story"] = _view_diagram(short)
+        diagrams["brief"] = _view_diagram(build_story(trace, Detail.BRIEF))
     return {
         "name": trace.name,
         **_view_header(trace, short or full),
         "good": trace.is_good,
-        "diagram": _view_diagram(full),
-        "story": short and _view_diagram(short),
-        "brief": short and _view_diagram(build_story(trace, Detail.BRIEF)),
+        **diagrams,
         "loop": trace.loop,
         "lanes": [lane.name for lane in trace.lanes],
         "entries": [entry for entry, _ in entries],
         "steps": steps,
-        "messages": [_view_message(message) for message in trace.messages],
-        "operations": [{f: getattr(o, f) for f in o._fields} for o in trace.operations],
-        "sources": {span.source.name: span.source.text for span in spans if span.source.name},
+        "messages": list(map(_view_message, trace.messages)),
+        "operations": operations,
+        "sources": sources,
     }
 
 
@@ -78,19 +87,21 @@ def _view_header(trace: TraceData, story: Story) -> Data:
     details = trace.reasons if trace.witness else ()
     quoted = len(words.summarise(trace.doc)) if trace.witness else 0
     reasons = [trace.witness.context if trace.witness else "", *story.reasons]
+    reasons = [reason for reason in reasons if reason and reason not in details]
     return {
         "headline": trace.headline,
         "anomaly": title if trace.diagnosis or trace.witness else "",
         "doc": " ".join(trace.doc.split())[quoted:],
-        "reasons": [one for one in reasons if one and one not in details],
-        "details": [one for one in details if one not in title],
+        "reasons": reasons,
+        "details": [detail for detail in details if detail not in title],
     }
 
 
 def _view_diagram(story: Story) -> Data:
     """Return a diagram. A step that is not drawn has no height, and lies where the next begins."""
     layout = Layout(story)
-    tops = {y: y - 11 for y in layout.ys.values()} | {r.y: r.top for r in layout.rows.values()}
+    tops = {middle: middle - 11 for middle in layout.ys.values()}
+    tops |= {band.y: band.top for band in layout.rows.values()}  # for the first line of a row
     drawn = {step.number: tops[layout.ys[step.number]] for row in story.rows for step in row.steps}
     bottoms = dict(pairwise([*sorted(set(drawn.values())), layout.epilogue.top]))
     rows = []
@@ -164,9 +175,9 @@ def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list
         for node in range(counter.owner.size):
             lane = counter.owner.first + node
             threads = {step.thread for step in trace.steps if step.lane == lane and step.thread}
-            own = {one.number: one for one in threads if one.process == counter.subject}
-            for number, one in sorted(own.items()):
-                name = name_thread(one, threads) if len(threads) > 1 else one.title
+            own = {thread.number: thread for thread in threads if thread.process == counter.subject}
+            for number, thread in sorted(own.items()):
+                name = name_thread(thread, threads) if len(threads) > 1 else thread.title
                 texts = [_show_thread(system, counter, node, number, s) for s in trace.states]
                 yield {"lane": lane, "storage": counter.storage.value, "name": name}, texts
 

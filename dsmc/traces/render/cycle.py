@@ -27,6 +27,7 @@ def render(guarantee: str, anomaly: Anomaly) -> str:
         label = quote(f"  {n}. {edge.kind}" + (f" (key {edge.key})  " if edge.key else "  "))
         colour = quote(colour_dependency(edge.kind))
         look = f"label={label}, color={colour}, fontcolor={colour}"
-        look += ", style=dashed" * (label_dependency(edge.kind) == "rw")
+        if label_dependency(edge.kind) == "rw":
+            look += ", style=dashed"
         lines.append(f"  {nodes[edge.before]} -> {nodes[edge.after]} [{look}];")
     return "\n".join(lines) + "\n}\n"

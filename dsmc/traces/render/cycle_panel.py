@@ -24,6 +24,8 @@ _COLOURS = {"ww": BLUE, "wr": GREEN, "rw": RED}
 _ACCESSES = 12  # further accesses of a transaction are only counted
 _COLUMNS = 32  # of the label between two boxes
 _PAD = 14.0
+_TOP = 32.0  # of the boxes
+_SMALL_LINE = 14
 _SMALL = Style(size=10)
 _CHAR = _SMALL.measure(" ")
 
@@ -58,33 +60,46 @@ def _draw_cycle(anomaly: Anomaly) -> Drawing:
     """The transactions in a row. Each arrow leads to the next, and the last one back below them."""
     accesses = {name: list_accesses(own) for name, own in anomaly.transactions}
     labels = [_wrap(edge) for edge in anomaly.dependencies]
-    height = max(
-        (max(map(len, accesses.values())) + 1) * LINE + 10, max(map(len, labels)) * 14 + 30
-    )
+    tallest_box = (max(map(len, accesses.values())) + 1) * LINE + 10
+    tallest_label = max(map(len, labels)) * _SMALL_LINE + 30
+    height = max(tallest_box, tallest_label)
+
     shapes: list[Shape] = [Text(_PAD, 16, "Dependency cycle", Style(bold=True))]
-    x, top, bottom = _PAD, 32.0, 32.0 + height
+    x = _PAD
     for edge, label in zip(anomaly.dependencies, labels, strict=True):
-        lines, colour = accesses[edge.before], colour_dependency(edge.kind)
+        lines = accesses[edge.before]
         width = max(map(Style().measure, (edge.before, *lines))) + 20
-        shapes += [
-            Box(x, top, width, height, "#eff6ff", BLUE, rounded=True),
-            Text(x + 10, top + 13, edge.before, Style(bold=True)),
-            *(Text(x + 10, top + 13 + n * LINE, line) for n, line in enumerate(lines, start=1)),
-        ]
-        if edge is anomaly.dependencies[-1]:
-            start, tip, y = (x + 40, bottom), (_PAD + 40, bottom), bottom + 30
-            points = connect(start, (start[0], y), (tip[0], y), (tip[0], bottom + TIP))
-            label_x, label = tip[0], textwrap.wrap(_describe(edge), int((x + width - 60) / _CHAR))
-            x += width
-        else:
-            label_x, y = x + width + 10, top + 13
-            tip = (label_x + max(map(_SMALL.measure, label)) + 10, y)
-            points, x = connect((x + width, y), (tip[0] - TIP, y)), tip[0]
-        shapes.append(Curve(points, colour, width=2, tip=tip))
-        shapes += (Text(label_x, y + 14 * n, line, _SMALL) for n, line in enumerate(label, start=1))
-    bottom = y + 14 * len(label) + _PAD
-    border = Box(0, 0, x + _PAD, bottom, WHITE, PALE, rounded=True)
-    return Drawing("", border.width, bottom, (Group("cycle", (border, *shapes)),))
+        box = Box(x, _TOP, width, height, "#eff6ff", BLUE, rounded=True)
+        y = _TOP + 13
+        shapes += [box, Text(x + 10, y, edge.before, Style(bold=True))]
+        shapes += (Text(x + 10, y + n * LINE, line) for n, line in enumerate(lines, start=1))
+        x += width
+        if edge is not anomaly.dependencies[-1]:
+            next_x = x + max(map(_SMALL.measure, label)) + 20
+            shaft = connect((x, y), (next_x - TIP, y))
+            shapes.append(Curve(shaft, colour_dependency(edge.kind), width=2, tip=(next_x, y)))
+            shapes += _write_below(label, x + 10, y)
+            x = next_x
+
+    arrow, texts = _draw_closing_edge(anomaly.dependencies[-1], box)
+    border = Box(0, 0, x + _PAD, texts[-1].y + _PAD, WHITE, PALE, rounded=True)
+    panel = Group("cycle", (border, *shapes, arrow, *texts))
+    return Drawing("", border.width, border.height, (panel,))
+
+
+def _draw_closing_edge(edge: Dependency, last: Box) -> tuple[Curve, list[Text]]:
+    """Return the arrow from the last box back to the first, and its label."""
+    start_x, end_x = last.x + 40, _PAD + 40
+    top = last.y + last.height
+    bottom = top + 30
+    shaft = connect((start_x, top), (start_x, bottom), (end_x, bottom), (end_x, top + TIP))
+    arrow = Curve(shaft, colour_dependency(edge.kind), width=2, tip=(end_x, top))
+    lines = textwrap.wrap(_describe(edge), int((last.x + last.width - 60) / _CHAR))
+    return arrow, _write_below(lines, end_x, bottom)
+
+
+def _write_below(lines: list[str], x: float, y: float) -> list[Text]:
+    return [Text(x, y + _SMALL_LINE * n, line, _SMALL) for n, line in enumerate(lines, start=1)]
 
 
 def _describe(edge: Dependency) -> str:

@@ -19,8 +19,13 @@ _HEAD = Style(WHITE, bold=True)
 def place_lanes(names: Sequence[str], *, with_arrows: bool) -> tuple[list[float], float]:
     """The x of each lane, and of the text column on their right."""
     head = max((_HEAD.measure(name) for name in names), default=0) + 16
-    gap = max(head + 10, min(170, max(80, 460 // (len(names) or 1))) if with_arrows else 60)
-    edge = max(head / 2, 44 if with_arrows else 34)
+    if with_arrows:
+        share = 460 // max(1, len(names))
+        least_gap, least_edge = min(170, max(80, share)), 44
+    else:
+        least_gap, least_edge = 60, 34
+    gap = max(head + 10, least_gap)
+    edge = max(head / 2, least_edge)
     xs = [MARGIN + 8 + edge + n * gap for n in range(len(names))]
     return xs, max(xs, default=0) + edge + 10
 
@@ -46,14 +51,17 @@ def frame(
     title = Style(GREEN if good else RED, bold=True, size=14)
     heading: list[Shape] = []
     y = 4.0
-    titles = ((body.title, title), (context, Style(title.colour, size=12)))
-    for text, style in (*titles, *((one, Style(GREY)) for one in subtitles)):
+    titles = [(body.title, title), (context, Style(title.colour, size=12))]
+    titles += [(subtitle, Style(GREY)) for subtitle in subtitles]
+    for text, style in titles:
         for line in wrap_values(text, int(room / style.measure(" "))):
             y += style.size + 6
             heading.append(Text(MARGIN, y, line, style))
     offset = y + 18 - HEAD_TOP
     groups = [Group("heading", tuple(heading)), *shift(body.groups, 0, offset)]
-    top, lines = body.height + offset, list[Shape]()
+
+    top = body.height + offset
+    lines: list[Shape] = []
     for sentence in sentences:
         indent = " " * (len(sentence) - len(sentence.lstrip()) + 4)
         for line in textwrap.wrap(sentence, int((room - 20) / CHAR), subsequent_indent=indent):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, pairwise, product
+from typing import NamedTuple
 
 from dsmc.base.limits import poll
 from dsmc.traces.render.shapes import TIP, Box, Curve, Point, Shape, Text, connect, move
@@ -19,6 +20,20 @@ _RESERVED_COST = 1000  # a label may cover an arrow, but not another label
 _CLEARANCE = 4.0  # between an arrow and an event that it passes
 _ABOVE_TIP = 20.0  # a label this far above an arrow's tip clears the circle of the step
 _LABEL_MARGINS = (26, 11)  # between a label and other arrows: the preferred one, and the least
+
+
+class _Cost(NamedTuple):
+    """The cells in which a route meets something, the worst kind first."""
+
+    events: int
+    labels: int
+    arrows: int
+
+
+class _Route(NamedTuple):
+    cost: _Cost
+    curve: Curve
+    cells: set[Cell]
 
 
 class Router:
@@ -72,9 +87,9 @@ class Router:
 
         A route `via` a given corner is preferred, and may run along others.
         """
-        tried: list[tuple[tuple[int, ...], Curve, set[Cell]]] = []
+        tried: list[_Route] = []
         preferred = [(via,)] if via else []
-        for corners in chain(preferred, _detours(start, end)):
+        for corners in chain(preferred, _list_detours(start, end)):
             if not all(self._left <= x <= self._right for x, _ in corners):
                 continue
             path = (start, *corners, end)
@@ -84,11 +99,12 @@ class Router:
             cells = set(map(_locate, _sample(points)))
             hits = sum(not self._near[c] <= {start, end} for c in cells & self._near.keys())
             shared = 0 if corners in preferred else len(cells & self._arrows)
-            cost = (hits, len(cells & self._avoided), shared if shared > len(cells) * 0.4 else 0)
-            tried.append((cost, Curve(points, colour, tip=last if tip else None), cells))
+            runs_along = shared > len(cells) * 0.4  # merely to cross an arrow costs nothing
+            cost = _Cost(hits, len(cells & self._avoided), shared if runs_along else 0)
+            tried.append(_Route(cost, Curve(points, colour, tip=last if tip else None), cells))
             if not any(cost):
                 break
-        _, curve, cells = min(tried, key=lambda one: one[0])
+        _, curve, cells = min(tried, key=lambda route: route.cost)
         self._arrows |= cells
         if curve.tip is not None:
             x, y = curve.points[-1]
@@ -99,7 +115,9 @@ class Router:
         """The ends of a short line to the left (-1) or right (1), whose end mark covers nothing."""
 
         def count_conflicts(end: Point) -> tuple[int, int]:
-            mark = set(_cover(end[0] - radius - 1, end[1] - radius - 1, *[2 * radius + 2] * 2))
+            x, y = end
+            reach = radius + 1
+            mark = set(_cover(x - reach, y - reach, 2 * reach, 2 * reach))
             line = set(map(_locate, _sample(connect(move(start, end, 16), end))))
             hits = sum(self._near[cell] != {start} for cell in line & self._near.keys())
             hits += len(mark & self._arrows) + len(mark & self._reserved)
@@ -134,24 +152,15 @@ class Router:
         others = self._arrows.difference(map(_locate, points))
         for sibling in bundle:
             others.difference_update(map(_locate, _sample(sibling.points)))
-        order = sorted(range(0, len(points), 4), key=lambda n: abs(n - len(points) * 0.6))
-        offsets = ((-width / 2, -10), (5, -8), (-width - 5, -8), (5, 9), (-width - 5, 9))
-        places: list[tuple[int, Point]] = list(product(order, offsets))
-        if points[0][1] == points[-1][1]:  # between level arrows, a label belongs to the lower one
-            places.sort(key=lambda place: place[1][1] > 0)
+        beside, at_tip = _list_label_places(points, width)
 
         margins: Sequence[int] = (*_LABEL_MARGINS, 0) if style.bold else _LABEL_MARGINS
         if is_needed:
             margins = (0,)
-        # Where other arrows cross this one all along, there may still be room above its tip.
-        side = 1 if points[0][0] < points[-1][0] else -1
-        at_tip = [(-1, (-width / 2, -_ABOVE_TIP)), (-1, (side * 14 - width / 2, -_ABOVE_TIP))]
-        for tried, obstacles, margin in product(
-            (places, at_tip), (self._reserved, self._solid), margins
+        for places, obstacles, margin in product(
+            (beside, at_tip), (self._reserved, self._solid), margins
         ):
-            for n, (dx, dy) in tried:
-                x = points[n][0] + dx
-                y = points[n][1] + dy
+            for x, y in places:
                 if not self._is_free(x, y, width, obstacles):
                     continue
                 around = _cover(x - 6, y - margin, width + 12, 2 * margin)
@@ -179,7 +188,26 @@ class Router:
         )
 
 
-def _detours(start: Point, end: Point) -> Iterator[tuple[Point, ...]]:
+def _list_label_places(points: Sequence[Point], width: float) -> tuple[list[Point], list[Point]]:
+    """Return where a label may start beside an arrow, from its middle outwards, and above its tip."""
+    start_x, start_y = points[0]
+    tip_x, tip_y = points[-1]
+    order = sorted(range(0, len(points), 4), key=lambda n: abs(n - len(points) * 0.6))
+    anchors = [points[n] for n in order]
+    above = [(-width / 2, -10), (5, -8), (-width - 5, -8)]
+    below = [(5, 9), (-width - 5, 9)]
+    if start_y == tip_y:  # between level arrows, a label belongs to the lower one
+        candidates = [*product(anchors, above), *product(anchors, below)]
+    else:
+        candidates = list(product(anchors, above + below))
+    beside = [(x + dx, y + dy) for (x, y), (dx, dy) in candidates]
+
+    beyond = 14 if start_x < tip_x else -14
+    at_tip = [(tip_x + dx - width / 2, tip_y - _ABOVE_TIP) for dx in (0, beyond)]
+    return beside, at_tip
+
+
+def _list_detours(start: Point, end: Point) -> Iterator[tuple[Point, ...]]:
     """The corners of candidate routes: straight, with one bend, then along a gap between lanes."""
     (x1, y1), (x2, y2) = start, end
     dx, dy = x2 - x1, y2 - y1
@@ -191,9 +219,8 @@ def _detours(start: Point, end: Point) -> Iterator[tuple[Point, ...]]:
             if min(x1, x2) < x < max(x1, x2) and min(y1, y2) <= y <= max(y1, y2):
                 yield ((x, y),)
     side = 1 if dx > 0 else -1
-    for slope, offset in product(
-        (math.copysign(min(abs(dy) / 4, 24), dy), 0), (26, 33, 40, 47, 54)
-    ):
+    descent = math.copysign(min(abs(dy) / 4, 24), dy)
+    for slope, offset in product((descent, 0), (26, 33, 40, 47, 54)):
         for x in (x1 + side * offset, x2 - side * offset):
             yield (x, y1 + slope), (x, y2 - slope)
     if dx:  # between two crowded rows
@@ -203,17 +230,18 @@ def _detours(start: Point, end: Point) -> Iterator[tuple[Point, ...]]:
 
 def _sample(points: Sequence[Point]) -> list[Point]:
     """Closely spaced points along the result of `connect`."""
-    corners = [points[0]]
+    corners = [points[0]]  # of a polyline that follows each cubic Bézier curve
     for n in range(0, len(points) - 1, 3):
         a, b, c, d = (complex(*point) for point in points[n : n + 4])
-        for t in (1.0,) if a == b else (0.2, 0.4, 0.6, 0.8, 1.0):
+        is_straight = a == b
+        for t in (1.0,) if is_straight else (0.2, 0.4, 0.6, 0.8, 1.0):
             p = (1 - t) ** 3 * a + 3 * t * (1 - t) * ((1 - t) * b + t * c) + t**3 * d
             corners.append((p.real, p.imag))
-    found = []
+    samples = []
     for (x1, y1), (x2, y2) in pairwise(corners):
         count = math.ceil(math.hypot(x2 - x1, y2 - y1) / 2)
-        found += [(x1 + (x2 - x1) * n / count, y1 + (y2 - y1) * n / count) for n in range(count)]
-    return [*found, points[-1]]
+        samples += [(x1 + (x2 - x1) * n / count, y1 + (y2 - y1) * n / count) for n in range(count)]
+    return [*samples, points[-1]]
 
 
 def _locate(point: Point) -> Cell:

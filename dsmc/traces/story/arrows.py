@@ -23,15 +23,18 @@ def list_arrows(
     hidden: Collection[int],
 ) -> tuple[Arrow, ...]:
     """Return an arrow for each message. The first call to a component in a line stands for the others."""
-    messages, hidden = [lanes.move_message(m) for m in texts.messages], set(hidden)
+    messages = [lanes.move_message(message) for message in texts.messages]
+    hidden = set(hidden)
     for line in lines:
-        calls: dict[int, list[Message]] = {}
-        for m in (messages[n] for n in line.messages):
-            if not lanes.tracks[m.receiver].role:
-                calls.setdefault(m.receiver, []).append(m)
-        for joined in calls.values():
-            messages[joined[0].number] = _join_calls(joined)
-            hidden.update(m.number for m in joined[1:])
+        calls_by_component: dict[int, list[Message]] = {}
+        for number in line.messages:
+            receiver = messages[number].receiver
+            if not lanes.tracks[receiver].role:
+                calls_by_component.setdefault(receiver, []).append(messages[number])
+        for calls in calls_by_component.values():
+            messages[calls[0].number] = _join_calls(calls)
+            hidden.update(call.number for call in calls[1:])
+
     drawn = [m for m in messages if m.number not in hidden]
     waiting = {*trace.missed, *trace.awaited, *texts.held}
     forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
@@ -64,19 +67,28 @@ def _join_calls(calls: Sequence[Message]) -> Message:
     return replace(calls[0], kind=label, text=str(label), label=label)
 
 
-def _emphasise(trace: TraceData, m: Message) -> str:
-    """A message is `late` if it loses the race that causes the violation, or is outdated."""
-    if m.number in trace.missed:
+def _emphasise(trace: TraceData, message: Message) -> str:
+    if message.number in trace.missed:
         return "missed"
-    races = (cause for cause in trace.culprits if cause.overtaken_by is not None)
-    if m.fate == "received" and any(m.sent < cause.step == m.ended for cause in races):
+    if _is_late(trace, message):
         return "late"
-    for cause in trace.findings:
-        if isinstance(cause, Outdated) and m.fate == "received" and m.sent != m.ended:
-            is_at_culprit = m.receiver == trace.steps[cause.step].lane
-            if m.ended in cause.receipts or (m.ended in cause.leading and is_at_culprit):
-                return "late"
-    return "chain" if m.number in trace.chain else ""
+    return "chain" if message.number in trace.chain else ""
+
+
+def _is_late(trace: TraceData, message: Message) -> bool:
+    """Does a message lose a race, or is it outdated when it arrives?"""
+    if message.fate != "received" or message.sent == message.ended:
+        return False
+    losers = {culprit.step for culprit in trace.culprits if culprit.overtaken_by is not None}
+    if message.ended in losers:
+        return True
+    for finding in trace.findings:
+        if isinstance(finding, Outdated):
+            is_at_culprit = message.receiver == trace.steps[finding.step].lane
+            leads_to_it = is_at_culprit and message.ended in finding.leading
+            if leads_to_it or message.ended in finding.receipts:
+                return True
+    return False
 
 
 def _colour(trace: TraceData, m: Message) -> str:
@@ -86,4 +98,6 @@ def _colour(trace: TraceData, m: Message) -> str:
     is_fault = m.fate == "lost" or m.forger is not None or m.copy_of is not None
     if is_fault or emphasis == "late":
         return ORANGE
-    return BLUE if emphasis == "chain" else INK if m.fate == "received" else GREY
+    if emphasis == "chain":
+        return BLUE
+    return INK if m.fate == "received" else GREY

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import pairwise, zip_longest
+from itertools import chain, pairwise, zip_longest
 from typing import NamedTuple
 
 from dsmc.base.frozen import cache_on_node, replace
@@ -12,7 +12,7 @@ from dsmc.ir.system import Purpose
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, Tag, TraceData
 from dsmc.traces.record.phrases import StepRef, select
-from dsmc.traces.record.timers import Ending
+from dsmc.traces.record.timers import Countdown, Ending
 from dsmc.traces.selection.picture import Keep, Omit, find_last_tests, find_marked
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
@@ -138,21 +138,27 @@ def build_full_story(trace: TraceData) -> Story:
 def _assemble(
     trace: TraceData, texts: Texts, lanes: ThreadLanes, rows: _Rows, hidden: Collection[int]
 ) -> Story:
-    folds = {number: one.steps[-1] for one in rows.repetitions for number in one.steps}
+    """Return the story with these rows, and with everything on the lane of its thread."""
+    folds = {number: fold.steps[-1] for fold in rows.repetitions for number in fold.steps}
     markers = tuple(_list_markers(trace, texts, lanes, folds))
-    drawn = [step for row in rows.steps for step in row]
-    arrows = list_arrows(trace, texts, lanes, (line for row in rows.lines for line in row), hidden)
+    story_rows = [
+        Row(tuple(markers[step.number] for step in steps), lines)
+        for steps, lines in zip(rows.steps, rows.lines, strict=True)
+    ]
+    arrows = list_arrows(trace, texts, lanes, chain(*rows.lines), hidden)
     partitions = tuple(_list_partitions(trace, lanes))
-    late = captions.describe_late(trace, texts, lanes)
-    timers = tuple(_list_timers(texts, rows))
-    single = [step for step in drawn if step.number not in texts.summaries]
-    tags = (
-        *trace.tags,
-        *list_state_tags(trace, texts, single),
-        *(Tag(one.begun, one.lane, one.text, one.look) for one in timers),
-    )
+    timers = list(_list_timers(texts, rows))
+
+    drawn = list(chain(*rows.steps))
+    unfolded = [step for step in drawn if step.number not in texts.summaries]
+    tags = [*trace.tags, *list_state_tags(trace, texts, unfolded)]
+    tags += [Tag(timer.begun, timer.lane, timer.text, timer.look) for timer in timers]
+
+    tags = [replace(tag, lane=lanes.locate(tag.lane, tag.step)) for tag in tags]
+    timers = [replace(timer, lane=lanes.locate(timer.lane, timer.begun)) for timer in timers]
+    bars = [replace(bar, lane=lanes.locate(bar.lane, bar.begun)) for bar in trace.operations]
     used = {markers[step.number].lane for step in drawn}
-    used |= {one.receiver if one.fate == "received" else one.source for one in arrows}
+    used |= {arrow.receiver if arrow.fate == "received" else arrow.source for arrow in arrows}
     return Story(
         spec=trace.spec,
         title=words.title(trace),
@@ -161,23 +167,20 @@ def _assemble(
         lanes=lanes.tracks,
         order=order_lanes(lanes.tracks, used, partitions, arrows),
         steps=markers,
-        rows=tuple(
-            Row(tuple(markers[step.number] for step in steps), lines)
-            for steps, lines in zip(rows.steps, rows.lines, strict=True)
-        ),
+        rows=tuple(story_rows),
         arrows=arrows,
-        tags=tuple(replace(tag, lane=lanes.locate(tag.lane, tag.step)) for tag in tags),
-        operations=tuple(replace(o, lane=lanes.locate(o.lane, o.begun)) for o in trace.operations),
+        tags=tuple(tags),
+        operations=tuple(bars),
         outages=(*_list_outages(trace, lanes), *_list_pauses(trace, lanes)),
         partitions=partitions,
-        timers=tuple(replace(one, lane=lanes.locate(one.lane, one.begun)) for one in timers),
+        timers=tuple(timers),
         clock=texts.axis.key,
         edges=tuple(_list_edges(trace)),
         anomaly=trace.anomaly,
         loop=None if trace.stays else trace.loop,
-        late=tuple(late),
+        late=tuple(captions.describe_late(trace, texts, lanes)),
         end=tuple(captions.describe_end(trace)),
-        reasons=tuple(words.why(replace(trace, causes=tuple(map(texts.relabel, trace.causes))))),
+        reasons=tuple(words.why(trace)),
         has_turning_point=bool(trace.turning_point),
         colour=captions.colour_verdict(trace),
         detail=Detail.FULL,
@@ -239,10 +242,10 @@ def _fold_rows(trace: TraceData, texts: Texts, hidden: Collection[int], named: s
 
 def _list_folded_messages(trace: TraceData, repetitions: Sequence[Repetition]) -> Iterator[int]:
     """Yield the messages that folded rounds send, unless a step outside all folds ends them."""
-    folded = {number for one in repetitions for number in one.steps}
-    for m in trace.messages:
-        if m.sent in folded and (m.ended is None or m.ended in folded):
-            yield m.number
+    folded = {number for repetition in repetitions for number in repetition.steps}
+    for message in trace.messages:
+        if message.sent in folded and (message.ended is None or message.ended in folded):
+            yield message.number
 
 
 def _list_used_lanes(story: Story) -> tuple[int, ...]:
@@ -280,14 +283,22 @@ def _list_timers(texts: Texts, rows: _Rows) -> Iterator[Timer]:
     """Yield the bars that start at a drawn step. The entries of a map of timers look alike."""
     looks: dict[str, str] = {}
     drawn = {step.number for row in rows.steps for step in row} - {*texts.repeated}
-    moved = {one: series.steps[-1].number for series in rows.series for one in series.countdowns}
-    for one in (one for one in texts.countdowns if one.begun in drawn or one in moved):
-        is_unnamed = one.variable.purpose is Purpose.TIMER
-        name = texts.axis.name_timer(one) if is_unnamed else one.variable.name
-        look = looks.setdefault(name, TIMER_LOOKS[len(looks) % len(TIMER_LOOKS)])
-        text, expires = texts.axis.describe(one), one.ending is Ending.EXPIRED
+    moved: dict[Countdown, int] = {}  # a countdown that starts in folded rounds starts at their row
+    for series in rows.series:
+        moved |= dict.fromkeys(series.countdowns, series.steps[-1].number)
+
+    for countdown in texts.countdowns:
+        if countdown.begun not in drawn and countdown not in moved:
+            continue
+        is_unnamed = countdown.variable.purpose is Purpose.TIMER
+        name = texts.axis.name_timer(countdown) if is_unnamed else countdown.variable.name
         yield Timer(
-            one.change.owner or 0, text, moved.get(one, one.begun), one.ended, expires, look
+            lane=countdown.change.owner or 0,
+            text=texts.axis.describe(countdown),
+            begun=moved.get(countdown, countdown.begun),
+            ended=countdown.ended,
+            expires=countdown.ending is Ending.EXPIRED,
+            look=looks.setdefault(name, TIMER_LOOKS[len(looks) % len(TIMER_LOOKS)]),
         )
 
 
@@ -295,7 +306,7 @@ def _list_outages(trace: TraceData, lanes: ThreadLanes) -> Iterator[Outage]:
     for step in trace.steps:
         for node in step.crashed:
             later = trace.steps[step.number :]
-            ended = next((one.number for one in later if node in one.restarted), None)
+            ended = next((other.number for other in later if node in other.restarted), None)
             kind = "byzantine" if step.fault == BYZANTINE else "down"
             for lane in lanes.widen([node]):
                 yield Outage(lane, step.number, ended, kind)

@@ -323,7 +323,9 @@ def _states(decision: str, read: Change) -> bool:
 
 def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> str:
     """Return where a value came from, unless the previous step wrote it. A tick has no row to refer to."""
-    origin = trace.execution and read.place and find_origin(trace, locate(read.place), step.number)
+    if trace.execution is None or read.place is None:
+        return ""
+    origin = find_origin(trace, locate(read.place), step.number)
     if not origin or origin.step in texts.repeated:
         return ""
     if origin.cause is Cause.CRASH:
@@ -331,8 +333,9 @@ def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> st
     if origin.cause is Cause.WRITE:
         is_recent = origin.step == step.number - 1
         return "" if is_recent else fill(" (since {})", StepRef(origin.step))
-    for one in texts.countdowns:
-        if (one.change.place, one.ended, one.ending) == (read.place, origin.step, Ending.EXPIRED):
+    for timer in texts.countdowns:
+        expires_there = timer.ending is Ending.EXPIRED and timer.ended == origin.step
+        if expires_there and timer.change.place == read.place:
             return f" (expired at {texts.axis.labels[origin.step]})"
     return ""
 

@@ -13,13 +13,14 @@ def add_arithmetic_lines(step: Step, decisions: Sequence[str]) -> list[str]:
     """Return the decisions of a step between its picks and its calculations. A pick that is also one of
     its changes is left to those, and a calculation that a decision has is not repeated. Nor is the title.
     """
-    picks = [_describe_pick(one) for one in step.picks if one not in step.changes]
-    stated = [_list_facts(text) for text in decisions]
-    calculations = [
-        one
-        for one in step.calculations
-        if not ((facts := _list_facts(one)) and any(facts <= own for own in stated))
-    ]
+    picks = [_describe_pick(pick) for pick in step.picks if pick not in step.changes]
+    stated = [_list_facts(decision) for decision in decisions]
+    calculations = []
+    for calculation in step.calculations:
+        facts = _list_facts(calculation)
+        is_repeated = facts and any(facts <= known for known in stated)
+        if not is_repeated:
+            calculations.append(calculation)
     decisions = [line for line in decisions if line != quote(step.plain_title)]
     return [*picks, *decisions, *calculations]
 

@@ -27,34 +27,37 @@ from dsmc.traces.record.phrases import (
 
 def choose_excerpts(trace: TraceData, marked: Collection[int]) -> dict[int, str]:
     """Return the head of each marked step whose guard is not stated, to show what it fails to test."""
-    found: dict[str, int] = {}
     run = trace.execution
     if run is None or trace.verdict != "violated":
         return {}
-    for n in sorted(n for n in marked if n and not trace.steps[n].operations):
-        span = run.steps[n - 1].action.origin.span
+    last_steps: dict[str, int] = {}  # by the code, which is quoted only once
+    for number in sorted(marked):
+        step = trace.steps[number]
+        if not number or step.operations:
+            continue
+        span = run.steps[number - 1].action.origin.span
         syntax = find_statement(span) if is_written(span) else None
-        quoted = (code.span for line in trace.steps[n].branches for code in select(line, Code))
         guard = getattr(syntax, "when", None)
-        if syntax and guard and not any(is_inside(one, guard.span) for one in quoted):
-            found[write_span(find_head(syntax.span))] = n
-    return {number: code for code, number in found.items()}
+        quoted = (code for line in step.branches for code in select(line, Code))
+        if syntax and guard and not any(is_inside(code.span, guard.span) for code in quoted):
+            last_steps[write_span(find_head(syntax.span))] = number
+    return {number: code for code, number in last_steps.items()}
 
 
 def list_mentions(text: str) -> set[str]:
     """Return the names in a text, and its nodes and other simple values."""
-    found = {term.head for term in list_terms(text) if not term.items}
+    names = {term.head for term in list_terms(text) if not term.items}
     for part in list_parts(text):
         match part:
             case Name(name):
-                found.add(name)
+                names.add(name)
             case Arguments(items):
-                found.update(one.name for one in items)
+                names.update(argument.name for argument in items)
             case Code(span):
-                found.update(map(_read_name, list_syntax(span)))
+                names.update(map(_read_name, list_syntax(span)))
             case Prose():
-                found.update(_list_words(part))
-    return found - {""}
+                names.update(_list_words(part))
+    return names - {""}
 
 
 def _read_name(node: Node) -> str:
@@ -78,12 +81,12 @@ def describe_constants(trace: TraceData, texts: Collection[str]) -> tuple[str, .
     An imported file writes its constants without the name of the import.
     """
     used = set().union(*map(list_mentions, texts))
-    own = trace.execution and trace.execution.system.file
+    own_file = trace.execution and trace.execution.system.file
     names = (pair for text in texts for pair in list_names(text).items())
-    imported = {name for span, name in names if span.source.name != own}
+    imported = {name for span, name in names if span.source.name != own_file}
     values = [
         equate(name, value)
         for name, value in trace.constants
         if name in used or split_qualified(name)[1] in imported
     ]
-    return (Phrase("constants: ", join(", ", values)),) * bool(values)
+    return (Phrase("constants: ", join(", ", values)),) if values else ()

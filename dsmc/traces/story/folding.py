@@ -36,23 +36,31 @@ def fold_steps(
     """Return the steps to draw, row by row. They include those that a text has `named`. The last step of a
     `series` or of some `repetitions` stands alone, for all their steps.
     """
-    alone = {one.steps[-1].number for one in series} | {one.steps[-1] for one in repetitions}
-    omitted = {n for n in texts.selection.find_steps(*Omit) if n not in named} - alone
-    omitted.update(step.number for one in series for step in one.steps[:-1])
-    omitted.update(number for one in repetitions for number in one.steps[:-1])
+    folds = [[step.number for step in rounds.steps] for rounds in series]
+    folds += [list(repetition.steps) for repetition in repetitions]
+    alone = {fold[-1] for fold in folds}
+    omitted = texts.selection.find_steps(*Omit).difference(named, alone)
+    for fold in folds:
+        omitted.update(fold[:-1])
+
     rows = [[trace.steps[0]]]
-    for step in (step for step in trace.steps[1:] if step.number not in omitted):
+    for step in trace.steps[1:]:
+        if step.number in omitted:
+            continue
         row = rows[-1]
         if _may_join(trace, texts, row[-1], step, alone) and _continues(trace, row, step):
             row.append(step)
         else:
             rows.append([step])
+
     for joins_faults in (False, True):
-        for n in reversed(range(2, len(rows) if len(rows) > ROWS + 1 else 0)):
-            end, step = rows[n - 1][-1], rows[n][0]
-            has_fault = words.is_faulty(trace, end) or words.is_faulty(trace, step)
-            if _may_join(trace, texts, end, step, alone) and has_fault == joins_faults:
-                rows[n - 1] += rows.pop(n)
+        if len(rows) <= ROWS + 1:
+            break
+        for place in reversed(range(2, len(rows))):
+            above, below = rows[place - 1][-1], rows[place][0]
+            has_fault = words.is_faulty(trace, above) or words.is_faulty(trace, below)
+            if has_fault == joins_faults and _may_join(trace, texts, above, below, alone):
+                rows[place - 1] += rows.pop(place)
     return rows
 
 
@@ -74,15 +82,20 @@ def _continues(trace: TraceData, row: Sequence[Step], step: Step) -> bool:
     last = row[-1]
     if words.is_faulty(trace, last) or words.is_faulty(trace, step):
         return False
-    if (step.received and trace.message(step.received[0]).sent < step.number) or step.fault:
-        kinds = {trace.message(n).kind for one in (last, step) for n in one.received}
-        has_sent = any(trace.message(n).source == last.lane for n in last.sent)
+    receives_earlier_message = step.received and trace.message(step.received[0]).sent < step.number
+    if receives_earlier_message or step.fault:
+        kinds = {trace.message(number).kind for number in (*last.received, *step.received)}
+        has_sent = any(trace.message(number).source == last.lane for number in last.sent)
         return bool(last.received) and len(kinds) == 1 and not has_sent
-    begins = any(bar.begun == step.number for bar in trace.operations)
-    has_ended = any(bar.ended == one.number for bar in trace.operations for one in row)
-    restarts = any(one.starts_thread for one in trace.steps[last.number + 1 : step.number + 1])
-    is_same = step.thread is not None and step.thread == last.thread
-    return is_same and not (restarts or (begins and has_ended))
+
+    if step.thread is None or step.thread != last.thread:
+        return False
+    if any(later.starts_thread for later in trace.steps[last.number + 1 : step.number + 1]):
+        return False
+    numbers = {earlier.number for earlier in row}
+    has_ended_operation = any(bar.ended in numbers for bar in trace.operations)
+    begins_operation = any(bar.begun == step.number for bar in trace.operations)
+    return not (has_ended_operation and begins_operation)
 
 
 def describe_row(
@@ -120,20 +133,20 @@ def spell_caption(caption: Caption) -> Caption:
     return replace(caption, text=spell(caption.text), short_text=spell(caption.short_text))
 
 
-def describe_folded_rounds(trace: TraceData, one: Repetition) -> tuple[Caption, ...]:
+def describe_folded_rounds(trace: TraceData, fold: Repetition) -> tuple[Caption, ...]:
     """Return the lines that stand for some rounds: their number, and what they change in all. The arrows
     from earlier steps into the rounds end at the first line.
     """
-    arriving = (m for m in trace.messages if m.sent < one.steps.start and m.ended in one.steps)
+    arriving = (m for m in trace.messages if m.sent < fold.steps.start and m.ended in fold.steps)
     messages = tuple(m.number for m in arriving)
-    rounds, steps = describe_repetition(one)
+    rounds, steps = describe_repetition(fold)
     lines = [
-        Caption(rounds, Style(GREY), messages, (one.steps[-1],)),
+        Caption(rounds, Style(GREY), messages, (fold.steps[-1],)),
         Caption(steps, Style(GREY), topic=Topic.EVENT),
     ]
     timers = {v.name for v in list_ticking(trace.execution.system)} if trace.execution else ()
-    for change in list_net_changes(trace, one, only_relevant=True):
-        if not one.rounds and change.place and change.place.variable in timers:
+    for change in list_net_changes(trace, fold, only_relevant=True):
+        if not fold.rounds and change.place and change.place.variable in timers:
             continue
         style = replace(captions.DETAIL, italic=change.ghost)
         lines.append(Caption(words.brief(trace, change, None), style, topic=Topic.CHANGE))
@@ -145,28 +158,29 @@ def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
     the second to stand alone.
     """
     last, step = trace.steps[line.steps[-1]], trace.steps[title.steps[0]]
-    changed = {
-        one.place for other in trace.steps[line.steps[0] : step.number] for one in other.changes
-    }
-    shown = [one for one in step.changes if step.is_summary or one not in step.incidental]
-    if any(one.was and one.place in changed for one in shown):
-        return ""
     if find_marked(trace) & {last.number, step.number} or line.style != title.style:
         return ""
-    instances = {one.instance for other in (last, step) for one in other.operations}
-    # The arrows of a notice and of a call point in opposite directions, so each needs its own line.
-    follows_notice = any(one.description.sense is Sense.NOTICE for one in last.operations)
+    earlier_steps = trace.steps[line.steps[0] : step.number]
+    changed = {change.place for earlier in earlier_steps for change in earlier.changes}
+    for change in step.changes:
+        is_shown = step.is_summary or change not in step.incidental
+        if is_shown and change.was and change.place in changed:
+            return ""
+
     first, *rest = list_parts(title.text)
-    if (
-        last.operations
-        and len(instances) == 1
-        and isinstance(first, Instance)
-        and not step.received
-        and not follows_notice
-    ):
+    if isinstance(first, Instance) and _calls_same_component(last, step):
         text = Phrase(line.text, ", ", *rest)
     elif title.messages or step.is_summary:
         return ""
     else:
         text = join("; ", [line.text, title.text])
     return text if len(text) <= COLUMNS else ""
+
+
+def _calls_same_component(last: Step, step: Step) -> bool:
+    """Can one arrow stand for both steps? That of a notice or a reply points the other way."""
+    if not last.operations or step.received:
+        return False
+    if any(operation.description.sense is Sense.NOTICE for operation in last.operations):
+        return False
+    return len({operation.instance for operation in (*last.operations, *step.operations)}) == 1

@@ -46,18 +46,34 @@ def find_repetitions(trace: TraceData, kept: Collection[int] = ()) -> list[Repet
     most = max(Counter(step.action for step in steps).values(), default=0)
     if most < _FEWEST_ROUNDS + 2 and not is_crowded(trace):
         return []
-    fixed, found, repeats = {*kept, *list_referenced(trace)}, list[Repetition](), set[int]()
-    for _, group in groupby(steps, lambda step: step.number > (trace.loop or 0)):
-        part, shapes = list(group), dict[Hashable, int]()
-        sequence = [shapes.setdefault(_find_shape(trace, step), len(shapes)) for step in part]
-        for starts in _find_periods(sequence):
-            rounds = [range(part[a].number, part[b - 1].number + 1) for a, b in pairwise(starts)]
-            found += (one for one in _split(rounds, fixed) if len(one.steps) >= _FEWEST_STEPS)
-        repeats.update(_list_repeats(trace, part) if trace.loop is not None else ())
-    repeats.update(step.number for step in trace.steps if step.is_routine)
-    if not (repeats and is_crowded(trace)):
-        return found
-    return list(_fold_repeats(trace, repeats.union(*(one.steps for one in found)) - fixed, fixed))
+
+    fixed = {*kept, *list_referenced(trace)}
+    stem = [step for step in steps if step.number <= (trace.loop or 0)]
+    rest = steps[len(stem) :]
+    folds = [*_fold_rounds(trace, stem, fixed), *_fold_rounds(trace, rest, fixed)]
+    if not is_crowded(trace):
+        return folds
+
+    # A crowded run also folds the steps that repeat in no fixed order.
+    repeats = {step.number for step in trace.steps if step.is_routine}
+    if trace.loop is not None:
+        repeats.update(_list_repeats(trace, stem), _list_repeats(trace, rest))
+    if not repeats:
+        return folds
+    repeats.update(*(fold.steps for fold in folds))
+    return list(_fold_repeats(trace, repeats - fixed, fixed))
+
+
+def _fold_rounds(trace: TraceData, steps: Sequence[Step], kept: set[int]) -> Iterator[Repetition]:
+    """Yield the folds in the periodic parts of some steps."""
+    shapes: dict[Hashable, int] = {}
+    sequence = [shapes.setdefault(_find_shape(trace, step), len(shapes)) for step in steps]
+    for bounds in _find_periods(sequence):
+        rounds = [
+            range(steps[start].number, steps[stop - 1].number + 1)
+            for start, stop in pairwise(bounds)
+        ]
+        yield from (fold for fold in _split(rounds, kept) if len(fold.steps) >= _FEWEST_STEPS)
 
 
 def is_crowded(trace: TraceData) -> bool:
@@ -69,12 +85,14 @@ def is_crowded(trace: TraceData) -> bool:
 def _list_repeats(trace: TraceData, steps: Sequence[Step]) -> Iterator[int]:
     """Yield those of some steps that equal an earlier one in all but their timers."""
     assert trace.execution is not None
-    timers, seen = {v.name for v in list_ticking(trace.execution.system)}, set()
+    timers = {timer.name for timer in list_ticking(trace.execution.system)}
+    seen = set()
     for step in steps:
         changes = [c for c in step.changes if c.was != c.now]
         changes = [c for c in changes if not (c.place and c.place.variable in timers)]
         sent = ((m.receiver, m.label) for m in map(trace.message, step.sent))
-        if (effects := (step.lane, step.action, step.title, *changes, *sent)) in seen:
+        effects = (step.lane, step.action, step.title, *changes, *sent)
+        if effects in seen:
             yield step.number
         seen.add(effects)
 
@@ -123,28 +141,38 @@ def _split(rounds: Sequence[range], kept: Collection[int]) -> Iterator[Repetitio
 def list_referenced(trace: TraceData) -> Iterator[int]:
     """Yield the steps that a mark, a sentence, a bar or a highlighted arrow needs."""
     yield from find_marked(trace)
-    yield from (step.number for step in trace.steps if step.absences)
+    for step in trace.steps:
+        is_fault = (step.fault and not step.lost) or step.crashed or step.restarted or step.cut
+        changes_witness = any(change.was != change.now for change in step.cited)
+        if is_fault or changes_witness or step.absences:
+            yield step.number
+
     texts = [words.title(trace), *trace.reasons, *words.why(trace), *words.list_captioned(trace)]
-    texts += [trace.witness.context] if trace.witness else []
-    yield from (one.number for text in texts for one in select(text, StepRef))
+    if trace.witness:
+        texts.append(trace.witness.context)
+    for text in texts:
+        yield from (reference.number for reference in select(text, StepRef))
+
     yield from (tag.step or 0 for tag in trace.tags)
-    yield from (n or 0 for bar in trace.operations for n in (bar.begun, bar.ended))
-    edges = trace.anomaly.dependencies if trace.anomaly else ()
-    yield from (number for edge in edges for number in edge.steps)
+    for bar in trace.operations:
+        yield from (bar.begun, bar.ended or 0)
+    if trace.anomaly:
+        for edge in trace.anomaly.dependencies:
+            yield from edge.steps
+
     highlighted = {*trace.missed, *trace.awaited, *trace.chain}
-    for m in trace.messages:
-        if m.number in highlighted or m.copy_of is not None:
-            original = m if m.copy_of is None else trace.message(m.copy_of)
-            yield from (original.sent, m.sent, m.ended or 0)
-    yield from (step.number for step in trace.steps if step.fault and not step.lost)
-    yield from (step.number for step in trace.steps if step.crashed or step.restarted or step.cut)
-    yield from (step.number for step in trace.steps for one in step.cited if one.was != one.now)
+    for message in trace.messages:
+        if message.copy_of is not None:
+            yield trace.message(message.copy_of).sent
+        if message.copy_of is not None or message.number in highlighted:
+            yield from (message.sent, message.ended or 0)
 
 
 def _find_shape(trace: TraceData, step: Step) -> Hashable:
     """Return what is shown of a step, apart from its numbers and whether a division happens to round."""
     texts = [step.title, *step.branches, *step.said, *step.emits]
-    texts += (text for one in step.changes for text in (one.name, one.was, one.now))
+    for change in step.changes:
+        texts += [change.name, change.was, change.now]
     texts += words.describe_abstract(step)
     sent = [(m.receiver, _mask_text(m.label)) for m in map(trace.message, step.sent)]
     actor = step.lane, step.action, step.thread
@@ -156,6 +184,7 @@ def _mask_text(text: str) -> Hashable:
 
 
 def _mask(part: Part) -> Hashable:
+    """Return a key that is equal for parts which differ only in their integers."""
     match part:
         case Shown() | Term():
             return _mask_term(expand(part))
@@ -177,27 +206,28 @@ def _mask_term(term: Term) -> Hashable:
     return frozenset(items) if is_collection else (term.head, *items)
 
 
-def describe_repetition(one: Repetition) -> tuple[str, str]:
+def describe_repetition(fold: Repetition) -> tuple[str, str]:
     """Return how many rounds a fold hides, and then which steps."""
-    steps = f"{len(one.steps):,} steps: {one.steps[0]} to {one.steps[-1]}"
-    if not one.rounds:
+    steps = f"{len(fold.steps):,} steps: {fold.steps[0]} to {fold.steps[-1]}"
+    if not fold.rounds:
         return "more steps like earlier ones", steps
-    first, last = one.model[0], one.model[-1]
+    first, last = fold.model[0], fold.model[-1]
     model = f"step {first}" if first == last else f"steps {first} to {last}"
-    return f"{one.rounds:,} more rounds like {model}, apart from their numbers", steps
+    return f"{fold.rounds:,} more rounds like {model}, apart from their numbers", steps
 
 
-def list_net_changes(trace: TraceData, one: Repetition, *, only_relevant: bool) -> list[Change]:
+def list_net_changes(trace: TraceData, fold: Repetition, *, only_relevant: bool) -> list[Change]:
     """Return the first and the last value of each variable that the folded steps leave changed."""
-    steps = trace.steps[one.steps.start : one.steps.stop]
-    first = {(c.owner, c.name): c.was for step in reversed(steps) for c in step.changes if c.was}
-    last = {(c.owner, c.name): c for step in steps for c in step.changes if c.was}
-    sliced = steps if one.rounds else trace.explained
-    relevant = {
-        (c.owner, c.name) for step in sliced for c in step.changes if c not in step.incidental
-    }
-    return [
-        replace(change, was=first[key])
-        for key, change in last.items()
-        if first[key] != change.now and (key in relevant or not only_relevant)
-    ]
+    steps = trace.steps[fold.steps.start : fold.steps.stop]
+    changes = [change for step in steps for change in step.changes if change.was]
+    first = {(change.owner, change.name): change for change in reversed(changes)}
+    last = {(change.owner, change.name): change for change in changes}
+    net = {key: replace(change, was=first[key].was) for key, change in last.items()}
+
+    if only_relevant:
+        relevant: set[tuple[int | None, str]] = set()
+        for step in steps if fold.rounds else trace.explained:
+            in_slice = (change for change in step.changes if change not in step.incidental)
+            relevant.update((change.owner, change.name) for change in in_slice)
+        net = {key: change for key, change in net.items() if key in relevant}
+    return [change for change in net.values() if change.was != change.now]

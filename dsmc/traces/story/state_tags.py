@@ -11,18 +11,21 @@ from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate
 
-LONGEST = 32  # a longer tag loses its field names, then the contents of its brackets
+LONGEST = 32  # the characters in a line of a label
 
 
 def find_tagged(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     """Return the changes of a step that fit into a label on a lane."""
-    changes = captions.list_changes(texts, step) if step.number and trace.lanes[0].name else ()
-    return [
-        change
-        for change in changes
-        if words.is_relevant(trace, change) and _find_lane(step, change) is not None
-        if len(_describe(change)) <= LONGEST and change.was != change.now
-    ]
+    has_nodes = bool(trace.lanes[0].name)
+    if not step.number or not has_nodes:
+        return []
+    tagged = []
+    for change in captions.list_changes(texts, step):
+        if change.was == change.now or not words.is_relevant(trace, change):
+            continue
+        if _find_lane(step, change) is not None and len(_describe(change)) <= LONGEST:
+            tagged.append(change)
+    return tagged
 
 
 def list_state_tags(trace: TraceData, texts: Texts, steps: Sequence[Step]) -> Iterator[Tag]:

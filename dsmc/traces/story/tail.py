@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dsmc.base.frozen import replace
-from dsmc.traces.record.data import AnyTrace, Execution, Step
+from dsmc.base.plurals import many
+from dsmc.traces.record.data import AnyTrace, Execution, Message, Step
 from dsmc.traces.record.phrases import Phrase, StepRef, list_parts
 
 
@@ -18,38 +21,19 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
     assert first is not None
     shown = [m for m in trace.messages if max(m.sent, m.ended or 0) > skipped]
     numbers = {message.number: new for new, message in enumerate(shown)}
-    messages = tuple(
-        replace(
-            m,
-            number=numbers[m.number],
-            sent=max(m.sent - skipped, 0),
-            ended=m.ended and m.ended - skipped,
-            copy_of=None if m.copy_of is None else numbers.get(m.copy_of),
+
+    def renumber_message(message: Message) -> Message:
+        return replace(
+            message,
+            number=numbers[message.number],
+            sent=max(message.sent - skipped, 0),
+            ended=message.ended and message.ended - skipped,
+            copy_of=None if message.copy_of is None else numbers.get(message.copy_of),
         )
-        for m in shown
-    )
-    down: set[int] = set()
-    cut = None
-    for step in trace.steps[: skipped + 1]:
-        down, cut = down.union(step.crashed).difference(step.restarted), step.cut or cut
-    earlier = tuple(m.number for m in messages if m.sent == 0)
-    title = f"{skipped:,} earlier step{'s' * (skipped != 1)}"
-    start = Step(
-        0,
-        None,
-        title,
-        "start",
-        "",
-        "",
-        "",
-        earlier,
-        (),
-        (),
-        (),
-        (),
-        crashed=tuple(sorted(down)),
-        cut=cut,
-    )
+
+    messages = tuple(map(renumber_message, shown))
+    earlier = tuple(message.number for message in messages if message.sent == 0)
+    start = _summarise_steps(trace.steps[: skipped + 1], earlier)
 
     def renumber_messages(old: tuple[int, ...]) -> tuple[int, ...]:
         return tuple(numbers[number] for number in old if number in numbers)
@@ -70,13 +54,38 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
         messages=messages,
         states=trace.states[skipped:],
         decisive=trace.decisive and max(trace.decisive - skipped, 0),
-        chain=tuple(numbers[n] for n in trace.chain if n in numbers),
-        missed=tuple(numbers[n] for n in trace.missed if n in numbers),
-        unrelated=tuple(numbers[n] for n in trace.unrelated if n in numbers),
+        chain=renumber_messages(trace.chain),
+        missed=renumber_messages(trace.missed),
+        unrelated=renumber_messages(trace.unrelated),
         execution=Execution(run.system, first, run.steps[skipped:]),
         awaited=(),
         findings=(),  # replays have tested them on the whole run
         culprits=(),
+    )
+
+
+def _summarise_steps(steps: Sequence[Step], sent: tuple[int, ...]) -> Step:
+    """Return a step 0 that leaves the same nodes down, and the same partition, as the first steps."""
+    down: set[int] = set()
+    cut = None
+    for step in steps:
+        down = down.union(step.crashed).difference(step.restarted)
+        cut = step.cut or cut
+    return Step(
+        number=0,
+        lane=None,
+        title=many(len(steps) - 1, "earlier step"),
+        sort="start",
+        fault="",
+        action="",
+        place="",
+        sent=sent,
+        received=(),
+        lost=(),
+        dropped=(),
+        changes=(),
+        crashed=tuple(sorted(down)),
+        cut=cut,
     )
 
 

@@ -85,17 +85,31 @@ class DiagramTexts(Texts):
         self.countdowns = self.axis.choose_countdowns(self.decisions)
         self.held = dict(self.axis.list_held((*trace.missed, *trace.awaited)))
         self._titles = {step.number: describe_test(trace, step) for step in trace.steps}
-        for step in (trace.steps[number] for number in self.decisions):
-            for line in (one for one in self.decisions[step.number] if one in step.sources):
-                code = select(line, Code)[0]
-                if str(code) == step.plain_title and line != quote(code):  # it adds to the title
-                    self._titles[step.number] = line
+        self._use_sources_as_titles()
+        self._shorten_replies()
         for message, simple in zip(trace.messages, self.messages, strict=True):
             if simple is not message:
                 for label in (message.label, message.last_label):
                     self._labels[find_value(label)] = simple.label
-        for step in (one for one in trace.steps if one.received and one.operations):
-            m, result = self.messages[step.received[0]], describe_operations(step.operations)
-            is_reply = list_parts(step.title)[0] == "receive" and m != trace.message(m.number)
-            if is_reply and not step.fault and list_mentions(m.text) <= list_mentions(result):
-                self._titles[step.number] = result  # it has all the values of the reply
+
+    def _use_sources_as_titles(self) -> None:
+        """Replace the statement in a title by the line that has it with its values."""
+        for number, lines in self.decisions.items():
+            step = self._trace.steps[number]
+            for line in lines:
+                if line in step.sources:
+                    code = select(line, Code)[0]
+                    if str(code) == step.plain_title and line != quote(code):
+                        self._titles[number] = line
+
+    def _shorten_replies(self) -> None:
+        """Name the receipt of a component's reply by its result alone, if that has all its values."""
+        for step in self._trace.steps:
+            if step.fault or not (step.received and step.operations):
+                continue
+            message = self.messages[step.received[0]]
+            is_from_component = message != self._trace.message(message.number)
+            is_reply = is_from_component and list_parts(step.title)[0] == "receive"
+            result = describe_operations(step.operations)
+            if is_reply and list_mentions(message.text) <= list_mentions(result):
+                self._titles[step.number] = result

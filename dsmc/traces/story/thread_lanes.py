@@ -4,18 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from itertools import groupby, product
-from typing import overload
+from typing import NamedTuple, overload
 
 from dsmc.base.frozen import replace
 from dsmc.ir.show import show
 from dsmc.ir.system import NoDeadlock
-from dsmc.ir.types import Symbols
+from dsmc.ir.types import Symbols, Value
 from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
 from dsmc.traces.record.phrases import Arguments, Phrase, fill, list_parts
 from dsmc.traces.record.threads import name_thread
 from dsmc.traces.story.model import Arrow, Partition, Track
 
 Lanes = tuple[int, ...]
+
+
+class _Symbol(NamedTuple):
+    """A value that acts like a node."""
+
+    type_name: str
+    value: Value
+    text: str
 
 
 def add_index_lanes(trace: AnyTrace) -> AnyTrace:
@@ -25,7 +33,7 @@ def add_index_lanes(trace: AnyTrace) -> AnyTrace:
     if trace.execution is None or trace.lanes != (Lane("", ""),):
         return trace
     actors = {
-        number: (of.name, value, show(of, value))
+        number: _Symbol(of.name, value, show(of, value))
         for number, taken in enumerate(trace.execution.steps, 1)
         for _, value, of in taken.labels[:1]
         if isinstance(of, Symbols)
@@ -39,11 +47,11 @@ def add_index_lanes(trace: AnyTrace) -> AnyTrace:
             return step
         parts = list(list_parts(step.title))
         for n, part in enumerate(parts):
-            if isinstance(part, Arguments) and str(part.items[0].value) == actor[2]:
+            if isinstance(part, Arguments) and str(part.items[0].value) == actor.text:
                 parts[n] = Arguments(part.items[1:]) if part.items[1:] else ""
         return replace(step, lane=order.index(actor), title=Phrase(*parts))
 
-    lanes = tuple(Lane(name, role) for role, _, name in order)
+    lanes = tuple(Lane(symbol.text, symbol.type_name) for symbol in order)
     return replace(trace, lanes=lanes, steps=tuple(map(move, trace.steps)))
 
 
@@ -110,19 +118,23 @@ def order_lanes(
     The sides of the first partition stand together, and a node outside it goes beside the only side
     that it talks to, or else first.
     """
-    nodes = [one.node for one in tracks]
-    shown = [n for n, node in enumerate(nodes) if n in used or nodes.count(node) < 2]
-    groups = next((one.cut.groups for one in partitions if one.cut.groups), ())
-    sides = {lane: n for n, group in enumerate(groups) for lane in group}
+    nodes = [track.node for track in tracks]
+    shown = [lane for lane, node in enumerate(nodes) if lane in used or nodes.count(node) == 1]
+    groups = next((partition.cut.groups for partition in partitions if partition.cut.groups), ())
+    sides = {lane: side for side, group in enumerate(groups) for lane in group}
 
     def rank(node: int) -> float:
         if node in sides:
             return sides[node]
         if any(tracks[other].role == tracks[node].role for other in sides):
             return 0.5  # it bridges the sides
-        ends = [(one.source, one.receiver) for one in arrows if one.fate == "received"]
-        partners = {sides[n] for pair in ends if node in pair for n in pair if n in sides}
-        return len(groups) if partners == {len(groups) - 1} else -1
+        contacted_sides: set[int] = set()
+        for arrow in arrows:
+            ends = (arrow.source, arrow.receiver)
+            if arrow.fate == "received" and node in ends:
+                contacted_sides.update(sides[end] for end in ends if end in sides)
+        last_side = len(groups) - 1
+        return last_side + 1 if contacted_sides == {last_side} else -1
 
     return tuple(sorted(shown, key=lambda lane: (rank(nodes[lane]), nodes[lane])))
 
@@ -137,6 +149,6 @@ def _list_racing(threads: Iterable[Thread | None], is_stuck: bool) -> list[Threa
     deadlock, none has finished its turn.
     """
     turns = [thread for thread, _ in groupby(filter(None, threads))]
-    found = sorted(set(turns), key=lambda thread: (thread.process, thread.number))
-    most = 1 if is_stuck else len({thread.process for thread in found})
-    return found if len(turns) > most else []
+    distinct = sorted(set(turns), key=lambda thread: (thread.process, thread.number))
+    turns_without_race = 1 if is_stuck else len({thread.process for thread in distinct})
+    return distinct if len(turns) > turns_without_race else []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
@@ -10,7 +11,7 @@ from dsmc.ir.system import Construct, Purpose
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.data import Execution, TraceData
 from dsmc.traces.record.locations import describe_location, locate
-from dsmc.traces.record.phrases import Phrase, fill, join
+from dsmc.traces.record.phrases import Phrase, Place, fill, join
 from dsmc.traces.record.timers import (
     Countdown,
     Ending,
@@ -30,11 +31,14 @@ class TimeAxis:
     """
 
     def __init__(self, trace: TraceData) -> None:
-        self._trace, run = trace, trace.execution
-        self.labels, self.key = [""] * len(trace.steps), ""
+        self._trace = trace
+        self.labels = [""] * len(trace.steps)
+        self.key = ""
         self.ticks: set[int] = set()
         #: What the label of a countdown that does not expire says about its end.
         self._notes: dict[object, str] = {}
+
+        run = trace.execution
         if run is None or not any(map(counts_down, run.steps)):
             return
         for step, taken in zip(trace.steps[1:], run.steps, strict=True):
@@ -51,15 +55,21 @@ class TimeAxis:
                 self.key += f"; each further cycle adds {times[-1] - times[trace.loop]}"
 
     def _read_clocks(self, number: int) -> str:
-        trace, lane = self._trace, self._trace.steps[number].lane
+        """Return the clocks of the node that takes a step, such as `now=3`."""
+        trace = self._trace
         assert trace.execution is not None
-        state, found = trace.states[min(number, len(trace.states) - 1)], []
+        lane = trace.steps[number].lane
+        if lane is None:
+            return ""
+        state = trace.states[min(number, len(trace.states) - 1)]
+        readings = []
         for clock in list_ticking(trace.execution.system):
             assert clock.owner is not None
-            if lane is not None and 0 <= lane - clock.owner.first < clock.owner.size:
-                shown = describe_location(clock, [lane - clock.owner.first], state, state)
-                found.append(fill("{}={}", shown.name, shown.now))
-        return join(" ", found)
+            node = lane - clock.owner.first
+            if 0 <= node < clock.owner.size:
+                shown = describe_location(clock, [node], state, state)
+                readings.append(fill("{}={}", shown.name, shown.now))
+        return join(" ", readings)
 
     def choose_countdowns(self, deciding: Collection[int] = ()) -> list[Countdown]:
         """Return the countdowns that matter. One that is restarted in time matters only if the property
@@ -68,106 +78,137 @@ class TimeAxis:
         trace, run = self._trace, self._trace.execution
         if run is None or not self.key or has_drifting_clocks(run.system):
             return []
-        changes = ((step, change) for step in trace.explained for change in step.changes)
-        needed = {change.place for step, change in changes if change not in step.incidental}
-        chosen: dict[object, Countdown] = {}
         countdowns = [c for c in list_countdowns(trace, run) if not trace.steps[c.begun].is_routine]
         read = set(map(_identify, self._list_read(run, countdowns, deciding)))
         self._notes = dict(self._list_postponed(run, countdowns))
-        wanted, times = read | self._notes.keys(), list_times(run)
+        wanted = read | self._notes.keys()
+        sliced: set[Place | None] = set()
+        for step in trace.explained:
+            sliced.update(change.place for change in step.changes if change not in step.incidental)
+
+        times = list_times(run)
         drifts = any(step.action.origin.fault == DRIFT for step in run.steps)
-        for one in countdowns:
-            is_own = one.variable.purpose is not Purpose.TIMER
-            if one.ended is None or one.ending is Ending.EXPIRED or trace.steps[one.ended].fault:
-                lasts = True
-            else:
-                has_run = self.labels[one.begun] != self.labels[one.ended]
-                is_cancelled = is_own and one.ending is Ending.CANCELLED
-                lasts = has_run and (is_cancelled or is_relevant(trace, one.change))
-            is_with_state = any(is_relevant(trace, c) for c in trace.steps[one.begun].changes)
-            is_needed = not is_own or is_with_state or one.change.place in needed
-            if (lasts and is_needed) or _identify(one) in wanted:
-                is_pending = (
-                    one.ended is None and trace.loop is None and times[one.begun] < times[-1]
-                )
-                if (is_pending or _identify(one) in read) and not drifts:
-                    due = f", due at t={times[one.begun] + one.ticks}"
-                    self._notes.setdefault(_identify(one), due)
-                # The timeouts of one `receive` that expire together share a bar.
-                timer = one.change.place if is_own else one.change.owner
-                chosen.setdefault((timer, one.begun, one.ended, one.ticks), one)
+        chosen: dict[object, Countdown] = {}
+        for countdown in countdowns:
+            key = _identify(countdown)
+            if key not in wanted and not self._matters(countdown, sliced):
+                continue
+            start = times[countdown.begun]
+            is_pending = countdown.ended is None and trace.loop is None and start < times[-1]
+            if (is_pending or key in read) and not drifts:
+                self._notes.setdefault(key, f", due at t={start + countdown.ticks}")
+            # The timeouts of one `receive` that expire together share a bar.
+            timer = countdown.change.place if _is_declared(countdown) else countdown.change.owner
+            chosen.setdefault((timer, countdown.begun, countdown.ended, countdown.ticks), countdown)
         return list(chosen.values())
+
+    def _matters(self, countdown: Countdown, sliced: Collection[Place | None]) -> bool:
+        """Does a countdown bear on the property, and run for long enough to deserve a bar?"""
+        trace = self._trace
+        if _is_declared(countdown) and countdown.change.place not in sliced:
+            changes = trace.steps[countdown.begun].changes
+            if not any(is_relevant(trace, change) for change in changes):
+                return False
+        reset = self._find_reset(countdown)
+        if reset is None:
+            return True
+        has_run = self.labels[countdown.begun] != self.labels[reset]
+        is_cancelled = _is_declared(countdown) and countdown.ending is Ending.CANCELLED
+        return has_run and (is_cancelled or is_relevant(trace, countdown.change))
+
+    def _find_reset(self, countdown: Countdown) -> int | None:
+        """Return the step whose code restarts or cancels a countdown before it expires."""
+        if countdown.ended is None or countdown.ending is Ending.EXPIRED:
+            return None
+        return None if self._trace.steps[countdown.ended].fault else countdown.ended
 
     def _list_read(
         self, run: Execution, countdowns: Sequence[Countdown], deciding: Collection[int]
     ) -> Iterator[Countdown]:
         """Yield the last countdown of each declared timer before a step that decides by it."""
+        if not run.accesses:
+            return
         latest: dict[Location, Countdown] = {}
-        waiting = [one for one in reversed(countdowns) if one.variable.purpose is not Purpose.TIMER]
-        for number in sorted(deciding) if run.accesses else ():
-            while waiting and waiting[-1].begun < number:
-                if place := (one := waiting.pop()).change.place:
-                    latest[locate(place)] = one
-            tests = (a for a in run.accesses[number] if not (a.target and a.target.variable))
-            for one in (latest[at] for test in tests for at in test.sources if at in latest):
-                if one.ended is None or one.ended >= number or one.ending is Ending.EXPIRED:
-                    yield one
+        upcoming = deque(filter(_is_declared, countdowns))
+        for number in sorted(deciding):
+            while upcoming and upcoming[0].begun < number:
+                started = upcoming.popleft()
+                if started.change.place:
+                    latest[locate(started.change.place)] = started
+            for access in run.accesses[number]:
+                if access.target and access.target.variable:
+                    continue  # it is an assignment, and decides nothing
+                for countdown in filter(None, map(latest.get, access.sources)):
+                    is_running = countdown.ended is None or countdown.ended >= number
+                    if is_running or countdown.ending is Ending.EXPIRED:
+                        yield countdown
 
     def _list_postponed(
         self, run: Execution, countdowns: Sequence[Countdown]
     ) -> Iterator[tuple[object, str]]:
-        """Yield the countdowns that are cut short in a cycle, and the last one of each unbroken series
-        that has outlasted its timer.
-        """
-        times, loop = list_times(run), self._trace.loop
-        series: dict[object, tuple[int, int]] = {}
-        last: dict[object, Countdown] = {}
-        for one in countdowns:
-            timer, begun = (one.change.owner, one.change.place), times[one.begun]
-            since, until = series.pop(timer, (begun, begun))
-            if (
-                one.ended is None
-                or one.ending is Ending.EXPIRED
-                or self._trace.steps[one.ended].fault
-            ):
-                continue
-            series[timer] = since, until = since if until == begun else begun, times[one.ended]
-            is_in_cycle = loop is not None and one.ended > loop
-            if until > begun and (is_in_cycle or until - since > one.ticks):
-                last[timer, is_in_cycle and one.begun] = one
-        for one in last.values():
-            yield _identify(one), Phrase(", reset at ", self.labels[one.ended or 0])
+        """Yield a key and a note for each countdown whose reset keeps its timer from expiring.
 
-    def name_timer(self, one: Countdown) -> str:
+        These are all that a cycle resets, and the last of an unbroken series that outlasts its timer.
+        """
+        times = list_times(run)
+        loop = self._trace.loop
+        series: dict[object, range] = {}  # the time for which each timer has been kept running
+        last: dict[object, Countdown] = {}
+        for countdown in countdowns:
+            timer = (countdown.change.owner, countdown.change.place)
+            earlier = series.pop(timer, None)
+            reset = self._find_reset(countdown)
+            if reset is None:
+                continue
+            start, stop = times[countdown.begun], times[reset]
+            since = earlier.start if earlier is not None and earlier.stop == start else start
+            series[timer] = range(since, stop)
+            if stop == start:
+                continue
+            if loop is not None and reset > loop:
+                last[timer, countdown.begun] = countdown
+            elif stop - since > countdown.ticks:
+                last[timer] = countdown
+        for countdown in last.values():
+            yield _identify(countdown), Phrase(", reset at ", self.labels[countdown.ended or 0])
+
+    def name_timer(self, countdown: Countdown) -> str:
         """The timer of a thread is named after the statement that starts it, if the trace has that step."""
-        if one.variable.purpose is not Purpose.TIMER:
-            return one.change.name
-        if not one.begun:
+        if countdown.variable.purpose is not Purpose.TIMER:
+            return countdown.change.name
+        if not countdown.begun:
             return "wait"
         assert self._trace.execution is not None
-        origin = self._trace.execution.steps[one.begun - 1].action.origin
+        origin = self._trace.execution.steps[countdown.begun - 1].action.origin
         return "sleep" if origin.construct is Construct.SLEEP else "timeout"
 
-    def describe(self, one: Countdown) -> str:
+    def describe(self, countdown: Countdown) -> str:
         """Return the label of a countdown's bar."""
-        verb = " " if one.variable.purpose is Purpose.TIMER else " = "
-        text = fill("{}{}{}", self.name_timer(one), verb, str(one.ticks))
-        if one.ended is not None and one.ending is Ending.EXPIRED:
-            return fill("{}, until {}", text, self.labels[one.ended])
-        return Phrase(text, self._notes.get(_identify(one), ""))
+        verb = " " if countdown.variable.purpose is Purpose.TIMER else " = "
+        text = fill("{}{}{}", self.name_timer(countdown), verb, str(countdown.ticks))
+        if countdown.ended is not None and countdown.ending is Ending.EXPIRED:
+            return fill("{}, until {}", text, self.labels[countdown.ended])
+        return Phrase(text, self._notes.get(_identify(countdown), ""))
 
     def list_held(self, missed: Collection[int]) -> Iterator[tuple[int, int]]:
         """Yield each undelivered message that a partition holds back, and the step at which that begins."""
-        trace = self._trace
-        cuts = [step for step in trace.steps if step.cut and self.key]
-        for m in (m for m in trace.messages if m.ended is None and m.number not in missed):
-            for step, following in pairwise([*cuts, None]):
-                assert step is not None
-                is_cut = step.cut is not None and (m.source, m.receiver) in step.cut.pairs
-                if is_cut and (following is None or following.number > m.sent):
-                    yield m.number, max(m.sent, step.number)
+        if not self.key:
+            return
+        cuts = {step.number: step.cut for step in self._trace.steps if step.cut}
+        periods = list(pairwise([*cuts, len(self._trace.steps)]))
+        for message in self._trace.messages:
+            if message.ended is not None or message.number in missed:
+                continue
+            for begun, ended in periods:
+                if ended > message.sent and (message.source, message.receiver) in cuts[begun].pairs:
+                    yield message.number, max(message.sent, begun)
                     break
 
 
-def _identify(one: Countdown) -> object:
-    return one.change.owner, one.change.place, one.begun
+def _is_declared(countdown: Countdown) -> bool:
+    """Is its timer a variable of the spec, rather than the wait of a thread?"""
+    return countdown.variable.purpose is not Purpose.TIMER
+
+
+def _identify(countdown: Countdown) -> object:
+    return countdown.change.owner, countdown.change.place, countdown.begun

@@ -111,19 +111,30 @@ def _omit_simple_some(term: Term) -> Term:
 
 def simplify_messages(trace: TraceData) -> tuple[Message, ...]:
     """Return the messages of a trace. Those of components lose their prefix and serial number."""
-    instances = {one.instance for step in trace.steps for one in step.operations}
-    messages = list(trace.messages)
-    for m in trace.messages:
-        label, text = find_value(m.label), find_value(m.text)
-        if label is None or text is None or not any(is_within(m.kind, one) for one in instances):
-            continue
-        kind = split_qualified(m.kind)[1]
-        fields = expand(label).items
-        first = 1 if len(fields) > 1 and fields[0].name == "number" else 0
-        named, plain = (
-            one._replace(head=kind, items=one.items[first:]) for one in map(expand, (label, text))
-        )
-        messages[m.number] = replace(
-            m, kind=kind, text=Phrase(plain), label=Phrase(named), renumbered_label=""
-        )
+    instances = {operation.instance for step in trace.steps for operation in step.operations}
+    messages = []
+    for message in trace.messages:
+        is_of_component = any(is_within(message.kind, instance) for instance in instances)
+        messages.append(_simplify_message(message) if is_of_component else message)
     return tuple(messages)
+
+
+def _simplify_message(message: Message) -> Message:
+    label, text = find_value(message.label), find_value(message.text)
+    if label is None or text is None:
+        return message
+    _, kind = split_qualified(message.kind)
+    fields = expand(label).items
+    has_serial_number = len(fields) > 1 and fields[0].name == "number"
+
+    def simplify(term: Term) -> str:
+        items = term.items[1:] if has_serial_number else term.items
+        return Phrase(term._replace(head=kind, items=items))
+
+    return replace(
+        message,
+        kind=kind,
+        text=simplify(expand(text)),
+        label=simplify(expand(label)),
+        renumbered_label="",
+    )

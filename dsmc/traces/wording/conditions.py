@@ -107,20 +107,25 @@ def show_operand(operand: Operand) -> str:
 def describe_sum(operand: Operand) -> str:
     """Return `counting a = 1, 2` for a `count`, or `a = 1 adds 5, 2 adds 7` for a `sum`."""
     assert isinstance(operand.expr, Fold)
-    names = [one.span.text or written(one.name) for one in operand.expr.binders]
+    names = [binder.span.text or written(binder.name) for binder in operand.expr.binders]
     bound = names[0] if len(names) == 1 else fill("({})", join(", ", names))
-    is_count = all(one.amount == 1 for one in operand.summands)
-    return fill("{}{} = {}", "counting " * is_count, bound, describe_summands(operand.summands))
+    opening = "counting " if _is_count(operand.summands) else ""
+    return fill("{}{} = {}", opening, bound, describe_summands(operand.summands))
+
+
+def _is_count(summands: Sequence[Summand]) -> bool:
+    return all(summand.amount == 1 for summand in summands)
 
 
 def describe_summands(summands: Sequence[Summand]) -> str:
     """Return the elements that a `count` counts, or the terms of a `sum`."""
-    is_count = all(one.amount == 1 for one in summands)
+    is_count = _is_count(summands)
     texts: list[str] = []
-    for one in summands[:_SUMMANDS]:
-        text = join(", ", one.binders)
-        text = fill("({})", text) if len(one.binders) > 1 else text
-        texts.append(text if is_count else Phrase(text, f" adds {one.amount}"))
+    for summand in summands[:_SUMMANDS]:
+        text = join(", ", summand.binders)
+        if len(summand.binders) > 1:
+            text = fill("({})", text)
+        texts.append(text if is_count else Phrase(text, f" adds {summand.amount}"))
     if len(summands) > _SUMMANDS:
         texts.append(f"and {len(summands) - _SUMMANDS} more")
     return join(", ", texts)

@@ -13,8 +13,11 @@ _LONGEST_VALUES = 72
 
 def is_long(values: str) -> bool:
     """Return whether some values are too many to state. A number counts as one digit."""
-    numbers = (one for one in list_terms(values) if one.source and isinstance(one.source.type, Int))
-    return len(abbreviate(values)) - sum(len(one.head) - 1 for one in numbers) > _LONGEST_VALUES
+    length = len(abbreviate(values))
+    for term in list_terms(values):
+        if term.source and isinstance(term.source.type, Int):
+            length -= len(term.head) - 1
+    return length > _LONGEST_VALUES
 
 
 def write_formula(one: Computation) -> str:

@@ -79,13 +79,15 @@ def add_evaluations(trace: AnyTrace, prop: y.Property, selected: Evaluations) ->
     if isinstance(prop, y.Assertion):
         trace = _add_failure(trace, prop, selected.outcomes, writer)
 
+    # A condition may read a name that an earlier step defined, whose definition reads further names.
     stated = defaultdict[int, set[Span]](set)
     for _ in range(DEPTH):
         earlier, writer.earlier = writer.earlier, []
-        for name, one in earlier:
-            if line := writer.describe_earlier(name, one, _is_title(trace, one)):
-                lines[one.step].append((_attribute(one.receiver, line), one.distance))
-                stated[one.step].add(one.span)
+        for name, definition in earlier:
+            if line := writer.describe_earlier(name, definition, _is_title(trace, definition)):
+                line = _attribute(definition.receiver, line)
+                lines[definition.step].append((line, definition.distance))
+                stated[definition.step].add(definition.span)
     trace = _add_arithmetic(trace, prop, selected, stated)
 
     steps = []
@@ -125,13 +127,17 @@ def _describe_calculations(
     """Return a line for each calculation of a step, or without one, of the start or the property."""
     lines: dict[str, None] = {}
     for calculation in calculations:
-        formula, name = calculation.formula, calculation.name
-        quotes = name is not None and not (step and _is_title(trace, formula))
+        formula = calculation.formula
+        is_in_title = step and _is_title(trace, formula)
+        quotes = calculation.name is not None and not is_in_title
         text = _state_calculation(calculation, quotes=quotes)
-        given = [abbreviate(equate(Name(one.name), one.value)) for one in formula.elements]
-        changed = (written(split_qualified(one)[1]) for one in formula.list_changed_variables())
-        given += (Phrase("the new ", quote(Name(one))) for one in changed)
-        text = fill("{} (with {})", text, join(", ", given)) if given else text
+
+        given = [abbreviate(equate(Name(item.name), item.value)) for item in formula.elements]
+        for variable in formula.list_changed_variables():
+            _, name = split_qualified(variable)
+            given.append(Phrase("the new ", quote(Name(written(name)))))
+        if given:
+            text = fill("{} (with {})", text, join(", ", given))
         lines[_attribute(formula.receiver, text)] = None
     if (rest := len(lines) - _MOST_CALCULATIONS) > 1:
         return *list(lines)[:_MOST_CALCULATIONS], f"… and {rest} more calculations"
@@ -139,17 +145,20 @@ def _describe_calculations(
 
 
 def _state_calculation(calculation: Calculation, *, quotes: bool) -> str:
-    formula, name = calculation.formula, calculation.name or calculation.formula.span
-    code, value = quote(write_span(name)), Phrase(formula.value or "")
+    """Return an equation with the values of the run. With `quotes`, include the code of its formula."""
+    formula = calculation.formula
+    name = calculation.name or formula.span
+    code = quote(write_span(name))
+    value = Phrase(formula.value or "")
     if calculation.update:
         return fill("{} gives {} = {}", code, write_operation(calculation.update), value)
     if not isinstance(formula.expr, x.Cond):
         return _state_value(name, formula, quotes=quotes)
+
     test, branch = formula.list_evaluated()
-    values = join(" = ", [write_formula(branch), value])
-    text = fill(
-        "{} is {}", code, join(": ", [_quote_definition(formula) if quotes else "", values])
-    )
+    definition = _quote_definition(formula) if quotes else ""
+    equation = join(" = ", [write_formula(branch), value])
+    text = fill("{} is {}", code, join(": ", [definition, equation]))
     return join(", as ", [text, _compare(test) or ""])
 
 
@@ -222,16 +231,13 @@ class _Writer:
                 head = quote(write_span(branches.find_binder(loop)))
                 values = self._describe_values(domain) if domain else ""
                 text = fill("there is no {}, so {}", join(": ", [head, values]), _skip(loop.body))
-                return Phrase(
-                    "then " * bool(domain and (domain.follows_write or self._follows_write)), text
-                )
+                follows_write = domain and (domain.follows_write or self._follows_write)
+                return _add_then(text, bool(follows_write))
             case branches.Choice(taken):
                 return Phrase("chooses ", _quote_block(taken) if taken.items else "to do nothing")
             case branches.Subject(subject):
                 code = quote(write_span(subject.span))
-                return fill(
-                    "{}{} is {}", "then " * subject.follows_write, code, subject.value or ""
-                )
+                return _add_then(fill("{} is {}", code, subject.value or ""), subject.follows_write)
             case branches.TimedWait(arm, ticks):
                 head = quote(Phrase("timeout after ", write_span(ticks.span)))
                 effect = _describe_timeout(arm)
@@ -242,7 +248,7 @@ class _Writer:
         if definition.expr.type == BOOL:
             return self._explain([definition])
         text = _describe_definition(name, definition, quotes=not is_title)
-        return text and Phrase("then " * definition.follows_write, text)
+        return text and _add_then(text, definition.follows_write)
 
     def list_clauses(self, condition: Computation) -> list[str]:
         """Return a clause for each part of a condition that its value rests on."""
@@ -252,14 +258,19 @@ class _Writer:
     def _explain(self, conditions: Sequence[Computation], opening: str = "") -> str:
         """Return the facts behind some conditions. `then` marks the first that follows a write."""
         self._stated.clear()
-        self._follows_write, is_marked = False, False
+        self._follows_write = False
+        has_said_then = False
         clauses: dict[str, str] = {}
-        for reason in (reason for one in conditions for reason in one.list_reasons()):
+        reasons = (reason for condition in conditions for reason in condition.list_reasons())
+        for reason in reasons:
             for clause in list(self._describe_reasons([reason], 0)):
-                if clause not in clauses:
-                    word = "then " if self._follows_write and not is_marked else opening
-                    clauses[clause], opening = Phrase(word, clause), ""
-                    is_marked = self._follows_write
+                if clause in clauses:
+                    continue
+                if self._follows_write and not has_said_then:
+                    opening = "then "
+                    has_said_then = True
+                clauses[clause] = Phrase(opening, clause)
+                opening = ""
         return _join(list(clauses.values()))
 
     def _describe_values(self, one: Computation) -> str:
@@ -278,38 +289,45 @@ class _Writer:
                 yield from (*clauses[:-1], fill("{} ({})", clauses[-1], names))
 
     def _describe_reason(self, reason: Reason, depth: int) -> list[str]:
-        """A local name is replaced by its definition. A call is followed by it, and so is a name whose
+        """Return the clauses on one part of a condition.
+
+        A local name is replaced by its definition. A call is followed by it, and so is a name whose
         definition is outdated.
         """
-        one, inner = reason.condition, list[str]()
-        is_named = isinstance(one.expr, x.Call)
-        if depth < DEPTH and (definition := one.find_definition()):
-            if definition.step == one.step:
+        condition = reason.condition
+        keeps_name = isinstance(condition.expr, x.Call)
+        inner: list[str] = []
+        if depth < DEPTH and (definition := condition.find_definition()):
+            if definition.step == condition.step:
                 inner = list(self._describe_reasons(definition.list_reasons(), depth + 1))
-                is_named |= definition.is_outdated
+                keeps_name |= definition.is_outdated
             else:
-                self.earlier.append((one.span, definition.as_statement()))
-        if not is_quotable(one.span) or isinstance(one.expr, x.Lit) or (inner and not is_named):
+                self.earlier.append((condition.span, definition.as_statement()))
+        has_code = is_quotable(condition.span) and not isinstance(condition.expr, x.Lit)
+        if not has_code or (inner and not keeps_name):
             return inner
-        self._follows_write |= one.follows_write
-        code, verb = quote(write_span(one.span)), "was" if one.is_outdated else "is"
-        truth = fill("{} {} {}", code, verb, name_truth(one.is_code_true))
+
+        self._follows_write |= condition.follows_write
+        code = quote(write_span(condition.span))
+        verb = "was" if condition.is_outdated else "is"
+        truth = fill("{} {} {}", code, verb, name_truth(condition.is_code_true))
         if inner:
-            scope = "within the function " * one.renames_arguments
+            scope = "within the function " if condition.renames_arguments else ""
             return [fill("{}, as {}{}", truth, scope, inner[0]), *inner[1:]]
-        values = _compare(one)
-        if values is None:
-            text = join(" with ", [truth, _write_inputs(one)])
+
+        comparison = _compare(condition)
+        if comparison is None:
+            text = join(" with ", [truth, _write_inputs(condition)])
         else:
-            is_plain = values and one.is_code_true and not one.is_outdated
-            text = join(": ", [code if is_plain else truth, values])
+            is_evident = comparison and condition.is_code_true and not condition.is_outdated
+            text = join(": ", [code if is_evident else truth, comparison])
         for total in reason.sums:
             text = fill("{} ({})", text, describe_sum(total))
-        return [join(", where ", [text, self._define_operands(one)])]
+        return [join(", where ", [text, self._define_operands(condition)])]
 
     def _define_operands(self, whole: Computation) -> str:
         """Return how this step has computed the local names and calls inside an expression."""
-        found: list[str] = []
+        texts: list[str] = []
         for part in map(whole.select, x.walk(whole.expr)):
             if whole.has_operand(part) and (definition := part.find_definition()):
                 if definition.step != whole.step:
@@ -317,8 +335,13 @@ class _Writer:
                 elif (text := _define(part, definition)) and text not in self._stated:
                     self._follows_write |= definition.follows_write
                     self._stated.add(text)
-                    found.append(text)
-        return join(" and ", found)
+                    texts.append(text)
+        return join(" and ", texts)
+
+
+def _add_then(text: str, follows_write: bool) -> str:
+    """Mark a text whose values are those after an assignment of the same step."""
+    return Phrase("then ", text) if follows_write else text
 
 
 def _join(clauses: Sequence[str]) -> str:
@@ -348,7 +371,8 @@ def _state_value(name: Span, definition: Computation, *, quotes: bool) -> str:
 
 
 def _quote_definition(definition: Computation) -> str:
-    return Phrase("the earlier " * definition.is_outdated, quote(write_span(definition.span)))
+    code = quote(write_span(definition.span))
+    return Phrase("the earlier ", code) if definition.is_outdated else code
 
 
 def _define(name: Computation, definition: Computation) -> str:
@@ -367,27 +391,29 @@ def _define(name: Computation, definition: Computation) -> str:
     return "" if is_plain else text
 
 
-def _compare(one: Computation) -> str | None:
+def _compare(test: Computation) -> str | None:
     """Return the relation between the operands of a comparison, unless its code and value say as much.
 
     Returns None for another expression.
     """
-    e, syntax = one.expr, one.syntax
-    if isinstance(syntax, ast.Binary) and (tuples := one.list_compared_tuples()):
-        sign = syntax.op if one.is_code_true else dict(_SIGNS.values())[syntax.op]
-        return join(f" {sign} ", tuples)
-    if not (
-        isinstance(e, x.Apply)
-        and isinstance(syntax, ast.Binary)
-        and syntax.op in _SIGNS.get(e.op, ())
-    ):
+    expr, syntax = test.expr, test.syntax
+    if not isinstance(syntax, ast.Binary):
         return None
-    operands = one.operands
-    sign, formulas = _SIGNS[e.op][not one.is_true], list(map(write_formula, operands))
+    if tuples := test.list_compared_tuples():
+        opposites = dict(_SIGNS.values())
+        sign = syntax.op if test.is_code_true else opposites[syntax.op]
+        return join(f" {sign} ", tuples)
+    if not isinstance(expr, x.Apply) or syntax.op not in _SIGNS.get(expr.op, ()):
+        return None
+
+    if_true, if_false = _SIGNS[expr.op]
+    sign = if_true if test.is_true else if_false
+    operands = test.operands
+    formulas = list(map(write_formula, operands))
     sides = [text or side.value or "" for text, side in zip(formulas, operands, strict=True)]
     values: str = join(f" {sign} ", sides)
     if sign == "==" and not any(formulas):
-        is_stated = any(isinstance(side, x.Lit) for side in e.args)
+        is_stated = any(isinstance(side, x.Lit) for side in expr.args)
         values = "" if is_stated else Phrase("both are ", sides[0])
     return "" if is_long(values) else values
 
@@ -399,11 +425,11 @@ def _write_inputs(one: Computation) -> str:
 
 def _select_fitting(equations: Iterable[str]) -> list[str]:
     """Return as many different equations as fit into a sentence."""
-    found: list[str] = []
+    texts: list[str] = []
     for text in equations:
-        if text not in found and not is_long(join(", ", [*found, text])):
-            found.append(text)
-    return found
+        if text not in texts and not is_long(join(", ", [*texts, text])):
+            texts.append(text)
+    return texts
 
 
 # ---------------------------------------------------------------- what a condition makes the code do
@@ -413,16 +439,16 @@ def _state_condition(
     syntax: ast.IfStatement | ast.WhileStatement, holds: bool, conditions: Sequence[Computation]
 ) -> str:
     truth = state_truth(write_span(syntax.condition.span), holds)
-    return Phrase("then " * any(one.follows_write for one in conditions), truth)
+    return _add_then(truth, any(condition.follows_write for condition in conditions))
 
 
 def _describe_thread_test(test: branches.ThreadTest) -> str:
     syntax, holds = test.syntax, test.holds
     if isinstance(syntax, ast.IfStatement):
         return _describe_if(syntax, holds) or f"enters the `{'if' if holds else 'else'}`"
-    return (
-        "enters the `while`" if holds else "the loop ends" if test.has_run else _skip(syntax.body)
-    )
+    if holds:
+        return "enters the `while`"
+    return "the loop ends" if test.has_run else _skip(syntax.body)
 
 
 def _describe_if(syntax: ast.IfStatement, holds: bool) -> str:
@@ -452,22 +478,27 @@ def _quote_block(block: ast.Block) -> str:
     text = write_span(block.items[0].span.to(block.items[-1].span)) if block.items else ""
     if len(text) <= _LONGEST_BLOCK:
         return quote(text)
-    groups = (one.body.items if isinstance(one, ast.Atomic) else (one,) for one in block.items)
-    own = [one for group in groups for one in group]
-    sends = [one for one in own if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
-    effects = [one for one in own if not isinstance(one, ast.Let | ast.LocalVariable)]
+    groups = (item.body.items if isinstance(item, ast.Atomic) else (item,) for item in block.items)
+    items = [item for group in groups for item in group]
+    sends = [item for item in items if isinstance(item, ast.Send | ast.Broadcast | ast.Reply)]
+    effects = [item for item in items if not isinstance(item, ast.Let | ast.LocalVariable)]
     chosen = (sends or effects or block.items)[0]  # one in a branch or loop might not run
     return Phrase("the block with ", quote(write_span(find_head(chosen.span))))
 
 
 def describe_reversal(reversal: Reversal) -> str:
     """Say what a switch makes the code do, despite which operands, and because of which constants."""
-    switch, overruled = reversal.switch, reversal.overruled
+    switch = reversal.switch
     elements = [equate(Name(name), value) for name, value in reversal.elements]
-    truths = [fill("{} is {}", quote_code(one.code), name_truth(one.value)) for one in overruled]
-    inputs = (equate(write_span(span), value) for one in overruled for span, value in one.inputs)
-    values = _select_fitting(text for text in inputs if text not in elements)
-    facts = join(" ", [join(" and ", truths), fill("({})", join(", ", values)) if values else ""])
+    truths = []
+    inputs: list[str] = []
+    for operand in reversal.overruled:
+        truths.append(fill("{} is {}", quote_code(operand.code), name_truth(operand.value)))
+        inputs += [equate(write_span(span), value) for span, value in operand.inputs]
+    facts = join(" and ", truths)
+    if values := _select_fitting(text for text in inputs if text not in elements):
+        facts = fill("{} ({})", facts, join(", ", values))
+
     constants = join(
         " and ", [fill("{} is {}", Name(name), value) for name, value in switch.constants]
     )
@@ -479,7 +510,7 @@ def _describe_switch(switch: Switch) -> str:
     """Say what a statement, handler or expression does where a switch decides its condition."""
     owner, condition, holds = switch.owner, switch.condition.span, switch.holds
     if isinstance(owner, s.If):
-        blocks = (owner.then, owner.orelse)[:: 1 if holds else -1]
+        blocks = (owner.then, owner.orelse) if holds else (owner.orelse, owner.then)
         taken, other = (quote_statements(block, condition) for block in blocks)
         if taken:
             return Phrase("runs ", join(" instead of ", [taken, other]))

@@ -57,7 +57,8 @@ class _Attempt(Frozen):
 
 def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refinement) -> AnyTrace:
     """Return the trace with an abstract step beside each step, and the reasons for the first mismatch."""
-    views, invalid = list[View](), list[str]()
+    views: list[View] = []
+    invalid: list[str] = []
     for state in trace.states:
         try:
             views.append(tuple(_map_state(refines, make_world(machine.system, state))))
@@ -67,7 +68,9 @@ def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refin
     is_initial = machine.encode(trace.states[0]) in machine.starts
     explainer = _Explainer(refines)
     steps, reasons = explainer.follow(views, is_initial=is_initial)
-    told = (replace(step, abstract=one) for step, one in zip(trace.steps, steps, strict=False))
+    pairs = zip(trace.steps, steps, strict=False)
+    paired = [replace(step, abstract=abstract) for step, abstract in pairs]
+
     number = min(sum(step.allowed for step in steps), trace.length)
     where = Phrase("by ", StepRef(number)) if number else "in an initial state"
     why = "which the abstract spec does not allow"
@@ -76,7 +79,7 @@ def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refin
     return replace(
         trace,
         headline=fill("{} is violated {}, {}", trace.name, where, why),
-        steps=(*told, *trace.steps[len(steps) :]),
+        steps=(*paired, *trace.steps[len(steps) :]),
         reasons=(*reasons, *invalid),
         witness=Witness(fill("{} {}", StepRef(number), explainer.obstacle))
         if explainer.obstacle
@@ -129,9 +132,8 @@ class _Explainer:
             return [self._reject(view) for view in views[:1]], self._explain_start(views)
         candidates = list(reached)[:_CANDIDATES]
         if end == len(views):  # then the mapping or the abstract spec has a range error
-            errors = (
-                e for level in levels.values() for one in level for e in self._list_errors(one)
-            )
+            states = (state for level in levels.values() for state in level)
+            errors = (error for state in states for error in self._list_errors(state))
             return self._trace_back(levels, candidates[0], end), list(dict.fromkeys(errors))
         last = min(candidates, key=lambda state: self._count_obstacles(state, views[end]))
         steps = [*self._trace_back(levels, last, end), self._reject(views[end])]
@@ -184,11 +186,11 @@ class _Explainer:
         """The entries in which a view differs from an abstract state."""
         mapped = values | self._name_values(view)
         nodes = [f"{r.name}.{n + 1}." for r in self._system.roles for n in range(r.size)]
-        found: list[str] = []
-        for one in changes(self._system, values, mapped):
-            node = "" if one.owner is None else nodes[one.owner]
-            found.append(fill("{}{}: {} → {}", node, one.name, one.was, one.now))
-        return found
+        lines: list[str] = []
+        for change in changes(self._system, values, mapped):
+            node = "" if change.owner is None else nodes[change.owner]
+            lines.append(fill("{}{}: {} → {}", node, change.name, change.was, change.now))
+        return lines
 
     # ------------------------------------------------------------ reasons
 
@@ -197,17 +199,18 @@ class _Explainer:
             return []
         starts = map(self._machine.decode, self._machine.initial()[0])
         nearest = min((self._compare(values, views[0]) for values in starts), key=len, default=[])
-        error = self._machine.start_error
-        return [
-            f"no initial state of {self._system.title} has the mapped values",
-            *["the nearest one would have to change:"] * bool(nearest),
-            *(Phrase("  ", change) for change in nearest),
-            *([f"its initialisation has a range error: {error.reason}"] if error else []),
-        ]
+        lines = [f"no initial state of {self._system.title} has the mapped values"]
+        if nearest:
+            lines.append("the nearest one would have to change:")
+            lines += (Phrase("  ", change) for change in nearest)
+        if error := self._machine.start_error:
+            lines.append(f"its initialisation has a range error: {error.reason}")
+        return lines
 
     def _list_attempts(self, state: State, view: View) -> list[_Attempt]:
         """Every instance of an action, the most nearly enabled first."""
-        world, found = make_world(self._system, self._machine.decode(state)), list[_Attempt]()
+        world = make_world(self._system, self._machine.decode(state))
+        attempts = []
         actions = {action.name: action for action in self._system.actions}
         for step in self._unguarded.steps_from(state):
             action = actions[step.action.name]
@@ -216,31 +219,36 @@ class _Explainer:
                 tests.pop(0)
             made = None if step.target is None else self._tracker.view(step.target)
             step = replace(step, action=action, target=None)
-            found.append(_Attempt(step, tuple(tests), made == view, made))
-        return sorted(dict.fromkeys(found), key=lambda attempt: len(attempt.untested))
+            attempts.append(_Attempt(step, tuple(tests), made == view, made))
+        return sorted(dict.fromkeys(attempts), key=lambda attempt: len(attempt.untested))
 
     def _count_obstacles(self, state: State, view: View) -> float:
         attempts = self._list_attempts(state, view)
         return min((len(one.untested) for one in attempts if one.matches), default=math.inf)
 
     def _explain_step(self, state: State, view: View) -> Iterator[str]:
-        values, attempts = self._machine.decode(state), self._list_attempts(state, view)
+        """Yield the change that the abstract spec cannot make, and what keeps each action from it."""
+        values = self._machine.decode(state)
         yield f"no action of {self._system.title} makes this change:"
         yield from (Phrase("  ", change) for change in self._compare(values, view))
-        changed = {n for n, value in self._name_values(view).items() if values[n] != value}
-        has_match = any(one.matches for one in attempts)
-        others: dict[str, dict[str, None]] = {}
+
+        attempts = self._list_attempts(state, view)
+        changed = {name for name, value in self._name_values(view).items() if values[name] != value}
+        has_match = any(attempt.matches for attempt in attempts)
+        others: dict[str, dict[str, None]] = {}  # the titles of unfit actions, by the reason
         for action in self._system.actions:
-            own = [one for one in attempts if one.step.action is action]
+            own = [attempt for attempt in attempts if attempt.step.action is action]
             missing = join(", ", map(quote, sorted(changed - s.assigned(action.body))))
-            if matching := [one for one in own if one.matches]:
-                for one in matching[:_INSTANCES]:
-                    yield from self._explain_attempt(one, values)
+            is_candidate = not missing and not has_match
+            if matching := [attempt for attempt in own if attempt.matches]:
+                for attempt in matching[:_INSTANCES]:
+                    yield from self._explain_attempt(attempt, values)
                 if rest := matching[_INSTANCES:]:
                     yield f"likewise for {len(rest)} more instances of `{action.origin.title}`"
-            elif not (missing or has_match) and (wider := self._find_wider(own, values, view)):
-                yield from self._explain_attempt(wider[0], values, wider[1])
-            elif own and own[0].untested and not (missing or has_match):
+            elif is_candidate and (wider := self._find_wider(own, values, view)):
+                attempt, further = wider
+                yield from self._explain_attempt(attempt, values, further)
+            elif is_candidate and own and own[0].untested:
                 yield from self._explain_attempt(own[0], values)
             else:
                 why_not = f"cannot change {missing}" if missing else "can make only other changes"
@@ -253,18 +261,22 @@ class _Explainer:
         self, attempts: Sequence[_Attempt], values: Values, view: View
     ) -> tuple[_Attempt, list[str]] | None:
         """The instance that makes the wanted change with the fewest further changes, and those."""
-        wanted, found = set(self._compare(values, view)), []
+        wanted = set(self._compare(values, view))
+        wider = []
         for attempt in attempts:
             made = [] if attempt.view is None else self._compare(values, attempt.view)
             if wanted < set(made):
-                found.append((attempt, [change for change in made if change not in wanted]))
-        return min(found, key=lambda pair: len(pair[1]), default=None)
+                wider.append((attempt, [change for change in made if change not in wanted]))
+        return min(wider, key=lambda pair: len(pair[1]), default=None)
 
     def _explain_attempt(
         self, attempt: _Attempt, values: Values, further: Sequence[str] = ()
     ) -> Iterator[str]:
-        step, world = attempt.step, make_world(self._system, values)
-        names, where = _list_names(step), place(step.action.origin.span, "")
+        """Yield why an action does not make the change: it is disabled, or makes `further` ones."""
+        step = attempt.step
+        world = make_world(self._system, values)
+        names = _list_names(step)
+        where = place(step.action.origin.span, "")
         obstacles: list[Fact | str]
         if attempt.untested:
             facts = Why(world).explain(attempt.untested[0], names)
@@ -278,7 +290,7 @@ class _Explainer:
             yield Phrase(name, " would make it, but also changes:")
             yield from (Phrase("  ", change) for change in further)
             return
-        would = "would make it, but " * (attempt.matches or bool(further))
+        would = "would make it, but " if attempt.matches or further else ""
         if would and lines and not self.obstacle:
             *first, last = obstacles[:_HEADLINE_LINES]
             guard = join_clauses(
@@ -286,7 +298,7 @@ class _Explainer:
             )
             self.obstacle = Phrase("would be ", quote(self._name(step)), Contrast(), guard)
         how = "only on a blocked path" if would and is_enabled else "is disabled"
-        yield fill("{} {}{}{}", name, would, how, ":" * bool(lines))
+        yield fill("{} {}{}{}", name, would, how, ":" if lines else "")
         yield from (Phrase("  ", line) for line in lines)
         if further:
             yield Phrase("  it would also change ", join(", ", further))

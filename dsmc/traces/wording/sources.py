@@ -44,22 +44,23 @@ def describe_sources(
         yield join(": ", [quote(write_span(statement)), values]), min(own)
 
 
-def _write_value(one: Computation, statement: Span) -> str:
+def _write_value(part: Computation, statement: Span) -> str:
     """Return the equation for a part of a statement, or nothing if it would say nothing new."""
-    syntax, value = list_syntax(statement)[0], Phrase(one.value or "")
-    if not isinstance(syntax, _PASSES | _SENDS) or one.span == statement:
+    syntax = list_syntax(statement)[0]
+    value = Phrase(part.value or "")
+    if not isinstance(syntax, _PASSES | _SENDS) or part.span == statement:
         return ""
-    if isinstance(syntax, ast.Assign) and is_inside(one.span, syntax.target.span):
+    if isinstance(syntax, ast.Assign) and is_inside(part.span, syntax.target.span):
         return ""
-    if isinstance(one.syntax, COPIES):
-        is_plain = isinstance(syntax, ast.Let) or isinstance(one.expr.type, t.Role | t.NodeId)
-        text = "" if is_plain else equate(write_span(one.span), value)
-    elif formula := write_formula(one):
+    if isinstance(part.syntax, COPIES):
+        is_plain = isinstance(syntax, ast.Let) or isinstance(part.expr.type, t.Role | t.NodeId)
+        text = "" if is_plain else equate(write_span(part.span), value)
+    elif formula := write_formula(part):
         text = fill("{} = {}", formula, value)
-    elif isinstance(one.expr, x.Call) and (body := one.find_definition()) and write_formula(body):
+    elif isinstance(part.expr, x.Call) and (body := part.find_definition()) and write_formula(body):
         text = fill("{} = {} = {}", write_span(body.span), write_formula(body), value)
     else:
         own = syntax.target.span.text if isinstance(syntax, ast.Assign) else ""
-        inputs = (equate(write_span(span), v) for span, v in one.list_inputs() if span.text != own)
+        inputs = (equate(write_span(span), v) for span, v in part.list_inputs() if span.text != own)
         text = join(", ", dict.fromkeys(inputs))
     return "" if is_long(text) else text

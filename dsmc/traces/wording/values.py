@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 from dsmc.ir import types as t
 from dsmc.traces.record.phrases import Phrase, fill, find_value, join, list_terms, map_values
@@ -139,29 +139,35 @@ def _compare(name: str, was: Term, now: Term) -> str:
     old_length = len(str(abbreviate_term(was)))
     is_long = old_length + len(str(abbreviate_term(now))) > _LONG_CHANGE
     form = was.form if was.form is now.form and now.items else None
-    if form in (Form.RECORD, Form.MAP) and not any(
-        one.key and one.key.items for one in (*was.items, *now.items)
-    ):
-        before, after = ({item.label: item for item in term.items} for term in (was, now))
-        parts = []
-        for label, item in (before | after).items():
-            old, new = (side[label].term if label in side else _ABSENT for side in (before, after))
-            if old != new:
-                path = f".{label}" if item.key is None else fill("[{}]", item.key)
-                parts.append(_compare(path, old, new))
-        if is_long or len(parts) < len(after):
+    has_compound_keys = any(item.key and item.key.items for item in (*was.items, *now.items))
+
+    if form in (Form.RECORD, Form.MAP) and not has_compound_keys:
+        parts = list(_compare_parts(was, now))
+        if is_long or len(parts) < len(now.items):
             return Phrase(name, join(", ", parts))
     if is_long and form is Form.SET:
         gained = [item.term for item in now.items if item not in was.items]
         lost = [item.term for item in was.items if item not in now.items]
-        if not (gained and lost):
-            return fill(
-                "{} {} {}", name, "gains" if gained else "loses", join(", ", gained or lost)
-            )
+        if not gained:
+            return fill("{} loses {}", name, join(", ", lost))
+        if not lost:
+            return fill("{} gains {}", name, join(", ", gained))
     kept, added = now.items[: len(was.items)], now.items[len(was.items) :]
     if is_long and form in (Form.SEQUENCE, Form.MAP) and kept and kept == was.items:
         return fill("{} gains {}", name, join(", ", map(_show_item, added)))
     return fill("{}: {} → {}", name, was if old_length <= _LONG_CHANGE else "…", now)
+
+
+def _compare_parts(was: Term, now: Term) -> Iterator[str]:
+    """Yield the change of each field of a record, or each entry of a map, that differs."""
+    before = {item.label: item for item in was.items}
+    after = {item.label: item for item in now.items}
+    for label, item in (before | after).items():
+        old = before[label].term if label in before else _ABSENT
+        new = after[label].term if label in after else _ABSENT
+        if old != new:
+            path = f".{label}" if item.key is None else fill("[{}]", item.key)
+            yield _compare(path, old, new)
 
 
 def _show_item(item: Item) -> str:

@@ -58,11 +58,11 @@ def find_witness(
     trace: TraceData, system: y.System, prop: y.Property, claims: Sequence[Claim] = ()
 ) -> Witness | None:
     """Return the facts that violate a property, if its kind has any. Nodes are named like their lanes."""
-    if (found := _find_facts(trace, system, prop, claims)) is None:
+    if (witness := _find_facts(trace, system, prop, claims)) is None:
         return None
     nodes = _find_nodes(system, prop)
-    sentence, context = (replace_spans(text, nodes) for text in (found.sentence, found.context))
-    return replace(found, sentence=sentence, context=context)
+    sentence, context = (replace_spans(text, nodes) for text in (witness.sentence, witness.context))
+    return replace(witness, sentence=sentence, context=context)
 
 
 def _find_nodes(system: y.System, prop: y.Property) -> dict[Span, Part]:
@@ -84,7 +84,8 @@ def _find_facts(
     is_observed = any(prop.name in observer.properties for observer in system.observers)
     if not trace.states or trace.diagnosis or is_observed or y.find_refinement(prop):
         return None
-    why = Why(world := make_world(system, *reversed(trace.states[-2:])))
+    world = make_world(system, *reversed(trace.states[-2:]))
+    why = Why(world)
     match prop:
         case y.Temporal():
             return _describe_lasso(trace, system, prop, claims)
@@ -93,9 +94,11 @@ def _find_facts(
         case y.Invariant() | y.Transition() | y.Quiescent():
             facts = list(flatten(why.explain(prop.shown or prop.expr, {})))
             at_rest = [_describe_rest(trace, system)] if isinstance(prop, y.Quiescent) else []
-            found = _describe_conditions(system, why.conditions, at_rest)
-            is_covered = sum(isinstance(one, Condition) for one in facts) <= len(why.conditions)
-            return replace(found, covers=len(facts)) if found and prop.doc and is_covered else found
+            witness = _describe_conditions(system, why.conditions, at_rest)
+            conditions = sum(isinstance(fact, Condition) for fact in facts)
+            if witness and prop.doc and conditions <= len(why.conditions):
+                return replace(witness, covers=len(facts))
+            return witness
         case y.NoError() if trace.reasons:
             return Witness(trace.reasons[0])
         case _:
@@ -104,10 +107,13 @@ def _find_facts(
 
 def _describe_rest(trace: TraceData, system: y.System) -> str:
     """A message can be in flight in a quiescent state, if its receiver is slow or cannot take it."""
-    slow, stuck = read_status(system, trace.states[-1], SLOW), []
-    for m in (m for m in trace.messages if m.fate == "in flight"):
-        verb = "is slow and need not" if slow.get(m.receiver) else "cannot"
-        stuck.append(fill("{} {} receive {}", trace.lanes[m.receiver].name, verb, m.kind))
+    slow = read_status(system, trace.states[-1], SLOW)
+    stuck = []
+    for message in trace.messages:
+        if message.fate == "in flight":
+            receiver = trace.lanes[message.receiver].name
+            verb = "is slow and need not" if slow.get(message.receiver) else "cannot"
+            stuck.append(fill("{} {} receive {}", receiver, verb, message.kind))
     return fill("no work is left ({})", _list_once(stuck)) if stuck else "no work is left"
 
 
@@ -118,6 +124,7 @@ def _list_once(texts: Iterable[str]) -> str:
 def _describe_lasso(
     trace: TraceData, system: y.System, prop: y.Temporal, claims: Sequence[Claim]
 ) -> Witness:
+    """Name the goal that is never reached, with its values if they are the same all through the cycle."""
     assert trace.loop is not None
     goal = find_goal(system, prop.shown or prop.formula, trace.states, trace.loop)
     if goal is None:
@@ -127,9 +134,14 @@ def _describe_lasso(
     for states in group_alike(goal.condition, system.functions_by_name, trace.states[trace.loop :]):
         why = Why(make_world(system, states[0]))
         why.explain(goal.condition, goal.names)
-        values = [_list_values(one, one.operands) for one in why.conditions]
-        values += [_state_kept(one) for one in why.conditions if _list_values(one, one.operands)]
-        endings.add(_list_once(fact for facts in values for fact in facts))
+        values: list[str] = []
+        bound_names: list[str] = []
+        for condition in why.conditions:
+            if stated := _list_values(condition, condition.operands):
+                values += stated
+                bound_names += _state_kept(condition)
+        endings.add(_list_once(values + bound_names))
+
     since = Phrase(" after ", StepRef(goal.since)) if goal.since else ""
     facts = endings.pop() if len(endings) == 1 else ""
     sentence = fill("{} never becomes true{}", quote(goal.text), since)
@@ -137,27 +149,31 @@ def _describe_lasso(
 
 
 def _describe_conditions(
-    system: y.System, found: Sequence[Condition], remarks: Sequence[str]
+    system: y.System, evaluated: Sequence[Condition], remarks: Sequence[str]
 ) -> Witness | None:
     """State the false conditions, and the others as their context."""
-    found = _drop_trivial(system, found)
-    conditions = [one for one in found if one.expr.type == BOOL]
-    main = [one for one in conditions if not one.value] or conditions
+    evaluated = _drop_trivial(system, evaluated)
+    conditions = [part for part in evaluated if part.expr.type == BOOL]
+    main = [condition for condition in conditions if not condition.value] or conditions
     if not main:
         return None
-    domains = [one for one in found if one.operands and one not in conditions]
+    domains = [part for part in evaluated if part.operands and part not in conditions]
     if sentence := _describe_members(main, conditions, domains):
         return Witness(sentence, Phrase(*(Phrase("while ", remark) for remark in remarks)))
-    values = [set(_list_values(one, one.operands)) for one in main]
-    clauses, context = [], list[str]()
-    for n, (condition, own) in enumerate(zip(main, values, strict=True)):
-        if not own or not (own in values[:n] or any(own < other for other in values)):
+
+    values = [set(_list_values(condition, condition.operands)) for condition in main]
+    clauses = []
+    for place, (condition, own) in enumerate(zip(main, values, strict=True)):
+        is_covered = own in values[:place] or any(own < other for other in values)
+        if not own or not is_covered:
             clauses.append(_describe_condition(condition))
-        context += _state_kept(condition)
-    for one in found:
-        if one not in main and (one.operands or one in conditions):
-            context += _list_values(one, one.operands) or [_describe_condition(one)]
-    rest = _list_once(f for f in (*context, *remarks) if not any(f in own for own in values))
+
+    context = [fact for condition in main for fact in _state_kept(condition)]
+    for part in evaluated:
+        if part not in main and (part.operands or part in conditions):
+            context += _list_values(part, part.operands) or [_describe_condition(part)]
+    stated = set[str]().union(*values)
+    rest = _list_once(fact for fact in (*context, *remarks) if fact not in stated)
     return Witness(join(", and ", dict.fromkeys(clauses)), rest and Phrase("while ", rest))
 
 
@@ -166,25 +182,26 @@ def _drop_trivial(system: y.System, conditions: Sequence[Condition]) -> Sequence
     functions = {function.name: function for function in system.functions}
     status = y.Purpose.STATUS.select(system.variables).keys()
     kept = []
-    for one in conditions:
-        read = set(looked_at([one.expr], functions))
-        if read and not (one.value and read <= status):
-            kept.append(one)
-    return kept if any(one.expr.type == BOOL for one in kept) else conditions
+    for condition in conditions:
+        read = set(looked_at([condition.expr], functions))
+        is_about_status = condition.value and read <= status
+        if read and not is_about_status:
+            kept.append(condition)
+    return kept if any(condition.expr.type == BOOL for condition in kept) else conditions
 
 
 def _describe_members(
     main: Sequence[Condition], conditions: Sequence[Condition], domains: Sequence[Condition]
 ) -> str:
     """If only one set depends on the state, say which of its elements violate the property."""
-    if any(_may_read_state(one.expr) for one in main):
+    if any(_may_read_state(condition.expr) for condition in main):
         return ""
-    uses = (use for one in main for use in _find_values(one, one.code).values())
-    members = {equate(Name(name), value): None for name, value in uses}
-    sets = {_substitute(one, one.code): None for one in domains}
+    uses = (use for condition in main for use in _find_values(condition, condition.code).values())
+    members = dict.fromkeys(equate(Name(name), value) for name, value in uses)
+    sets = {_substitute(domain, domain.code) for domain in domains}
     if not members or len(sets) != 1:
         return ""
-    truths = [state_truth(one.code, one.value) for one in conditions]
+    truths = [state_truth(condition.code, condition.value) for condition in conditions]
     parts = _quote_if_long(*sets), join_with_and(list(members)), join_with_and(truths)
     return fill("{} contains {}, for which {}", *parts)
 
@@ -198,43 +215,71 @@ def _describe_condition(condition: Condition) -> str:
     return join(", so ", [join(" and ", values), truth])
 
 
-def _describe_comparison(condition: Condition, e: x.Apply) -> str:
-    """The values in a comparison speak for themselves."""
-    if e.op not in _COMPARISONS:
+def _describe_comparison(condition: Condition, comparison: x.Apply) -> str:
+    """Return a comparison as a sentence about its values, or nothing if it needs its code."""
+    if comparison.op not in _COMPARISONS:
         return ""
-    left, right = e.args
-    texts = [_find_content(side) for side in e.args]
-    sides = [one for one in condition.operands if one.code in texts]
-    same = (one for one in condition.operands if write_span(one.expr.span) == write_span(left.span))
-    versions = {reads_old_state(one.expr): one for one in same}
-    new, old = versions.get(False), versions.get(True)
-    if new and old and show_operand(new) != show_operand(old):
-        code = _quote_if_long(_substitute(condition, new.code))
-        return fill("{} goes from {} to {}", code, show_operand(old), show_operand(new))
+    if change := _describe_change(condition, comparison.args[0]):
+        return change
+    texts = [_find_content(side) for side in comparison.args]
+    sides = [operand for operand in condition.operands if operand.code in texts]
+    is_mismatch = bool(condition.value) == (comparison.op is Op.NE)
+    if is_mismatch and len(_list_values(condition, sides)) == 2:
+        return _contrast_sides(condition, comparison, sides)
+    if condition.value or comparison.op is Op.NE:
+        return _describe_operands(condition, comparison)
+    return _describe_missed_bound(condition, comparison, sides)
+
+
+def _describe_change(condition: Condition, subject: x.Expr) -> str:
+    """Return `n goes from 2 to 1`, if the condition reads both values of an expression."""
+    code = write_span(subject.span)
+    same = (operand for operand in condition.operands if write_span(operand.expr.span) == code)
+    by_age = {reads_old_state(operand.expr): operand for operand in same}
+    new, old = by_age.get(False), by_age.get(True)
+    if not new or not old or show_operand(new) == show_operand(old):
+        return ""
+    name = _quote_if_long(_substitute(condition, new.code))
+    return fill("{} goes from {} to {}", name, show_operand(old), show_operand(new))
+
+
+def _contrast_sides(condition: Condition, comparison: x.Apply, sides: list[Operand]) -> str:
+    """Return `a is 1, but b is 2`."""
+    if comparison.op in (Op.EQ, Op.NE) and isinstance(comparison.args[0].type, Map):
+        sides = _narrow_to_entry(sides)
     stated = _list_values(condition, sides)
-    if len(stated) == 2 and bool(condition.value) == (e.op is Op.NE):
-        if e.op in (Op.EQ, Op.NE) and isinstance(left.type, Map):
-            stated = _list_values(condition, _narrow_to_entry(sides))
-        if e.op in (Op.LT, Op.GT) and sides[0].value.value == sides[1].value.value:
-            relation = _RELATIONS["<" if e.op is Op.LT else ">"]
-            limit = _quote_if_long(_substitute(condition, sides[1].code))
-            return fill("{}, {} {}, which is also {}", stated[0], relation, limit, sides[1].value)
-        return join(Contrast(), stated)
-    if condition.value or e.op is Op.NE:
-        constants = {write_span(side.span) for side in e.args if not _may_read_state(side)}
-        varying = [one for one in condition.operands if one.code not in constants]
-        shown = varying if _list_values(condition, varying) else condition.operands
-        facts = [_describe_count(condition, one) or _state(condition, one) for one in shown]
-        return join(" and ", facts)
-    syntax = find_expression(e.span)
-    sign = syntax.op if isinstance(syntax, ast.Binary) and syntax.left.span == left.span else ""
-    is_plain = [one.code for one in sides] == [write_span(left.span)] and not reads_old_state(right)
-    if not (stated and is_plain and sign in _RELATIONS):
+    left, right = sides[:2]
+    if comparison.op in (Op.LT, Op.GT) and left.value.value == right.value.value:
+        relation = _RELATIONS["<" if comparison.op is Op.LT else ">"]
+        limit = _quote_if_long(_substitute(condition, right.code))
+        return fill("{}, {} {}, which is also {}", stated[0], relation, limit, right.value)
+    return join(Contrast(), stated)
+
+
+def _describe_operands(condition: Condition, comparison: x.Apply) -> str:
+    """Return `a is 1 and b is 1`. Constants are left out, unless there is nothing else."""
+    constants = {write_span(side.span) for side in comparison.args if not _may_read_state(side)}
+    varying = [operand for operand in condition.operands if operand.code not in constants]
+    shown = varying if _list_values(condition, varying) else condition.operands
+    facts = [_describe_count(condition, operand) or _state(condition, operand) for operand in shown]
+    return join(" and ", facts)
+
+
+def _describe_missed_bound(condition: Condition, comparison: x.Apply, sides: list[Operand]) -> str:
+    """Return `n is 3, more than 2`, if only the left side has a value to state."""
+    left, right = comparison.args
+    syntax = find_expression(comparison.span)
+    if not isinstance(syntax, ast.Binary) or syntax.left.span != left.span:
+        return ""
+    stated = _list_values(condition, sides)
+    is_only_left = [side.code for side in sides] == [write_span(left.span)]
+    if not stated or not is_only_left or reads_old_state(right) or syntax.op not in _RELATIONS:
         return ""
     fact = stated[0]
     if counted := _describe_count(condition, sides[0]):
         fact = fill("{}: the count is {}", counted, sides[0].value)
-    return fill("{}, {} {}", fact, _RELATIONS[sign], _substitute(condition, texts[1]))
+    bound = _substitute(condition, _find_content(right))
+    return fill("{}, {} {}", fact, _RELATIONS[syntax.op], bound)
 
 
 def _find_content(e: x.Expr) -> str:
@@ -262,11 +307,11 @@ def _describe_count(condition: Condition, operand: Operand) -> str:
 
 def _narrow_to_entry(maps: list[Operand]) -> list[Operand]:
     """Replace two maps of simple values by the entry in which they differ, if there is only one."""
-    one, other = (expand(side.value).items for side in maps)
-    is_flat = all(item.key and not (item.key.items or item.term.items) for item in (*one, *other))
-    if not is_flat or [item.label for item in one] != [item.label for item in other]:
+    left, right = (expand(side.value).items for side in maps)
+    is_flat = all(item.key and not (item.key.items or item.term.items) for item in (*left, *right))
+    if not is_flat or [item.label for item in left] != [item.label for item in right]:
         return maps
-    pairs = [pair for pair in zip(one, other, strict=True) if str(pair[0]) != str(pair[1])]
+    pairs = [(a, b) for a, b in zip(left, right, strict=True) if str(a) != str(b)]
     if len(pairs) != 1:
         return maps
     return [
@@ -314,7 +359,8 @@ def _state_kept(condition: Condition) -> list[str]:
 
 def _find_kept(condition: Condition) -> dict[str, Part]:
     """Return the bound names that read better than their values: in `i - 1`, and before a field."""
-    uses, kept = _find_values(condition, condition.code), dict[str, Part]()
+    uses = _find_values(condition, condition.code)
+    kept: dict[str, Part] = {}
     for e in x.walk(condition.expr):
         match e:
             case x.Field(x.Local() as local) if isinstance(
@@ -347,6 +393,8 @@ def _find_values(condition: Condition, code: str) -> dict[Span, tuple[str, Part]
     parts = list(x.walk(condition.expr))
     bound = {e.name: e.type for e in parts if isinstance(e, x.Local) and e.name in names}
     for span in uses.keys() - {e.span for e in parts}:
-        if len(found := [name for name in bound if written(name) == uses[span]]) == 1:
-            values[span] = Shown(bound[found[0]], names[found[0]])
+        candidates = [name for name in bound if written(name) == uses[span]]
+        if len(candidates) == 1:
+            (name,) = candidates
+            values[span] = Shown(bound[name], names[name])
     return {span: (name, values[span]) for span, name in uses.items() if span in values}
