@@ -7,7 +7,7 @@ import pytest
 from dsmc.checker.api import Options, check
 from dsmc.traces.record.graph import Dependence
 from dsmc.traces.selection.picture import Keep, Layout, Omit, select, select_lines
-from dsmc.traces.story.build import build_story
+from dsmc.traces.story.build import build_full_story
 from dsmc.traces.story.captions import TRIGGER
 from tests.laws.test_sentences import edit, list_kinds
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
@@ -187,13 +187,12 @@ MISSING = {
 def test_every_absence_has_one_style(text, expected):
     trace, _ = draw(text)
     assert re.findall("missing: (.*)", trace.render()) == expected
-    captions = [caption for row in build_story(trace).rows for caption in row.captions]
+    captions = [caption for row in build_full_story(trace).rows for caption in row.captions]
     drawn = [
         caption.text.removeprefix("missing: ") for caption in captions if caption.style == TRIGGER
     ]
     for line in expected:
-        is_only_an_arrow = "`" not in line and "crashes" not in line
-        assert any(map(line.endswith, drawn)) != is_only_an_arrow
+        assert any(map(line.endswith, drawn))
 
 
 FALSIFIED = {

@@ -23,8 +23,8 @@ record Stamped { first_origin: Relay, latest_origin: Relay, clock: map<Relay, 0.
 message Cast(stamp: Stamped)
 role Relay[5] {
   var forwarded_stamp_of: option<Relay> = none
+  var clock: map<Relay, 0..1>
   action begin_cast when self.index == 0 and forwarded_stamp_of == none {
-    var clock: map<Relay, 0..1>
     clock[self] := 1
     forwarded_stamp_of := some(self)
     send Cast(Stamped(self, self, clock)) to Relay.2
