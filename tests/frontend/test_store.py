@@ -251,7 +251,7 @@ def test_a_trace_hides_the_internals_of_a_tested_call(explained):
     invariant fine { not A.has_failed }"""
     report = explained(write_spec("const UNKNOWN_OUTCOMES = 1", rest))
     text = report.results[0].trace.render("text")
-    assert "kv: put 1 := 1, unknown outcome" in text
+    assert "kv: put 1 := 1 if absent, unknown outcome" in text
     assert "result" not in text
 
 
