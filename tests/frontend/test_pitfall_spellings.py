@@ -122,8 +122,7 @@ def test_a_side_channel_may_stand_before_the_event(list_codes, code, is_linked):
 def test_any_receiver_can_compete_with_a_quorum(list_codes, code):
     assert "D804" in list_codes(f"""message M
         role A[3] {{ start {{ send M to B.1 }} }}
-        var seen: set<A> = {{A.1}}
-        fun has(a: A): bool = a in seen
+        fun has(a: A): bool = a == A.1
         role B {{ {code} }}""")
 
 

@@ -99,13 +99,9 @@ FAULTS = {
         f"{_SPELLINGS}two_sends_on_one_path_of_start",
         Edit("frontend.pitfalls.faults", " | mutable_locals", ""),
     ),
-    "D819: a function tests nothing": Fault(
+    "D819: a `require` tests nothing": Fault(
         f"{_SPELLINGS}any_test_can_discard_a_late_reply",
-        Edit(
-            "frontend.pitfalls.sagas",
-            "looked_at(tests, functions)",
-            "looked_at([e for e in tests if not isinstance(e, x.Call)], functions)",
-        ),
+        Edit("frontend.pitfalls.sagas", " | s.Require(condition)", ""),
     ),
     "D884: branches never follow each other": Fault(
         f"{_SPELLINGS}a_side_channel_may_stand_before_the_event",
