@@ -138,3 +138,15 @@ def test_a_reply_belongs_to_its_own_handler(list_codes, asked, told):
           on all of Ack {{ skip }}
         }}""")
     assert ("D827" in codes) == (asked == "others")
+
+
+@pytest.mark.parametrize(
+    ("code", "is_lost"),
+    [
+        ("for k in 1..2 { kept := seen; seen := true }", False),
+        ("for k in 1..2 { kept := seen }; seen := true", True),
+    ],
+)
+def test_the_next_iteration_can_read_a_write_in_on_crash(list_codes, code, is_lost):
+    role = f"role A {{ var seen: bool; stable kept: bool; on crash {{ {code} }} }}"
+    assert bool(list_codes(role + "\nfaults { restart A }")) == is_lost

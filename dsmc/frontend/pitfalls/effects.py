@@ -20,6 +20,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
 from dsmc.ir.faults import TORN
+from dsmc.ir.flow import AnyLoop
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import LabelTest, Program, RoleCode
 from dsmc.ir.system import Scenario, Storage, Take, map_property
@@ -38,8 +39,15 @@ def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]
     other_code = (*code.start, *list_routine_bodies(code), *(hook.body for hook in code.on_restart))
     used_elsewhere = {statement.span for block in other_code for statement in s.walk(block)}
 
+    # In a loop, a read may follow a write that stands after it.
+    loops = tuple(statement for statement in in_hooks if isinstance(statement, AnyLoop))
+    in_loops = {id(statement) for statement in s.walk(loops)}
+    read_in_loops = looked_at(s.all_exprs(loops), functions)
+
     read_later: set[str] = set()
     for statement in reversed(in_hooks):
+        if id(statement) in in_loops:
+            read_later.update(read_in_loops)
         name = statement.place.base.name if isinstance(statement, s.Assign) else ""
         if name not in lost or name in read_later:
             read_later.update(looked_at(s.exprs_of(statement), functions))
