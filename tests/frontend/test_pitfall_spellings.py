@@ -116,14 +116,14 @@ def test_a_side_channel_may_stand_before_the_event(list_codes, code, is_linked):
     "code",
     [
         "process { receive 2 of M { skip } }; process { receive { M { skip } } }",
-        "on 2 of M { skip }; on M when (exists a in A: has(a)) and (exists a in A: not has(a)) { skip }",
+        "on 2 of M { skip }; on M when {a for a in A if is_same(a, peer)}.len == 1 { skip }",
     ],
 )
 def test_any_receiver_can_compete_with_a_quorum(list_codes, code):
     assert "D804" in list_codes(f"""message M
         role A[3] {{ start {{ send M to B.1 }} }}
-        fun has(a: A): bool = a == A.1
-        role B {{ {code} }}""")
+        fun is_same(a: A, b: A): bool = a == b
+        role B {{ var peer: A = A.1; {code} }}""")
 
 
 @pytest.mark.parametrize(("asked", "told"), [("others", "A"), ("A", "others")])
