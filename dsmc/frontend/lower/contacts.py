@@ -124,6 +124,7 @@ class ContactProof:
         return known
 
     def _execute(self, statement: s.Statement, known: _Knowledge) -> _Knowledge | None:
+        """Return what is known after a statement, or None if no path goes on from it."""
         known = _forget_locals(statement, known)
         if is_wait(statement):
             known = self._wait(known)
@@ -164,6 +165,7 @@ class ContactProof:
         return known
 
     def _send(self, request: Sending, known: _Knowledge) -> _Knowledge:
+        """Let the first request of an operation choose its server. A later one must go there too."""
         receiver = find_receiver(request)
         if receiver is None:
             self._has_failed = True
@@ -190,6 +192,7 @@ class ContactProof:
         return _copy(place.value, value, known)
 
     def _repeat(self, loop: s.Loop | s.While | s.For, known: _Knowledge) -> _Knowledge | None:
+        """Follow a loop until the knowledge at its head is stable, and return that at its exits."""
         outer_breaks = self._jumps.pop(s.Break(), None)
         previous = None
         while known != previous:
@@ -266,6 +269,7 @@ def _list_nodes(value: x.Expr) -> Iterator[x.Expr]:
 
 
 def _normalise(node: x.Expr) -> x.Expr:
+    """Return a node in a form that does not depend on how the code spells it."""
     while isinstance(node, x.Convert) and isinstance(node.of.type, t.Role | t.NodeId):
         node = node.of
     if isinstance(node.type, t.Role) and node.type.size == 1:

@@ -17,13 +17,13 @@ from typing import NamedTuple
 
 from dsmc.base.scc import find_components
 from dsmc.frontend.lower.deadlines import Urgent, build_enabling_condition, find_urgent
+from dsmc.frontend.lower.inspection import are_monotonic, list_assignments
 from dsmc.frontend.lower.step_proofs import prove_keeps_false, prove_makes_false
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import head_of, reads, variables_in
 from dsmc.ir.build import disj
 from dsmc.ir.names import SELF
-from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action
 from dsmc.ir.total import total
@@ -77,17 +77,13 @@ def _list_dependencies(program: Program) -> Iterator[_Edge]:
             shared = tested & s.assigned(source.body)
             if not shared:
                 continue
-            written = [assignment.place.value for assignment in _list_assignments(source)]
+            written = [assignment.place.value for assignment in list_assignments(source.body)]
             is_local = _uses_own_entries([*written, *conditions], shared)
 
             # A step can enable itself only at another node, or with other arguments.
             has_arguments = any(param.name != SELF for param in target.params)
             if source is not target or has_arguments or not is_local:
                 yield _Edge(source, target, is_local)
-
-
-def _list_assignments(action: Action) -> list[s.Assign]:
-    return [statement for statement in s.walk(action.body) if isinstance(statement, s.Assign)]
 
 
 def _uses_own_entries(expressions: Sequence[x.Expr], variables: set[str]) -> bool:
@@ -145,28 +141,16 @@ def _counts_its_runs(action: Action, steps: set[Action]) -> bool:
     That bounds a retry such as `when tries < 3 { tries += 1 }`.
     """
     tested = variables_in(step.guard for step in steps)
-    assignments = [assignment for step in steps for assignment in _list_assignments(step)]
+    assignments = [assignment for step in steps for assignment in list_assignments(step.body)]
 
     for statement in action.body:
         if any(isinstance(inner, s.Leave) for inner in s.walk((statement,))):
             break  # the rest of the body may be skipped
         if isinstance(statement, s.Assign) and statement.place.base.name in tested:
             changes = [other for other in assignments if other.place.base == statement.place.base]
-            if set(map(_find_direction, changes)) in ({Op.ADD}, {Op.SUB}):
+            if are_monotonic(changes):
                 return True
     return False
-
-
-def _find_direction(assignment: s.Assign) -> Op | None:
-    """Return the operator of `n += c` or `n -= c` with a positive constant, and otherwise None."""
-    value = assignment.value
-    if isinstance(value, x.Convert):
-        value = value.of
-    match value:
-        case x.Apply(Op.ADD | Op.SUB as operator, (counter, x.Lit(amount))):
-            if counter == assignment.place.value and amount > 0:
-                return operator
-    return None
 
 
 # ---------------------------------------------------------------- where to watch them

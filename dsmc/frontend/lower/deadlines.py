@@ -1,6 +1,9 @@
-"""The steps that time waits for: enabled deadlines, deliveries of messages that are due, the quorum
-handlers that such messages complete, and the steps that punctual threads can take. If one of these waits for
-`on start`, so does time. Time never waits for a step that can run only with a fault.
+"""Finds the steps that time waits for, which are called *urgent*.
+
+Example: with `deadline step_down when leading and lease == 0`, no tick may occur while that guard is true.
+The other urgent steps are deliveries of messages that are due, the quorum handlers that such messages
+complete, and the steps that punctual threads can take. If one of these waits for `on start`, so does time.
+Time never waits for a step that can run only with a fault.
 
 A run in which time stops would satisfy timing properties vacuously. So a deadline or a handler must be able
 to run whenever its guard is true, and a deadline must make its own guard false.
@@ -15,7 +18,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.enabled import Precondition
-from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.lower.inspection import find_received_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scheduling import starting_of
 from dsmc.frontend.lower.scratch import list_outer_statements
@@ -63,8 +66,8 @@ def _is_chosen(param: Param) -> x.Expr:
             return conj(is_in(value, param.domain), param.where)
         if param.domain == x.whole(param.type):
             return param.where
-    has = {t.Seq: Op.CONTAINS, t.Bag: Op.BAG_HAS}.get(type(param.domain.type), Op.IN)
-    return conj(apply(has, value, param.domain), param.where)
+    membership = {t.Seq: Op.CONTAINS, t.Bag: Op.BAG_HAS}.get(type(param.domain.type), Op.IN)
+    return conj(apply(membership, value, param.domain), param.where)
 
 
 def describe_deadline(origin: Origin) -> str:
@@ -85,32 +88,36 @@ class Urgent(Frozen):
 
     def enabled(self, *, at_self: bool = False) -> x.Expr:
         """Is it enabled and due for some choice of its parameters? `at_self` leaves the node free."""
-        e = conj(self.due, self.action.guard)
+        condition = conj(self.due, self.action.guard)
         for name, value in reversed(self.action.names):
-            e = x.substitute(e, {name: value})
+            condition = x.substitute(condition, {name: value})
         for param in reversed(self.action.params):
             if not (at_self and param.name == SELF):
-                e = exists(x.Local(param.name, param.type), param.domain, conj(param.where, e))
-        return x.renamed(e, {name: own(f"urgent.{name}") for name in x.bound_in(e)})
+                condition = exists(
+                    x.Local(param.name, param.type), param.domain, conj(param.where, condition)
+                )
+        return x.renamed(condition, {name: own(f"urgent.{name}") for name in x.bound_in(condition)})
 
 
 def find_urgent(program: Program) -> Iterator[Urgent]:
     """Yield the actions that can hold time back. Raises `Mistakes` if it is unknown when one does."""
-    timed = {
-        m.kind.name: c for c in program.channels for m in c.kinds if any(k.delay for k in c.kinds)
-    }
+    timed_channels = {}
+    for channel in program.channels:
+        if any(decl.delay for decl in channel.kinds):
+            for decl in channel.kinds:
+                timed_channels[decl.kind.name] = channel
+
     quorums = dict(program.timely_quorums)
     numbers = count(1)
     for action in program.actions:
         if action.origin.holds_time:
             yield Urgent(complete_guard(action, numbers), x.TRUE)
             continue
-        outer = list_outer_statements(action.body)
-        kind = next(filter(None, (told_kind(st, "receive") for st in outer)), "")
+        kind = find_received_kind(list_outer_statements(action.body))
         if action.name in program.deadlines:
             due: x.Expr = x.TRUE
-        elif kind in timed and action.origin.kind.is_work:
-            due = _is_due(program, timed[kind], action)
+        elif kind in timed_channels and action.origin.kind.is_work:
+            due = _is_due(program, timed_channels[kind], action)
         elif action.name in quorums and not _may_block(simplify_block(action.body)):
             due = quorums[action.name]
         else:
@@ -172,10 +179,14 @@ def _ignore_start(program: Program, action: Action) -> Action:
     functions = {function.name: function for function in program.functions}
     facts = NO_FACTS.union(*(facts_of(param.where, True) for param in action.params))
     declared = {v.name for v in program.variables if v.storage is not Storage.INTERNAL}
-    unset = set() if action.name in program.deadlines else declared & s.assigned(start.body)
+    uninitialised = declared & s.assigned(start.body)
+    if action.name in program.deadlines:
+        uninitialised = set()
+
     parts = []
     for part in x.conjuncts(action.guard):
-        if not total(part, functions, facts) or unset.intersection(looked_at((part,), functions)):
+        reads_uninitialised = not uninitialised.isdisjoint(looked_at((part,), functions))
+        if reads_uninitialised or not total(part, functions, facts):
             parts.append(disj(pending, part))
         elif part != x.negation(pending):
             parts.append(part)
@@ -185,28 +196,34 @@ def _ignore_start(program: Program, action: Action) -> Action:
 
 def _is_due(program: Program, channel: Channel, action: Action) -> x.Expr:
     """Is the received message due, or one that is queued behind it?"""
-    first = action.params[0].type
     if channel.network is NetworkKind.UNORDERED:
-        return _has_expired(x.Local(MESSAGE, first), 0, channel.kinds[0], 2)
+        message = x.Local(MESSAGE, action.params[0].type)
+        # In a bag, the sender and the receiver precede the fields.
+        return _has_expired(message, channel.kinds[0], case=0, first_field=2)
+
     queues = next(v for v in program.variables if v.name == channel.variable)
-    to = as_node(program, x.Local(SELF, first))
-    queue = read(queues, x.Local(FROM, to.type), to)
+    receiver = as_node(program, x.Local(SELF, action.params[0].type))
+    queue = read(queues, x.Local(FROM, receiver.type), receiver)
     assert isinstance(queue.type, t.Seq)
     queued = x.Local(own("queued"), queue.type.of)
-    timed = ((case, decl) for case, decl in enumerate(channel.kinds) if decl.delay)
-    due = (
-        conj(x.IsCase(queued, case), _has_expired(queued, case, decl, 0)) for case, decl in timed
-    )
-    return exists(queued, queue, disj(*due))
+    due_cases = []
+    for case, decl in enumerate(channel.kinds):
+        if decl.delay:
+            has_expired = _has_expired(queued, decl, case=case, first_field=0)
+            due_cases.append(conj(x.IsCase(queued, case), has_expired))
+    return exists(queued, queue, disj(*due_cases))
 
 
-def _has_expired(message: x.Expr, case: int, decl: MessageDecl, offset: int) -> x.Expr:
-    of = decl.in_flight.fields[-1][1]
-    remaining = x.Field(message, case, offset + len(decl.kind.fields), of)
-    return x.equal(remaining, x.Make(of, (x.number(0),), 1))
+def _has_expired(message: x.Expr, decl: MessageDecl, *, case: int, first_field: int) -> x.Expr:
+    """Return the condition that the remaining delay, which follows the fields, is `some(0)`."""
+    _, delay_type = decl.in_flight.fields[-1]
+    remaining = x.Field(message, case, first_field + len(decl.kind.fields), delay_type)
+    return x.equal(remaining, x.Make(delay_type, (x.number(0),), case=1))
 
 
 def _may_block(block: s.Block) -> bool:
+    """Return False if the text shows that some path passes every `require` and `pick`."""
+
     def may_block(statement: s.Statement) -> bool:
         match statement:
             case s.Pick(_, _, x.Apply(Op.ALL | Op.SUBSETS), x.TRUE):

@@ -1,5 +1,8 @@
 """Makes every engine evaluate the arguments of `emit` that can cause a range error.
 
+Example: `emit Shown(held?)` fails if `held` is `none`. An `emit` is only a mark, which a search skips, so
+the pass puts `let checked = held?` before it. Nothing reads that name, so the error is its only effect.
+
 Needs: actions only. Leaves: each such argument in a `let` before its mark.
 """
 

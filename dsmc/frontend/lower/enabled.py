@@ -1,10 +1,15 @@
 """`enabled(action)` in properties becomes a condition on the state.
 
-Needs: actions with all their guards, and with core statements only. Leaves: no `enabled`. An action is
-enabled if its guard holds and some path without a fault passes every `require` and `pick`. That
-condition is a weakest precondition, so engines and reductions see an ordinary expression.
+Example: for `action a when x < 3 { x += 1; require x != y }`, it is `x < 3 and x + 1 != y`.
+
+An action is enabled if its guard holds and some path without a fault passes every `require` and `pick`.
+That condition is a weakest precondition, so engines and reductions see an ordinary expression. It is
+exact: code for which it cannot be written is rejected (D606). Calls need no attention, because the type
+checker inlines each function that reads a variable.
 
 Earlier passes may have split an action. Both `enabled` and a property that names it cover all its parts.
+
+Needs: actions with all their guards, and with core statements only. Leaves: no `enabled`.
 """
 
 from __future__ import annotations
@@ -38,44 +43,66 @@ _Exits = Mapping[str, x.Expr]
 
 def enabled(program: Program) -> Program:
     """Expand each `enabled`. Raises `Mistakes` if the body of its action has no such condition."""
-    numbers = count(1)
-    actions: dict[str, list[Action]] = {}
-    for action in program.actions:
-        origin = action.origin
-        is_first = origin.starts and origin.kind.is_own and not origin.variants
-        name = f"{origin.role}.{origin.starts}" if is_first else action.name
-        actions.setdefault(ENABLED + name, []).append(action)
+    expander = _Expander(program)
+    properties = tuple(map(expander.expand_property, program.properties))
+    return replace(program, properties=properties, within=expander.expand(program.within))
 
-    def list_parts(name: str, *allowed: Variant) -> list[Action]:
-        declared = actions.get(name, ())
-        return [one for one in program.actions if any(_is_part(one, d, allowed) for d in declared)]
 
-    def ask(action: Action, choice: x.Binder, span: Span, *, old: bool) -> x.Expr:
+class _Expander:
+    """Resolves the names of actions in properties.
+
+    The type checker writes `enabled(a)` as a quantifier over a variable called `ENABLED + "a"`. Its
+    binder, the *choice*, stands for the node and the arguments.
+    """
+
+    def __init__(self, program: Program) -> None:
+        self._actions = program.actions
+        self._numbers = count(1)
+        #: The actions by their name in the spec. One that waits is the first step of its thread.
+        self._declared: dict[str, list[Action]] = {}
+        for action in program.actions:
+            origin = action.origin
+            starts_thread = origin.starts and origin.kind.is_own and not origin.variants
+            name = f"{origin.role}.{origin.starts}" if starts_thread else action.name
+            self._declared.setdefault(name, []).append(action)
+
+    def expand_property(self, prop: Property) -> Property:
+        """Return a property that refers to the lowered actions."""
+        if not isinstance(prop, Fires):
+            return map_property(prop, self.expand)
+        parts = []
+        for name in prop.actions:
+            parts += self._list_parts(name, Variant.UNGUARDED)
+        return replace(prop, actions=tuple(dict.fromkeys(part.name for part in parts)))
+
+    def expand(self, e: x.Expr) -> x.Expr:
+        """Return an expression with a condition in place of each `enabled`."""
+        e = x.map_children(self.expand, e)
+        match e:
+            case x.Fold(binders=(x.Binder(domain=x.Global(name, _, old)) as choice,)):
+                if name.startswith(ENABLED):
+                    parts = self._list_parts(name.removeprefix(ENABLED))
+                    tests = (self._build_test(part, choice, e.span, old=old) for part in parts)
+                    return replace(disj(*tests)).at(e.span)
+        return e
+
+    def _list_parts(self, name: str, *allowed: Variant) -> list[Action]:
+        declared = self._declared.get(name, ())
+        return [
+            action
+            for action in self._actions
+            if any(_is_part(action, whole, allowed) for whole in declared)
+        ]
+
+    def _build_test(self, action: Action, choice: x.Binder, span: Span, *, old: bool) -> x.Expr:
+        """Return the condition that one action is enabled, or with `old` that it was before the step."""
         if action.names:
             message = f"`enabled` cannot name `{action.origin.starts}`, which begins with `receive`"
             raise Mistakes((Diagnostic("D606", message, span, help="give it a guard"),))
-        free = replace(action, params=_list_choices(action, choice), body=block_faults(action.body))
-        condition = Precondition(span, numbers).of_action(free)
+        params = _list_choices(action, choice)
+        faultless = replace(action, params=params, body=block_faults(action.body))
+        condition = Precondition(span, self._numbers).of_action(faultless)
         return _select(x.before(condition) if old else condition, choice)
-
-    def rewrite(e: x.Expr) -> x.Expr:
-        e = x.map_children(rewrite, e)
-        match e:
-            case x.Fold(_, (x.Binder(domain=x.Global(name, _, old)) as choice,)) if name.startswith(
-                ENABLED
-            ):
-                parts = (ask(one, choice, e.span, old=old) for one in list_parts(name))
-                return replace(disj(*parts)).at(e.span)
-        return e
-
-    def expand(prop: Property) -> Property:
-        if not isinstance(prop, Fires):
-            return map_property(prop, rewrite)
-        parts = (a for name in prop.actions for a in list_parts(ENABLED + name, Variant.UNGUARDED))
-        return replace(prop, actions=tuple(dict.fromkeys(part.name for part in parts)))
-
-    properties = tuple(map(expand, program.properties))
-    return replace(program, properties=properties, within=rewrite(program.within))
 
 
 def is_fault(statement: s.Statement) -> bool:
@@ -92,12 +119,14 @@ def block_faults(block: s.Block) -> s.Block:
 
 def _is_part(action: Action, declared: Action, allowed: tuple[Variant, ...]) -> bool:
     """Is it the declared action, its copy for a slow node or for none, or an `allowed` variant?"""
+    # Undo what each kind of copy changes in an origin, and compare the rest.
     origin = action.origin
     if declared.origin.role in origin.hosts:
         origin = replace(origin, node=declared.origin.node, role=declared.origin.role, hosts=())
-    others = tuple(v for v in origin.variants if v not in (Variant.SLOW, *allowed))
-    fault = declared.origin.fault if any(v in allowed for v in origin.variants) else origin.fault
-    origin = replace(origin, kind=declared.origin.kind, fault=fault, variants=others)
+    if any(variant in allowed for variant in origin.variants):
+        origin = replace(origin, fault=declared.origin.fault)
+    other_variants = tuple(v for v in origin.variants if v not in (Variant.SLOW, *allowed))
+    origin = replace(origin, kind=declared.origin.kind, variants=other_variants)
     return origin == declared.origin and origin.span == declared.origin.span
 
 
@@ -114,11 +143,11 @@ def _select(condition: x.Expr, choice: x.Binder) -> x.Expr:
     if choice.where == x.TRUE:
         return condition
     assert isinstance(condition, x.Fold)
-    *first, last = condition.binders
+    *outer, last = condition.binders
     named = condition.binders[: len(t.parts(choice.type))]  # a thread's number comes last
     chosen = x.Make(choice.type, tuple(x.Local(b.name, b.type) for b in named))
     wanted = simplify(x.substitute(choice.where, {choice.name: chosen}))
-    return replace(condition, binders=(*first, replace(last, where=conj(wanted, last.where))))
+    return replace(condition, binders=(*outer, replace(last, where=conj(wanted, last.where))))
 
 
 class Precondition:
@@ -128,7 +157,8 @@ class Precondition:
     """
 
     def __init__(self, span: Span, numbers: Iterator[int]) -> None:
-        self._span, self._numbers = span, numbers
+        self._span = span
+        self._numbers = numbers
 
     def of_action(self, action: Action) -> x.Expr:
         """Can the action run, with some parameters?"""
@@ -142,29 +172,33 @@ class Precondition:
     def _of_block(self, block: s.Block, then: x.Expr, exits: _Exits) -> x.Expr:
         for statement in reversed(block):
             then = self._of_statement(statement, then, exits)
-            if next(islice(x.walk(then), _MAX_SIZE, None), None) is not None:
+            is_too_large = next(islice(x.walk(then), _MAX_SIZE, None), None) is not None
+            if is_too_large:
                 raise self._refuse("too many paths lead to a statement that can block")
         return then
 
     def _of_statement(self, statement: s.Statement, then: x.Expr, exits: _Exits) -> x.Expr:
+        """Return the value of `then` after one statement, and copy `then` only where paths differ."""
         match statement:
             case s.Let(name, value) if name in x.free_names(then):
                 return x.Let(name, value, then, then.type)
             case s.Pick(name, of, domain, where):
-                found = quantify(x.Quantifier.EXISTS, [Param(name, of, domain, where)], then)
-                return found.at(statement.span)
+                can_pick = quantify(x.Quantifier.EXISTS, [Param(name, of, domain, where)], then)
+                return can_pick.at(statement.span)
             case s.Require(condition):
                 return conj(condition, then)
             case s.Leave(name):
                 return exits[name]
+
         code = list(s.walk((statement,)))
         needed = variables_in([then])
         changed = {st.place.base for st in code if isinstance(st, s.Assign)}
         changed = {variable for variable in changed if variable.name in needed}
-        blocks = any(isinstance(st, s.Require | s.Pick) for st in code)
-        if list_jumps_out((statement,)) or (changed and (blocks or s.Choose in map(type, code))):
+        may_block = any(isinstance(st, s.Require | s.Pick) for st in code)
+        is_deterministic = not may_block and s.Choose not in map(type, code)
+        if list_jumps_out((statement,)) or (changed and not is_deterministic):
             return self._branch(statement, then, exits)
-        if blocks:
+        if may_block:  # but it changes nothing that `then` reads
             return conj(self._branch(statement, x.TRUE, exits), then)
         # Deterministic code only gives variables new values, so `then` need not be copied.
         ordered = sorted(changed, key=lambda variable: variable.name)
@@ -177,14 +211,18 @@ class Precondition:
                 value = value if value.type == place.type else x.Convert(value, place.type)
                 return replace_part(place.base, place.path, value)  # `then` is its variable
             case s.If(condition, yes, no):
-                first, second = (self._of_block(block, then, exits) for block in (yes, no))
-                return first if first == second else x.Cond(condition, first, second, then.type)
+                if_true = self._of_block(yes, then, exits)
+                if_false = self._of_block(no, then, exits)
+                if if_true == if_false:
+                    return if_true
+                return x.Cond(condition, if_true, if_false, then.type)
             case s.Choose(branches):
                 return disj(x.FALSE, *(self._of_block(block, then, exits) for block in branches))
             case s.Scoped(name, body):
                 return self._of_block(body, then, {**exits, name: then})
             case s.For(name, of, domain, body):
                 if then == x.TRUE and not list_jumps_out(body):
+                    # Independent iterations can all run if each of them can.
                     each = self._of_block(body, then, exits)
                     if is_partitioned(statement, variables_in([each]) & s.assigned(body)):
                         return quantify(x.Quantifier.FORALL, [Param(name, of, domain)], each)
@@ -192,7 +230,8 @@ class Precondition:
         raise self._refuse("whether it blocks depends on a `while` loop")
 
     def _unroll(self, loop: s.For) -> Iterator[s.Statement]:
-        domain = x.Local(self._name("domain"), loop.domain.type)
+        """Yield a guarded copy of the body for each element or position that the domain may have."""
+        domain = x.Local(self._make_name("domain"), loop.domain.type)
         yield s.Let(domain.name, loop.domain)
         match domain.type:
             case t.Set(of) if (t.size(of) or _MAX_SIZE) < _MAX_SIZE:
@@ -211,7 +250,7 @@ class Precondition:
 
     def _bind(self, values: Mapping[str, x.Expr], then: x.Expr) -> x.Expr:
         """`then` with other values for some variables."""
-        names = {variable: self._name(variable.rpartition(".")[2]) for variable in values}
+        names = {variable: self._make_name(variable.rpartition(".")[2]) for variable in values}
 
         def rewrite(e: x.Expr) -> x.Expr:
             if isinstance(e, x.Global) and e.name in names:
@@ -226,11 +265,13 @@ class Precondition:
     def _rename(self, e: x.Expr) -> x.Expr:
         """Give each binding a name of its own: paths were copied, and the property binds names too."""
         e = x.map_children(self._rename, e)
-        bound = [b.name for b in e.binders] if isinstance(e, x.Fold) else []
-        bound += [e.name] if isinstance(e, x.Let) else []
-        return x.renamed(e, {name: self._name(name) for name in bound}) if bound else e
+        if isinstance(e, x.Fold):
+            return x.renamed(e, {binder.name: self._make_name(binder.name) for binder in e.binders})
+        if isinstance(e, x.Let):
+            return x.renamed(e, {e.name: self._make_name(e.name)})
+        return e
 
-    def _name(self, stem: str) -> str:
+    def _make_name(self, stem: str) -> str:
         return numbered(f"{written(stem)}{numbered('', 0)}", next(self._numbers))
 
     def _refuse(self, reason: str) -> Mistakes:

@@ -1,5 +1,11 @@
 """Fairness constraints that several actions share.
 
+Example: a node has the handlers `on Ping` and `on Stop`. The manual promises only that it eventually
+handles some message of each sender. With a constraint for each handler, endless pings could not starve
+`Stop`, and a liveness bug would be missed. So both get the same name in `Action.owed`.
+
+The pass changes no reachable state: it only relabels actions, and adds copies that have their effects.
+
 Needs: the final actions. Leaves: one weak constraint for the handlers of a receiver and a sender, and
 copies of the actions in which a thread receives a message without a fair step of its own. An action
 satisfies one constraint, so a step that satisfies two is two actions with the same effect.
@@ -18,6 +24,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
+from dsmc.frontend.lower.inspection import list_assignments
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.stuttering import always_changes
@@ -56,18 +63,23 @@ def _join_handlers(program: Program, role: str) -> Program:
     for action in program.actions:
         if action.origin.role == role and (sender := _find_sender(action)):
             instance = program.message(action.origin.receives).instance
-            groups[".".join(filter(None, (role, instance, own("handlers"))))][action] = sender
-    shared: dict[str, str] = {}
-    is_mixed = False
+            constraint = ".".join(filter(None, (role, instance, own("handlers"))))
+            groups[constraint][action] = sender
+
+    constraint_of: dict[str, str] = {}
+    mixes_sender_types = False
     for constraint, senders in groups.items():
-        if len({action.owed or action.name for action in senders}) > 1:
-            shared |= {action.name: constraint for action in senders}
-            is_mixed |= len({sender.type for sender in senders.values()}) > 1
+        present_constraints = {action.owed or action.name for action in senders}
+        if len(present_constraints) > 1:
+            constraint_of |= {action.name: constraint for action in senders}
+            mixes_sender_types |= len({sender.type for sender in senders.values()}) > 1
 
     def join(action: Action) -> Action:
-        if is_mixed and action.origin.role == role and action.names:
+        if mixes_sender_types and action.origin.role == role and action.names:
             action = _widen_sender(action, program)  # also in faults, which replay matches by label
-        return replace(action, owed=shared[action.name]) if action.name in shared else action
+        if action.name in constraint_of:
+            return replace(action, owed=constraint_of[action.name])
+        return action
 
     return replace(program, actions=tuple(map(join, program.actions)))
 
@@ -93,21 +105,29 @@ def _credit_receipts(program: Program, counter: Variable) -> Program:
     them. They need never arrive, so they do so only where its constraint is enabled anyway.
     """
     steps = _list_thread_steps(program, counter)
-    moves = {a: found for a in program.actions if (found := _find_receipts(a, counter, steps))}
-    if not steps or not _has_cycle(moves):  # the thread soon takes a step of its own, or blocks
+    receipts = {}
+    for action in program.actions:
+        if writes := _find_receipts(action, counter, steps):
+            receipts[action] = writes
+    if not steps or not _has_cycle(receipts):  # the thread soon takes a step of its own, or blocks
         return program
-    place = next(iter(moves.values()))[0].place
-    keys = zip(steps[0].key, _list_keys(place), strict=True)
+
+    # A copy of each action chooses a thread, and requires that this thread is among the receivers.
+    any_write = next(iter(receipts.values()))[0]
+    keys = zip(steps[0].key, _list_keys(any_write.place), strict=True)
     thread = {name: x.Local(own(f"receiver.{name}"), key.type) for name, key in keys}
-    taken, numbers, actions = names_of(program.actions), count(1), list(program.actions)
+    require_receipt = (s.Require(read(_RECEIVED)), assign(_RECEIVED, x.FALSE))
+
+    actions = list(program.actions)
+    taken = names_of(actions)
+    numbers = count(1)
     fresh = Fresh(action.body for action in actions)
-    last = (s.Require(read(_RECEIVED)), assign(_RECEIVED, x.FALSE))
-    for action, writes in moves.items():
+    for action, writes in receipts.items():
         copy = replace(
             action,
             name=unique(f"{action.name}_{own('receipt')}", taken),
             params=(*action.params, *map(ranging, thread.values())),
-            body=append_to_exits(_record_receipts(action.body, writes, thread), last),
+            body=append_to_exits(_record_receipts(action.body, writes, thread), require_receipt),
             fairness=Fairness.WEAK,
             key=tuple(key.name for key in thread.values()),
             owed=steps[0].owed,
@@ -120,16 +140,21 @@ def _credit_receipts(program: Program, counter: Variable) -> Program:
 def _list_thread_steps(program: Program, counter: Variable) -> list[Action]:
     """The actions under the constraint of the threads with this program counter."""
     fair = [a for a in program.actions if a.fairness is Fairness.WEAK]
-    later = (a for a in fair if not a.origin.starts and not _find_sender(a))
-    names = {a.owed for a in later if any(_is_own(move, a) for move in _list_moves(a, counter))}
-    return [action for action in fair if action.owed in names]
+    constraints = set()
+    for action in fair:
+        if action.origin.starts or _find_sender(action):
+            continue  # a first step has the constraint of its declaration
+        if any(_is_own(move, action) for move in _list_moves(action, counter)):
+            constraints.add(action.owed)
+    return [action for action in fair if action.owed in constraints]
 
 
 def _list_moves(action: Action, counter: Variable) -> list[s.Assign]:
     """The assignments by which an action moves one thread."""
-    writes = (st for st in s.walk(action.body) if isinstance(st, s.Assign))
     return [
-        w for w in writes if w.place.base.name == counter.name and isinstance(w.place.type, t.Enum)
+        write
+        for write in list_assignments(action.body)
+        if write.place.base.name == counter.name and isinstance(write.place.type, t.Enum)
     ]
 
 
@@ -141,7 +166,9 @@ def _is_own(move: s.Assign, action: Action) -> bool:
 def _find_receipts(action: Action, counter: Variable, steps: list[Action]) -> list[s.Assign]:
     """The moves in which a thread may receive a message without satisfying its constraint."""
     receives = any(told_kind(statement, "receive") for statement in s.walk(action.body))
-    moves = _list_moves(action, counter) if receives and not action.origin.is_interrupted else []
+    if not receives or action.origin.is_interrupted:
+        return []
+    moves = _list_moves(action, counter)
     return [move for move in moves if not (action in steps and _is_own(move, action))]
 
 
@@ -149,16 +176,21 @@ def _has_cycle(moves: Mapping[Action, list[s.Assign]]) -> bool:
     """Might these moves alone lead from a control point back to it?"""
     edges: set[tuple[t.Value, t.Value]] = set()
     for action, writes in moves.items():
+        point_type = writes[0].place.type
         tests = (st.condition for st in s.walk(action.body) if isinstance(st, s.Require))
         parts = (part for test in (action.guard, *tests) for part in x.walk(test))
-        sources = {
-            e.value for e in parts if isinstance(e, x.Lit) and e.type == writes[0].place.type
-        }
+        sources = {e.value for e in parts if isinstance(e, x.Lit) and e.type == point_type}
         targets = {write.value.value for write in writes if isinstance(write.value, x.Lit)}
         edges.update(product(sources, targets))
-    while (left := {edge for edge in edges if edge[1] in dict(edges)}) != edges:
-        edges = left
-    return bool(edges)
+
+    # Only a cycle survives the repeated removal of dead ends.
+    while edges:
+        sources = {source for source, _ in edges}
+        dead_ends = {(source, target) for source, target in edges if target not in sources}
+        if not dead_ends:
+            return True
+        edges -= dead_ends
+    return False
 
 
 def _list_keys(place: s.Place) -> list[x.Expr]:
@@ -168,6 +200,8 @@ def _list_keys(place: s.Place) -> list[x.Expr]:
 def _record_receipts(
     block: s.Block, writes: list[s.Assign], thread: Mapping[str, x.Expr]
 ) -> s.Block:
+    """Return code that sets `_RECEIVED` if one of the writes moves the given thread."""
+
     def record(statement: s.Statement) -> s.Block:
         if not isinstance(statement, s.Assign) or statement not in writes:
             return (statement,)
@@ -185,20 +219,26 @@ def restrict_to_enabled(
     numbers: Iterator[int],
     fresh: Fresh,
 ) -> Action:
-    """The action, where a thread can take one of the steps and so change the state. `thread` gives
-    values to the names that identify a thread in the steps.
+    """Return the action, enabled only where a thread could change the state by one of the `steps`.
+
+    `thread` gives values to the names that identify a thread in the steps.
     """
-    values = {own(f"thread.{name}"): value for name, value in thread.items()}
-    pairs = zip(values, thread.items(), strict=True)
-    is_same = [x.equal(x.Local(held, e.type), x.Local(name, e.type)) for held, (name, e) in pairs]
+    # The steps bind those names themselves, so placeholders stand for the values until the end.
+    values = {}
+    is_same = []
+    for name, value in thread.items():
+        placeholder = x.Local(own(f"thread.{name}"), value.type)
+        values[placeholder.name] = value
+        is_same.append(x.equal(placeholder, x.Local(name, value.type)))
 
     def inline(step: Action) -> s.Block:
         return (*build_head(replace(step, guard=conj(*is_same, step.guard))), *step.body)
 
     if all(always_changes(step, program) for step in steps):
-        with suppress(Mistakes):
+        with suppress(Mistakes):  # without a precondition, a trial must decide
             precondition = Precondition(action.span, numbers)
-            found = any_of(x.substitute(precondition.of_body(inline(st)), values) for st in steps)
-            return replace(action, guard=conj(action.guard, found))
+            conditions = (precondition.of_body(inline(step)) for step in steps)
+            can_move = any_of(x.substitute(condition, values) for condition in conditions)
+            return replace(action, guard=conj(action.guard, can_move))
     trial = build_trial((s.Choose(tuple(map(inline, steps))),), fresh)
     return replace(action, body=(*s.substitute_in(trial, values), *action.body))

@@ -1,5 +1,10 @@
 """Properties and guards that mention `network` read the channels.
 
+Example: `network.len` becomes the number of `Ping`s in their channel plus that of `Pong`s in theirs. Each
+message is in exactly one channel, so `forall`, `exists` and `sum` can be computed for each kind and then
+combined. Any other use gets one bag of all messages. Unlimited duplication merges copies, so a property
+may not observe the kinds that it affects (D604).
+
 Needs: the channels. Leaves: no `network`. A quantifier is split by message kind, and the kinds that cannot
 affect it are left out, so reductions still apply to their channels.
 """
@@ -8,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import reduce
+from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -18,7 +24,7 @@ from dsmc.frontend.lower.selection import list_step_observers
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.access import of_property, variables_in
-from dsmc.ir.build import conj, internal, read
+from dsmc.ir.build import conj, fields_of, internal, read
 from dsmc.ir.names import NETWORK, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program
@@ -74,6 +80,10 @@ def _find_envelope(e: x.Expr) -> x.Binder | None:
     return None
 
 
+def _ranges_over_network(fold: x.Fold) -> bool:
+    return any(_find_envelope(binder.domain) for binder in fold.binders)
+
+
 def _specialise(e: x.Expr, name: str, value: x.Make) -> x.Expr:
     """The expression for a known case of a local variant."""
     local = x.Local(name, value.type)
@@ -89,27 +99,41 @@ def _specialise(e: x.Expr, name: str, value: x.Make) -> x.Expr:
     return simplify(rewrite(simplify(e)))
 
 
+class _Enumeration(NamedTuple):
+    """The binders that range over the messages of one kind, and the parts of the bound message."""
+
+    #: The binders of the two nodes that select a queue. A bag needs none.
+    queue: list[x.Binder]
+    element: x.Binder
+    sender: x.Expr
+    receiver: x.Expr
+    message: x.Make
+
+
 class _Rewriter:
+    """Rewrites expressions, and collects in `observed` the channels that they then read."""
+
     def __init__(self, program: Program) -> None:
         self._program = program
         self.observed: set[str] = set()
-        self._messages = program.message_type
+        self._message_type = program.message_type
 
     def rewrite(self, e: x.Expr) -> x.Expr:
+        """Return an expression that reads the channels in place of `network`."""
         match e:
-            case x.Fold(kind, (first, *rest)) if kind in _SPLITTABLE and any(
-                _find_envelope(binder.domain) for binder in e.binders
-            ):
-                if rest:
+            case x.Fold(kind, (first, *rest)) if kind in _SPLITTABLE and _ranges_over_network(e):
+                if rest:  # nested quantifiers have one binder each
                     e = replace(e, binders=(first,), body=replace(e, binders=tuple(rest)))
                 if _find_envelope(first.domain):
                     return self._combine(e)
             case x.Apply(Op.BAG_LEN, (bag,)) if envelope := _find_envelope(bag):
-                binder = x.Binder(own(envelope.name), self._messages, bag, x.TRUE)
+                # The length is the sum of 1 for each message.
+                binder = x.Binder(own(envelope.name), self._message_type, bag, x.TRUE)
                 count = x.Fold(x.Quantifier.SUM, (binder,), x.number(1), e.type)
                 return self._combine(count.at(e.span))
             case _ if envelope := _find_envelope(e):
-                message = x.Local(own(envelope.name), self._messages)
+                # Any other use needs the messages themselves.
+                message = x.Local(own(envelope.name), self._message_type)
                 binder = x.Binder(message.name, message.type, e, x.TRUE)
                 bags = tuple(self._split(x.Fold(x.Quantifier.BAG, (binder,), message, e.type)))
                 element = x.Local(own(f"{envelope.name}.element"), message.type)
@@ -128,46 +152,52 @@ class _Rewriter:
         assert envelope is not None
         for channel in self._program.channels:
             for decl in channel.kinds:
-                (*outer, last), ends, message = self._enumerate(channel, decl, binder.name)
-                if envelope.domain == x.before(envelope.domain):
-                    last = replace(last, domain=x.before(last.domain))
-                whole = x.Make(envelope.type, (*ends, message))
-                where = conj(_specialise(envelope.where, envelope.name, whole), binder.where)
-                where, body = (
-                    simplify(self.rewrite(_specialise(part, binder.name, message)))
-                    for part in (where, fold.body)
-                )
+                bound = self._enumerate(channel, decl, binder.name)
+                addressed = x.Make(envelope.type, (bound.sender, bound.receiver, bound.message))
+                is_selected = _specialise(envelope.where, envelope.name, addressed)
+                where = self._rewrite_for(conj(is_selected, binder.where), binder, bound.message)
+                body = self._rewrite_for(fold.body, binder, bound.message)
                 if where == x.FALSE or body == neutral:
                     continue
-                if is_copied(self._program, decl):
-                    text = (
-                        f"cannot observe `{decl.kind.name}` in flight under unlimited duplication"
-                    )
-                    help = "give the fault a budget: `duplicate at most 2`"
-                    raise Mistakes((Diagnostic("D604", text, binder.domain.span, "", help),))
-                self.observed.add(channel.variable)
-                last = replace(last, where=conj(last.where, where))
-                yield replace(fold, binders=(*outer, last), body=body)
 
-    def _enumerate(
-        self, channel: Channel, decl: MessageDecl, name: str
-    ) -> tuple[list[x.Binder], list[x.Expr], x.Make]:
-        """Binders over the messages of one kind, with their sender and receiver and the message."""
-        program, nodes = self._program, node_type(self._program)
+                self._reject_merged(decl, binder)
+                self.observed.add(channel.variable)
+                element = replace(bound.element, where=conj(bound.element.where, where))
+                is_inside_old = envelope.domain == x.before(envelope.domain)
+                if is_inside_old:
+                    element = replace(element, domain=x.before(element.domain))
+                yield replace(fold, binders=(*bound.queue, element), body=body)
+
+    def _rewrite_for(self, e: x.Expr, binder: x.Binder, message: x.Make) -> x.Expr:
+        """Rewrite a part of a quantifier, given the message that its binder stands for."""
+        return simplify(self.rewrite(_specialise(e, binder.name, message)))
+
+    def _reject_merged(self, decl: MessageDecl, binder: x.Binder) -> None:
+        if is_copied(self._program, decl):
+            text = f"cannot observe `{decl.kind.name}` in flight under unlimited duplication"
+            help = "give the fault a budget: `duplicate at most 2`"
+            raise Mistakes((Diagnostic("D604", text, binder.domain.span, "", help),))
+
+    def _enumerate(self, channel: Channel, decl: MessageDecl, name: str) -> _Enumeration:
+        """Bind `name` to each message of one kind in a channel."""
+        program = self._program
+        nodes = node_type(program)
         variable = next(v for v in program.variables if v.name == channel.variable)
         is_fifo = channel.network is NetworkKind.FIFO
-        keys = [x.Local(own(f"{name}.{end}"), nodes) for end in ("from", "to") if is_fifo]
-        domain, case = read(variable, *keys), channel.kinds.index(decl)
-        element = x.Local(name, t.parts(domain.type)[0])
-        types = t.field_types(element.type, case)
-        parts: list[x.Expr] = [
-            *keys,
-            *(x.Field(element, case, i, of) for i, of in enumerate(types)),
-        ]
-        binders = [x.Binder(key.name, nodes, x.whole(nodes), x.TRUE) for key in keys]
-        binders.append(
-            x.Binder(name, element.type, domain, x.IsCase(element, case) if is_fifo else x.TRUE)
+        keys = [x.Local(own(f"{name}.{end}"), nodes) for end in ("from", "to")] if is_fifo else []
+        messages = read(variable, *keys)
+        element = x.Local(name, t.parts(messages.type)[0])
+        case = channel.kinds.index(decl)
+        has_kind = x.IsCase(element, case) if is_fifo else x.TRUE
+
+        # The two nodes are the keys of a queue, or else the first fields of an element.
+        parts: list[x.Expr] = [*keys, *fields_of(element, case)]
+        sender, receiver, *stored = parts
+        fields = tuple(stored[: len(decl.kind.fields)])  # without the remaining delay
+        return _Enumeration(
+            queue=[x.Binder(key.name, nodes, x.whole(nodes), x.TRUE) for key in keys],
+            element=x.Binder(name, element.type, messages, has_kind),
+            sender=as_node(program, sender),
+            receiver=as_node(program, receiver),
+            message=x.Make(self._message_type, fields, self._message_type.kinds.index(decl.kind)),
         )
-        fields = tuple(parts[2 : 2 + len(decl.kind.fields)])
-        message = x.Make(self._messages, fields, self._messages.kinds.index(decl.kind))
-        return binders, [as_node(program, end) for end in parts[:2]], message

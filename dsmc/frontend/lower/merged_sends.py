@@ -7,6 +7,10 @@ it is asked for only where a verdict depends on it (see `plan.variants`). A thro
 budget is treated alike: a call may fail forever, although its retries change nothing. In a process,
 that throw is an unfair action of its own, so it gets a fair copy that counts as a step of the thread.
 
+Example: `timeout t { either { send Ping to S } or { gave_up := true } }` may send forever. If the merged
+sends were no steps, fairness would force it to give up. No guard or property reads the added bit, so it
+changes only which steps count.
+
 Needs: the final actions. Leaves: a bit that every such step flips.
 """
 
@@ -50,12 +54,15 @@ def count_merges(program: Program) -> Program:
     if not program.counts_merges:
         return program
     budgets = find_budgets(program)
-    actions = tuple(
-        replace(a, body=(s.Let(_BEFORE.name, read(_PARITY)), *_flip(a.body, budgets)))
-        if _may_stutter(a, budgets)
-        else a
-        for a in _add_fair_throws(program, budgets)
-    )
+
+    def count_as_step(action: Action) -> Action:
+        if not _may_stutter(action, budgets):
+            return action
+        # Each flip starts from the saved bit, so that two merges do not cancel out.
+        save = s.Let(_BEFORE.name, read(_PARITY))
+        return replace(action, body=(save, *_flip(action.body, budgets)))
+
+    actions = tuple(map(count_as_step, _add_fair_throws(program, budgets)))
     variables = (*program.variables, _PARITY)
     return declare_passed(replace(program, variables=variables, actions=actions))
 
@@ -76,15 +83,15 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
         is_keyed = all(param.name in action.key for param in action.params)
         return is_keyed and not chooses and sharing[action.owed or action.name] == 1
 
-    throws = any(
-        _is_unlimited_throw(a, budgets) or may_strike_forever(a, budgets) for a in system.actions
-    )
-    return throws or any(
-        has_next(prop.formula)
-        or action.fairness is Fairness.STRONG
-        or (action.fairness is Fairness.WEAK and not has_one_step(action))
-        for action in stuttering
-    )
+    for action in system.actions:
+        if _is_unlimited_throw(action, budgets) or may_strike_forever(action, budgets):
+            return True
+    for action in stuttering:
+        if has_next(prop.formula) or action.fairness is Fairness.STRONG:
+            return True
+        if action.fairness is Fairness.WEAK and not has_one_step(action):
+            return True
+    return False
 
 
 def _is_unlimited_throw(action: Action, budgets: Container[str]) -> bool:
@@ -96,23 +103,25 @@ def _is_unlimited_throw(action: Action, budgets: Container[str]) -> bool:
 
 def _add_fair_throws(program: Program, budgets: Container[str]) -> Iterator[Action]:
     """Let a throw satisfy its thread's fairness, but only where the thread could move without it."""
-    actions, numbers = program.actions, count(1)
-    taken, fresh = names_of(actions), Fresh(action.body for action in actions)
-    for action in actions:
+    numbers = count(1)
+    taken = names_of(program.actions)
+    fresh = Fresh(action.body for action in program.actions)
+    for action in program.actions:
         yield action
         if _is_unlimited_throw(action, budgets):
-            tests, counters = x.conjuncts(action.guard), Purpose.COUNTER.select(program.variables)
-            place = {c for c in tests if counters.keys() & variables_in([c])}
-            steps = [
-                other
-                for other in actions
-                if (other.owed, other.fairness) == (action.owed, Fairness.WEAK)
-                and place.issubset(x.conjuncts(other.guard))
-            ]
+            steps = _list_alternatives(action, program)
             thread = {p.name: x.Local(p.name, p.type) for p in action.params}
             copy = restrict_to_enabled(action, thread, steps, program, numbers, fresh)
             name = unique(f"{action.name}_{own('fair')}", taken)
             yield replace(copy, name=name, fairness=Fairness.WEAK)
+
+
+def _list_alternatives(throw: Action, program: Program) -> list[Action]:
+    """Return the fair steps that the thread of a throw can take from the same control point."""
+    counters = Purpose.COUNTER.select(program.variables).keys()
+    point_tests = {test for test in x.conjuncts(throw.guard) if counters & variables_in([test])}
+    of_thread = (a for a in program.actions if a.owed == throw.owed and a.fairness is Fairness.WEAK)
+    return [action for action in of_thread if point_tests.issubset(x.conjuncts(action.guard))]
 
 
 def _flip(block: s.Block, budgets: Container[str]) -> s.Block:
@@ -135,7 +144,7 @@ def _is_unrecorded(statement: s.Statement, block: s.Block, budgets: Container[st
 
 def _has_unrecorded(block: s.Block, budgets: Container[str]) -> bool:
     blocks = (block, *(inner for st in s.walk(block) for inner in s.blocks_of(st)))
-    return any(_is_unrecorded(st, one, budgets) for one in blocks for st in one)
+    return any(_is_unrecorded(st, inner, budgets) for inner in blocks for st in inner)
 
 
 def _may_stutter(action: Action, budgets: Container[str]) -> bool:

@@ -1,5 +1,8 @@
 """Finds where the text of a step depends on the node that takes it.
 
+Example: `send Expired to owner` needs a node as its sender, but an update of a `shared var` needs none.
+A role's variables, sends and events all mention `self`, so it is enough to look for that name.
+
 The type checker adds `self` in places where the user has not written it. These do not count:
 
 * an `emit`, which only writes a line of a log or a trace;
@@ -56,6 +59,7 @@ class _UseFinder:
         return any(self.uses(child, node) for child in x.children(e))
 
     def _is_used_by_call(self, call: x.Call, node: str) -> bool:
+        """Search the arguments of a call, and the callee for each argument that is just the node."""
         callee = self._functions[call.function]
         for (parameter, _), argument in zip(callee.parameters, call.args, strict=True):
             if argument != x.Local(node, argument.type):

@@ -1,9 +1,15 @@
 """Properties that ask whether some run contains the events that a guarantee needs.
 
 Only the search for vacuity lowers them (`checker.review.needs`), in a system of its own.
+
+Example: `read_your_writes` says nothing unless a session reads after it has written. The write sets the
+flag `earlier` of its session, and a read then sets `occurred`. The added code never blocks, and the
+spec's code does not read the flags, so the runs stay the same.
 """
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 from dsmc.frontend.guarantees import is_instance
 from dsmc.frontend.lower.clients import Clients
@@ -30,19 +36,21 @@ class OccurrenceFlags:
     """The ghost variables and the property of one `Occurrence`."""
 
     def __init__(self, promise: Occurrence, history: History, clients: Clients) -> None:
-        self.promise, self._history, self._need = promise, history, promise.need
+        self.promise = promise
+        self._history = history
+        self._need = promise.need
         self._clients = clients
         name = f"{promise.history}.{promise.property}"
         self._occurred = internal(f"{name}.occurred", t.BOOL)
-        earlier: t.Type = t.BOOL
+        earlier_type: t.Type = t.BOOL
         if self._need.matches:
-            (method,) = (one for one in history.methods if one.name in self._need.methods)
-            earlier = t.Option(method.asks[0])
+            (method,) = (method for method in history.methods if method.name in self._need.methods)
+            earlier_type = t.Option(method.asks[0])
         elif self._need.in_session:
-            earlier = clients.each(t.BOOL)
+            earlier_type = clients.each(t.BOOL)
         #: Whether the event that must come first has occurred, if necessary in each session, or the
         #: argument of one such event.
-        self._earlier = internal(f"{name}.earlier", earlier)
+        self._earlier = internal(f"{name}.earlier", earlier_type)
 
     @property
     def variables(self) -> tuple[Variable, ...]:
@@ -62,26 +70,41 @@ class OccurrenceFlags:
         ends_sessions = event.kind == "crash" and not need.spans_restarts
         if need.in_session and ends_sessions and node.type == self._clients.node:
             # A restarted client has new sessions.
-            return (assign(self._earlier, default(t.parts(self._earlier.type)[1]), node),)
+            _, sessions = t.parts(self._earlier.type)
+            return (assign(self._earlier, default(sessions), node),)
         if event.history != self._history.name:
             return ()
         if node.type != self._clients.node:  # a top-level action
             node = default(self._clients.node)
         session = self._clients.place(node, thread) if need.in_session else ()
-        earlier = read(self._earlier, *session)
-        statements: s.Block = ()
+        statements = []
         if is_instance(event, need, self._history):
-            condition = self._clients.addresses_sender(event, node) if need.is_to_sender else x.TRUE
-            if need.after is not None:
-                condition = x.equal(earlier, self._identify(event))
-            statements += (s.If(condition, (assign(self._occurred, x.TRUE),)),)
-        if need.after is None or not is_instance(event, need.after, self._history):
-            return statements
-        keep = (assign(self._earlier, self._identify(event), *session),)
-        if not need.matches:
-            return statements + keep
+            statements.append(self._record_occurrence(event, node, session))
+        if need.after is not None and is_instance(event, need.after, self._history):
+            statements.append(self._record_predecessor(event, session))
+        return tuple(statements)
+
+    def _record_occurrence(
+        self, event: s.Event, node: x.Expr, session: Sequence[x.Expr]
+    ) -> s.Statement:
+        """Return code that sets `occurred` if the event meets the rest of the need."""
+        condition: x.Expr = x.TRUE
+        if self._need.after is not None:
+            condition = x.equal(read(self._earlier, *session), self._identify(event))
+        elif self._need.is_to_sender:
+            condition = self._clients.addresses_sender(event, node)
+        return s.If(condition, (assign(self._occurred, x.TRUE),))
+
+    def _record_predecessor(self, event: s.Event, session: Sequence[x.Expr]) -> s.Statement:
+        """Return code that remembers the event which must come first."""
+        remember = assign(self._earlier, self._identify(event), *session)
+        if not self._need.matches:
+            return remember
         # Guessing which one will match takes one variable, however many values there are.
-        return (*statements, s.If(x.equal(earlier, default(earlier.type)), (s.Choose((keep, ())),)))
+        earlier = read(self._earlier, *session)
+        is_unset = x.equal(earlier, default(earlier.type))
+        return s.If(is_unset, (s.Choose(((remember,), ())),))
 
     def _identify(self, event: s.Event) -> x.Expr:
+        """Return what `earlier` stores of an event: `some` of its argument, or just true."""
         return x.Make(self._earlier.type, event.args[:1], 1) if self._need.matches else x.TRUE

@@ -1,4 +1,10 @@
-"""Matching one message against several patterns."""
+"""Matching one message against several patterns.
+
+Example: a step has received a `Vote`, and must know whether `on Vote(1, v) when v > 0` accepts it. It
+binds every field with a `wildcard`, and the other pattern becomes a condition on those names. That
+condition tests the case of a field before it reads a nested part, so a mismatch is false and no range
+error.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +60,8 @@ def accepts(pattern: s.Pattern, message: s.Pattern, guard: x.Expr = x.TRUE) -> x
     equal = (compare(part, rebind(value, pattern, message)) for value, part in pairs if value)
     others = (rebind(test, pattern, message) for test in pattern.tests)
     tests = conj(rebind(pattern.senders, pattern, message), *equal, *others)
-    guard, cases = rebind(guard, pattern, message), has_parts(pattern, fields)
+    guard = rebind(guard, pattern, message)
+    cases = has_parts(pattern, fields)
     if total(tests, {}, facts_of(cases, True)):
         return conj(cases, tests, guard)
     return conj(cases, protect([tests], guard, cases))
@@ -65,6 +72,8 @@ def protect(tests: list[x.Expr], guard: x.Expr, known: x.Expr = x.TRUE) -> x.Exp
 
     The result is evaluated only where `known` is true.
     """
-    parts, facts = x.conjuncts(guard), facts_of(known, True)
-    sure = [part for part in parts if total(part, {}, facts)]
-    return conj(*sure, *tests, *(part for part in parts if part not in sure))
+    parts = x.conjuncts(guard)
+    facts = facts_of(known, True)
+    cannot_fail = [part for part in parts if total(part, {}, facts)]
+    may_fail = [part for part in parts if part not in cannot_fail]
+    return conj(*cannot_fail, *tests, *may_fail)

@@ -1,48 +1,47 @@
 """Notes which roles contain which events, because that defines the group and the replicas of a history.
 
-Needs: the code as it is written. Later passes drop what constants turn off, but a role whose `deliver`
-is turned off still belongs to the group. Leaves: the `recorders` of the program.
+Example: a role with `if LISTENS { b.deliver(m) }` belongs to the group of `b` even if `LISTENS` is false.
+Later passes drop that code, and `reliable(b)` would then hold although this role never delivers.
+
+Needs: the code as it is written. Leaves: the `recorders` of the program.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.fresh import code_of, list_blocks
-from dsmc.ir.protocol import Program, Recorder, RoleCode
+from dsmc.ir.protocol import Program, Recorder
+from dsmc.ir.traversal import walk_with_calls
 
 
 def note_recorders(program: Program) -> Program:
     """Add a recorder for each event in the code of a role, or in a procedure that this code calls."""
     if not program.histories or program.keeps_earlier_states:
         return program
-    found = (
-        Recorder(event.history, event.method, code.role)
-        for code in program.codes
-        for event in _list_events(code, program)
-        if x.children(event.client)[0].type == code.role
-    )
-    return replace(program, recorders=frozenset(found))
+    procs = {proc.name: proc for proc in program.procs}
+    recorders: set[Recorder] = set()
+    for code in program.codes:
+        statements = tuple(statement for block in list_blocks(code) for statement in block)
+        for recorder in _find_recorders(walk_with_calls(statements, procs)):
+            if recorder.nodes == code.role:
+                recorders.add(recorder)
+    return replace(program, recorders=frozenset(recorders))
 
 
 def list_recorders(program: Program, history: str) -> set[Recorder]:
     """Return the recorders of a history that were noted, and those in the present code."""
-    events = (
-        one for block in code_of(program) for one in s.walk(block) if isinstance(one, s.Event)
-    )
-    present = (Recorder(e.history, e.method, x.children(e.client)[0].type) for e in events)
-    return {one for one in (*program.recorders, *present) if one.history == history}
+    recorders = set(program.recorders)
+    for block in code_of(program):
+        recorders.update(_find_recorders(s.walk(block)))
+    return {recorder for recorder in recorders if recorder.history == history}
 
 
-def _list_events(code: RoleCode, program: Program) -> Iterator[s.Event]:
-    uncalled = {proc.name: proc.body for proc in program.procs}
-    blocks = list(list_blocks(code))
-    while blocks:
-        for statement in s.walk(blocks.pop()):
-            if isinstance(statement, s.Event):
-                yield statement
-            elif isinstance(statement, s.CallProc):
-                blocks.append(uncalled.pop(statement.procedure, ()))
+def _find_recorders(statements: Iterable[s.Statement]) -> Iterator[Recorder]:
+    for statement in statements:
+        if isinstance(statement, s.Event):
+            node, *_ = x.children(statement.client)
+            yield Recorder(statement.history, statement.method, node.type)

@@ -1,6 +1,10 @@
 """Turns the code of an abstract spec into a condition: can it lead from one state to another?
 
 This is symbolic execution. Each assignment binds a new local name, and each choice becomes `exists` or `or`.
+
+Example: `pick k in 1..2; n += k` becomes `exists k in 1..2: n + k == n'`, where `n'` is the value
+afterwards. Every variable that the code does not assign must keep its value. Code that cannot be
+translated is not approximated: `InexpressibleError` makes the caller track the abstract states instead.
 """
 
 from __future__ import annotations
@@ -19,6 +23,7 @@ from dsmc.ir.total import Functions, total
 
 #: The value of each abstract variable.
 Values: TypeAlias = Mapping[str, x.Expr]
+#: Builds the condition on the values at the end of a path.
 _Finish: TypeAlias = Callable[[Values], x.Expr]
 
 #: The code after a branch is copied into both sides, so the number of paths has a limit.
@@ -35,48 +40,55 @@ class Relation:
     """Relates states to the state `after`. The local names of the code must differ from all others."""
 
     def __init__(self, after: Values, functions: Functions, fresh: Fresh) -> None:
-        self._after, self._functions, self._fresh = after, functions, fresh
+        self._after = after
+        self._functions = functions
+        self._fresh = fresh
         self._paths = 0
 
     def relate(self, code: s.Block, before: Values) -> x.Expr:
         """Can the code end in the state `after`? Raises `InexpressibleError`."""
-        written, self._paths = s.assigned(code), 0
+        self._paths = 0
+        written = s.assigned(code)
 
         def compare(names: list[str], values: Values) -> x.Expr:
             pairs = ((values[name], self._after[name]) for name in names)
             return conj(*(x.equal(a, b) for a, b in pairs if a != b))
 
-        frame = compare([name for name in before if name not in written], before)
-        return conj(frame, self._run(code, before, lambda end: compare(sorted(written), end)))
+        unchanged = compare([name for name in before if name not in written], before)
+        return conj(unchanged, self._run(code, before, lambda end: compare(sorted(written), end)))
 
     def _run(self, code: s.Block, values: Values, finish: _Finish) -> x.Expr:
+        """Return the condition that some path leads from the `values` to ones that `finish` accepts."""
         if not code:
             self._paths += 1
             if self._paths > _MOST_PATHS:
                 raise InexpressibleError
             return finish(values)
-        first, rest = code[0], code[1:]
+        first = code[0]
+        rest = code[1:]
 
-        def run(*block: s.Statement) -> x.Expr:
+        def continue_with(*block: s.Statement) -> x.Expr:
             return self._run((*block, *rest), values, finish)
 
         match first:
             case s.Mark() | s.Assert():
-                return run()
+                return continue_with()
             case s.Require(condition):
-                return conj(_read(condition, values), run())
+                return conj(_read(condition, values), continue_with())
             case s.Let(name, value):
-                return x.Let(name, _read(value, values), run(), t.BOOL)
+                return x.Let(name, _read(value, values), continue_with(), t.BOOL)
             case s.Assign():
                 return self._assign(first, rest, values, finish)
             case s.Pick():
                 return self._pick(first, rest, values, finish)
             case s.If(condition, yes, no):
-                return x.Cond(_read(condition, values), run(*yes), run(*no), t.BOOL)
+                return x.Cond(
+                    _read(condition, values), continue_with(*yes), continue_with(*no), t.BOOL
+                )
             case s.Choose(branches):
-                return any_of(run(*branch) for branch in branches)
+                return any_of(continue_with(*branch) for branch in branches)
             case s.Scoped(name, body):
-                return run(*body, s.Mark(_END, (), name))
+                return continue_with(*body, s.Mark(_END, (), name))
             case s.Leave(name):
                 end = rest.index(s.Mark(_END, (), name)) if name else len(rest)
                 return self._run(rest[end:], values, finish)
@@ -85,8 +97,9 @@ class Relation:
         raise InexpressibleError
 
     def _assign(self, assign: s.Assign, rest: s.Block, values: Values, finish: _Finish) -> x.Expr:
-        """A number that leaves its range disables the step."""
-        base, value = assign.place.base, _read(assign.value, values)
+        """Bind the new value of a variable for the `rest`. A number out of range disables the step."""
+        base = assign.place.base
+        value = _read(assign.value, values)
         limits: tuple[x.Expr, ...] = ()
         if isinstance(value, x.Convert) and isinstance(of := value.type, t.Int):
             limits = (
@@ -103,15 +116,16 @@ class Relation:
         return conj(*limits, x.Let(new.name, updated, body, t.BOOL))
 
     def _pick(self, pick: s.Pick, rest: s.Block, values: Values, finish: _Finish) -> x.Expr:
-        domain, chosen = _read(pick.domain, values), x.Local(pick.name, pick.type)
+        """Return the condition that the `rest` succeeds for some choice."""
+        domain = _read(pick.domain, values)
+        chosen = x.Local(pick.name, pick.type)
         where = _read(pick.where, values)
-        match rest[:1]:
-            case (s.Assign(s.Place(x.Global(name, of), ()), value),) if (
-                value == chosen and domain.type == t.Set(of) and name not in s.assigned(rest[1:])
-            ):  # only the final value can be the right choice, and the domain may be huge
-                member = x.TRUE if domain == x.whole(of) else apply(Op.IN, chosen, domain)
-                body = conj(member, where, self._run(rest, values, finish))
-                return x.Let(pick.name, self._after[name], body, t.BOOL)
+        if variable := _find_final_store(chosen, domain, rest):
+            # Only its final value can be the right choice, and the domain may be huge.
+            member = x.TRUE if domain == x.whole(variable.type) else apply(Op.IN, chosen, domain)
+            body = conj(member, where, self._run(rest, values, finish))
+            return x.Let(pick.name, self._after[variable.name], body, t.BOOL)
+
         body = conj(where, self._run(rest, values, finish))
         binders = (x.Binder(pick.name, pick.type, domain, x.TRUE),)
         has_names = any(isinstance(part, t.Role | t.Symbols) for part in t.inside(pick.type))
@@ -121,15 +135,10 @@ class Relation:
         return apply(Op.IN, x.TRUE, x.Fold(x.Quantifier.SET, binders, body, t.Set(t.BOOL)))
 
     def _loop(self, loop: s.For, rest: s.Block, values: Values, finish: _Finish) -> x.Expr:
-        """Each iteration must give the final values to its own entries of some maps."""
-        key, written = x.Local(loop.name, loop.type), s.assigned(loop.body)
-        if (
-            loop.domain.type != t.Set(loop.type)
-            or written & s.assigned(rest)
-            or any(isinstance(st, s.Leave) for st in s.walk(loop.body))
-            or not is_partitioned(loop, written)
-            or any(t.parts(values[name].type)[0] != loop.type for name in written)
-        ):
+        """Turn a loop into `forall`, if each iteration gives the final values to its own map entries."""
+        key = x.Local(loop.name, loop.type)
+        written = s.assigned(loop.body)
+        if written & s.assigned(rest) or not _has_independent_iterations(loop, values):
             raise InexpressibleError
 
         def compare(end: Values) -> x.Expr:
@@ -140,8 +149,29 @@ class Relation:
         if loop.domain != x.whole(loop.type):
             is_visited = apply(Op.IN, key, _read(loop.domain, values))
             each = x.Cond(is_visited, each, compare(values), t.BOOL)
-        later = self._run(rest, {**values, **{name: self._after[name] for name in written}}, finish)
+        final_values = {name: self._after[name] for name in written}
+        later = self._run(rest, {**values, **final_values}, finish)
         return conj(quantify(x.Quantifier.FORALL, [ranging(key)], each), later)
+
+
+def _find_final_store(chosen: x.Local, domain: x.Expr, rest: s.Block) -> x.Global | None:
+    """Return the variable `v` if a `pick` is followed by `v := chosen`, and `v` keeps that value."""
+    match rest:
+        case (s.Assign(s.Place(variable, ()), value), *_) if value == chosen:
+            if domain.type == t.Set(variable.type) and variable.name not in s.assigned(rest[1:]):
+                return variable
+    return None
+
+
+def _has_independent_iterations(loop: s.For, values: Values) -> bool:
+    """Return whether a loop visits a whole set, and uses the maps that it writes only at its element."""
+    if loop.domain.type != t.Set(loop.type):
+        return False
+    if any(isinstance(statement, s.Leave) for statement in s.walk(loop.body)):
+        return False
+    written = s.assigned(loop.body)
+    key_types = (t.parts(values[name].type)[0] for name in written)
+    return is_partitioned(loop, written) and all(key_type == loop.type for key_type in key_types)
 
 
 def _read(e: x.Expr, values: Values) -> x.Expr:

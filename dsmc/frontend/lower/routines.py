@@ -1,4 +1,9 @@
-"""The code of a typed program as routines, and which of them can affect which."""
+"""The code of a typed program as routines, and which of them can affect which.
+
+Example: a timeout that sends `Get` affects the handler `on Get`, and so does an action that assigns a
+variable which this handler reads. The analysis compares only whole variables, kinds of messages and
+roles, so it may find an influence that no run has.
+"""
 
 from __future__ import annotations
 
@@ -6,13 +11,14 @@ from collections.abc import Iterable, Iterator
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
+from dsmc.frontend.lower.inspection import find_synchronous_kinds
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import ON_START
-from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleAction, RoleCode
+from dsmc.ir.protocol import Handler, Program, QuorumHandler, RoleAction, RoleCode
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import Fairness
 from dsmc.ir.traversal import map_blocks
@@ -38,21 +44,21 @@ class Routine(Frozen):
     @cached_property
     def sends(self) -> list[Sending]:
         """Its `send`, `reply` and `broadcast` statements."""
-        return [one for one in s.walk(self.body) if isinstance(one, Sending)]
+        return [statement for statement in s.walk(self.body) if isinstance(statement, Sending)]
 
     @cached_property
     def events(self) -> list[s.Event]:
         """The events of histories that it records."""
-        return [one for one in s.walk(self.body) if isinstance(one, s.Event)]
+        return [statement for statement in s.walk(self.body) if isinstance(statement, s.Event)]
 
     @cached_property
     def patterns(self) -> list[s.Pattern]:
         """The messages that it receives."""
-        found = [self.trigger] if self.trigger else []
+        patterns = [self.trigger] if self.trigger else []
         for statement in s.walk(self.body):
             if isinstance(statement, s.Receive):
-                found += [arm.pattern for arm in statement.arms if arm.pattern]
-        return found
+                patterns += [arm.pattern for arm in statement.arms if arm.pattern]
+        return patterns
 
     @property
     def awaits_quorum(self) -> bool:
@@ -89,9 +95,7 @@ class Routines:
         for code in program.codes:
             self.all += _list_routines(code)
         self._functions = {function.name: function for function in program.functions}
-        self._synchronous = {
-            one.kind.name for one in program.messages if one.network is NetworkKind.SYNCHRONOUS
-        }
+        self._synchronous = find_synchronous_kinds(program)
 
     def list_reads(self, expressions: Iterable[x.Expr]) -> tuple[str, ...]:
         """Return the variables that expressions read."""
@@ -107,15 +111,18 @@ class Routines:
         """Return the cone of influence of some routines: they, and all that affect them through
         variables or messages.
         """
-        found = list(seeds)
-        remaining = [one for one in self.all if not any(one is seed for seed in found)]
-        for affected in found:
+        cone = list(seeds)
+        outside = [routine for routine in self.all if not any(routine is seed for seed in cone)]
+        for affected in cone:  # the list grows meanwhile
             reads = set(self.list_reads((*affected.guards, *s.all_exprs(affected.body))))
-            others, remaining = remaining, []
-            for other in others:
-                affects = reads & s.assigned(other.body) or any(map(affected.accepts, other.sends))
-                (found if affects else remaining).append(other)
-        return found
+            still_outside = []
+            for other in outside:
+                if reads & s.assigned(other.body) or any(map(affected.accepts, other.sends)):
+                    cone.append(other)
+                else:
+                    still_outside.append(other)
+            outside = still_outside
+        return cone
 
 
 def list_kinds(message: x.Expr) -> list[str]:
@@ -159,18 +166,19 @@ def is_periodic(action: RoleAction) -> bool:
 
 def _inline_messages(block: s.Block) -> s.Block:
     """Write each message that a `let` names where it is used, so that sends show their kinds."""
-    made: list[s.Statement] = []
+    inlined: list[s.Statement] = []
     messages: dict[str, x.Expr] = {}
     for written in block:
         (statement,) = s.substitute_in((written,), messages)
         if isinstance(statement, s.Let) and is_message(statement.value):
             messages[statement.name] = statement.value
-        made.append(map_blocks(statement, _inline_messages))
-    return tuple(made)
+        inlined.append(map_blocks(statement, _inline_messages))
+    return tuple(inlined)
 
 
-def _may_coincide(one: t.Type | None, other: t.Type | None) -> bool:
-    return one == other or not (isinstance(one, t.Role) and isinstance(other, t.Role))
+def _may_coincide(first: t.Type | None, second: t.Type | None) -> bool:
+    """Return whether two types may have a node in common."""
+    return first == second or not (isinstance(first, t.Role) and isinstance(second, t.Role))
 
 
 def _list_routines(code: RoleCode) -> Iterator[Routine]:

@@ -1,5 +1,9 @@
 """Constraints on when steps run: `on start` comes first, and a `fair` message cannot be starved.
 
+Example: in a role with `on start`, the handler `on Ping` gets the guard `not starting`, so an early
+`Ping` stays in flight. `on start` clears that flag in its first statement, so not even a crash makes it
+run twice.
+
 Needs: all code of roles as steps, no faults yet. Leaves: a variable `R.starting` for each role with
 `on start`, and a fairness constraint for each `fair` message. A copy of the step that receives it keeps
 the weak constraint of its handler or thread.
@@ -25,10 +29,12 @@ def schedule(program: Program) -> Program:
     """Apply both kinds of constraint."""
     for role in program.roles:
         program = _start_first(program, role)
-    taken, steps = names_of(program.steps), list[Step]()
+    taken = names_of(program.steps)
+    steps = []
     for step in program.steps:
-        steps.append(_make_fair(step, program))
-        if steps[-1] is not step and _needs_weak_copy(step, program):
+        fair_step = _make_fair(step, program)
+        steps.append(fair_step)
+        if fair_step is not step and _needs_weak_copy(step, program):
             steps.append(replace(step, name=unique(f"{step.name}_{own('weak')}", taken)))
     return replace(program, steps=tuple(steps))
 
@@ -50,7 +56,8 @@ def _start_first(program: Program, role: t.Role) -> Program:
     """
     if not has_start(program, role):
         return program
-    name, starting = f"{role.name}.{ON_START}", starting_of(role)
+    name = f"{role.name}.{ON_START}"
+    starting = starting_of(role)
     pending = read(starting, me(role))
 
     def constrain(step: Step) -> Step:
@@ -74,25 +81,35 @@ def _make_fair(step: Step, program: Program) -> Step:
     All steps of the role share the constraint, so that no choice between them is forced. It is strong,
     since a receiver may be busy between two messages.
     """
-    if step.receive is None or not (decl := program.message(step.receive.kind)).fair:
+    if step.receive is None:
+        return step
+    decl = program.message(step.receive.kind)
+    if not decl.fair:
         return step
     if step.origin.fault == MUTATE or decl.network is NetworkKind.SYNCHRONOUS:
         return step
-    old, new = step.receive, wildcard(decl)
-    equal, senders = (
-        tuple(e and rebind(e, old, new) for e in old.equal),
-        rebind(old.senders, old, new),
+
+    # The key of the constraint needs a name for every field, and the same names in all steps.
+    old = step.receive
+    new = wildcard(decl)
+
+    def rename(e: x.Expr) -> x.Expr:
+        return rebind(e, old, new)
+
+    pattern = replace(
+        old,
+        bound=new.bound + (None,) * len(old.nested),
+        equal=tuple(rename(value) if value else None for value in old.equal),
+        sender=new.sender,
+        senders=rename(old.senders),
+        tests=tuple(map(rename, old.tests)),
     )
-    tests = tuple(rebind(e, old, new) for e in old.tests)
-    bound = (*new.bound, *(None for _ in old.nested))
     unordered = decl.network is NetworkKind.UNORDERED  # a queue offers only its head
     return replace(
         step,
-        receive=replace(
-            old, bound=bound, equal=equal, sender=new.sender, senders=senders, tests=tests
-        ),
-        guard=rebind(step.guard, old, new),
-        body=s.map_exprs(step.body, lambda e: rebind(e, old, new)),
+        receive=pattern,
+        guard=rename(step.guard),
+        body=s.map_exprs(step.body, rename),
         key=(SELF, *s.pattern_binds(new)) if unordered else (SELF, new.sender),
         owed=f"{step.origin.role}.{own('receive')}_{new.kind}",
         fairness=Fairness.STRONG,
@@ -102,10 +119,11 @@ def _make_fair(step: Step, program: Program) -> Step:
 def _needs_weak_copy(step: Step, program: Program) -> bool:
     """Might the weak constraint force another step, unless receiving a `fair` message satisfies it?"""
     is_temporal_spec = any(isinstance(prop, Temporal) for prop in program.properties)
-    if not (is_temporal_spec or any(is_temporal(program, one) for one in program.promises)):
+    if not (is_temporal_spec or any(is_temporal(program, promise) for promise in program.promises)):
         return False
     assert step.receive is not None
-    kinds = (
-        st.receive.kind for st in program.steps if st.receive and st.origin.role == step.origin.role
-    )
-    return step.receive.sender not in step.key or not all(program.message(k).fair for k in kinds)
+    if step.receive.sender not in step.key:
+        return True  # it shares the constraint of a thread
+    of_role = (other for other in program.steps if other.origin.role == step.origin.role)
+    received = (program.message(other.receive.kind) for other in of_role if other.receive)
+    return not all(decl.fair for decl in received)

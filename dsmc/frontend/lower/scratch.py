@@ -1,5 +1,9 @@
 """Mutable locals that live within one step become scratch variables.
 
+Example: `var sum = 0; for k in Key { sum += rows[k] }; total := sum` assigns a variable of the system,
+and sets it back to 0 at the end. An early exit is redirected to that reset, so no value outlives its
+step.
+
 Needs: actions only. Leaves: no `SetLocal`. Each step resets its scratch variables before it ends, so they
 add no states. Each node has its own, so that the steps of different nodes stay independent.
 """
@@ -51,36 +55,43 @@ def needs_option(of: t.Type) -> bool:
 
 
 class _Allocator:
+    """Creates scratch variables. Steps share one if the local's name, its type and the role are equal."""
+
     def __init__(self, program: Program) -> None:
         self._taken = names_of(program.variables)
         self.variables: dict[tuple[str, t.Type, t.Type | None], Variable] = {}
 
     def lower(self, body: s.Block, node: x.Local | None) -> s.Block:
+        """Return the code of a step of `node`, with variables in place of its mutable locals."""
         types = {st.name: st.type for st in s.walk(body) if isinstance(st, s.SetLocal)}
         if not types:
             return body
-        keys, role = ((node,), node.type) if node else ((), None)
+        keys = (node,) if node else ()
+        role = node.type if node else None
         slots = {name: self._allocate(name, of, role) for name, of in types.items()}
         held = {name: read(slot, *keys) for name, slot in slots.items()}
 
         def write(st: s.SetLocal) -> s.Block:
             of = held[st.name].type
-            value = x.Make(of, (st.value,), 1) if needs_option(st.type) else st.value
+            value = x.Make(of, (st.value,), case=1) if needs_option(st.type) else st.value
             return (assign(slots[st.name], value, *keys).at(st.span),)
 
         reads = {
-            name: x.Field(held[name], 1, 0, of) if needs_option(of) else held[name]
+            name: x.Field(held[name], case=1, index=0, type=of) if needs_option(of) else held[name]
             for name, of in types.items()
         }
         body = s.map_local_writes(s.substitute_in(body, reads), write)
+
         if s.Leave() in s.walk(body):
             body = (s.Scoped(SCRATCH, redirect_exits(body, SCRATCH)),)
-        return (*body, *(assign(slots[name], default(e.type), *keys) for name, e in held.items()))
+        resets = (assign(slots[name], default(value.type), *keys) for name, value in held.items())
+        return (*body, *resets)
 
     def _allocate(self, local: str, of: t.Type, role: t.Type | None) -> Variable:
         key = (local, of, role)
         if key not in self.variables:
-            name, held = f"{SCRATCH}.{written(local)}", t.Option(of) if needs_option(of) else of
+            name = f"{SCRATCH}.{written(local)}"
+            held = t.Option(of) if needs_option(of) else of
             if isinstance(role, t.Role):
                 name = unique(f"{role.name}.{name}", self._taken)
                 slot = of_role(name, role, held, Storage.INTERNAL, default(held))

@@ -1,5 +1,8 @@
 """What must stay of the unselected properties, so that a selection changes no verdict.
 
+Example: a timeout only records a read in a history. Without the guarantee's observer it would change
+nothing, and `--property` would make a `quiescent` property judge a state in which that read is still due.
+
 A step is progress if it changes the state, and the state includes what the declared guarantees record of
 their histories. An unselected guarantee is dropped unless a selected property could tell the difference.
 Nothing else that exists only for a property can make a step count: ghost variables always stay, and the
@@ -48,11 +51,11 @@ def list_step_observers(program: Program) -> tuple[y.Property, ...]:
 
 
 def _may_need_guarantees(program: Program) -> bool:
-    return (
-        program.unselected.keeps_errors
-        or any(isinstance(prop, (*y.AT_REST, y.Temporal)) for prop in program.properties)
-        or any(is_temporal(program, p) or has_quiescent_part(program, p) for p in program.promises)
-    )
+    if program.unselected.keeps_errors:
+        return True
+    if any(isinstance(prop, (*y.AT_REST, y.Temporal)) for prop in program.properties):
+        return True
+    return any(is_temporal(program, p) or has_quiescent_part(program, p) for p in program.promises)
 
 
 def _lower_with(
@@ -74,15 +77,15 @@ def _lower_with_mappings(program: Program, run_passes: Callable[[Program], Progr
         kept = tuple(prop for prop in lowered.properties if prop.name not in names)
         return replace(lowered, properties=kept)
 
-    unselected = {one.property for one in program.abstractions}
+    unselected = {abstraction.property for abstraction in program.abstractions}
     unselected -= {prop.name for prop in program.properties}
     complete = lower_with(unselected)
     functions = {function.name: function for function in complete.functions}
-    needed = unselected & {
-        observer.promise.property
-        for observer in complete.observers
-        if observer.refines and not all(total(e, functions) for e in observer.refines.values)
-    }
+    may_fail = set()
+    for observer in complete.observers:
+        if observer.refines and not all(total(e, functions) for e in observer.refines.values):
+            may_fail.add(observer.promise.property)
+    needed = unselected & may_fail
     return complete if needed == unselected else lower_with(needed)
 
 

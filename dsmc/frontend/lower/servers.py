@@ -4,6 +4,9 @@ No design can answer a client that reaches no server, so the CAP theorem is abou
 servers. A spec does not declare which roles those are: `topology.py` infers them from the code behind the
 properties that decide the CAP class. `check` and `cap` both ask this module, so they cut the same links.
 
+Example: with a `Client` that asks one of three `Replica`s, only the replicas are split. A client that
+collects a quorum is put on one side too, since it could otherwise hear from both.
+
 Needs: a typed program. Leaves: its `server_split`, if a fault has the word `servers`.
 """
 

@@ -40,7 +40,9 @@ def detach_shared_steps(program: Program) -> Program:
     for group in _group_shared_steps(program):
         hosts = [role for role in program.roles if any(st.origin.role == role.name for st in group)]
         absences = [_build_absence(role, program) for role in hosts]
-        if x.FALSE in absences or not group[0].origin.is_server_step or _never_runs(group, program):
+        if x.FALSE in absences:
+            continue  # some host is always running
+        if not group[0].origin.is_server_step or _never_runs(group, program):
             continue
         copied = group[:1] if program.misses_shared_steps else group
         copies = [_detach(equal, conj(*absences), taken) for equal in _group_equal_steps(copied)]
@@ -111,9 +113,9 @@ def _never_runs(steps: Sequence[Step], program: Program) -> bool:
     starts = {v.name: v.start.value for v in unchanged if v.is_hidden}
 
     def initialise(e: x.Expr) -> x.Expr:
-        return (
-            (starts.get(e.name) or e) if isinstance(e, x.Global) else x.map_children(initialise, e)
-        )
+        if isinstance(e, x.Global):
+            return starts.get(e.name) or e
+        return x.map_children(initialise, e)
 
     functions = {function.name: function for function in program.functions}
     return all(is_false(initialise(step.guard), functions) for step in steps)
@@ -121,10 +123,14 @@ def _never_runs(steps: Sequence[Step], program: Program) -> bool:
 
 def _build_absence(role: t.Role, program: Program) -> x.Expr:
     """Return the condition that no node of a role can take a step."""
-    may_stop = any(fault.name in STOPPING and fault.role == role for fault in program.faults)
-    reasons = [x.negation(read(up_of(role), me(role)))] if may_stop else []
-    reasons += [read(starting_of(role), me(role))] if has_start(program, role) else []
-    return quantify(x.Quantifier.FORALL, [all_nodes(role)], disj(*reasons)) if reasons else x.FALSE
+    reasons = []
+    if any(fault.name in STOPPING and fault.role == role for fault in program.faults):
+        reasons.append(x.negation(read(up_of(role), me(role))))
+    if has_start(program, role):
+        reasons.append(read(starting_of(role), me(role)))
+    if not reasons:
+        return x.FALSE
+    return quantify(x.Quantifier.FORALL, [all_nodes(role)], disj(*reasons))
 
 
 def _detach(steps: Sequence[Step], condition: x.Expr, taken: set[str]) -> Step:

@@ -3,6 +3,9 @@
 Lowering, the warnings and several analyses each inline the procedures of a program. Their programs differ
 in properties or options, but usually have the same code. A pass therefore extracts the part that it reads,
 asks `find_shared` for the first equal part, and keeps its result on that with `cache_on_node`.
+
+Example: checking two properties of a spec one after the other inlines its procedures once. Programs are
+immutable, and the pass sees only the extracted part, so an equal part gives an equal result.
 """
 
 from __future__ import annotations

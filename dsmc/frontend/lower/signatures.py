@@ -1,5 +1,9 @@
 """Records who has signed which messages, for the kinds that `signed(…)` asks about or that are replayed.
 
+Example: `send Vote(1) to Leader` first records that this node has signed `Vote(1)`. The call
+`signed(Vote(1), nodes)` reads that record. Nothing clears it, because a signature stays valid after its
+message is lost or its signer has crashed.
+
 Needs: interrupted steps, so that no crash separates a signature from its message; no network yet.
 Leaves: an update of the record before each send. A node that turns Byzantine signs everything.
 """
@@ -23,16 +27,17 @@ def signatures(program: Program) -> Program:
     variables = {variable.name: variable for variable in program.variables}
     for case, decl in enumerate(program.messages):
         if record := variables.get(f"{SIGNED}.{decl.kind.name}"):
-            program = _record(program, record, case)
+            program = _record_kind(program, record, case)
     return program
 
 
-def _record(program: Program, record: Variable, case: int) -> Program:
+def _record_kind(program: Program, record: Variable, case: int) -> Program:
+    """Keep the record of one kind of message, which is a map from the signer and the fields."""
     decl = program.messages[case]
 
     def sign(message: x.Expr, sender: x.Expr) -> s.Block:
-        is_other = isinstance(message, x.Make) and message.case != case
-        if is_other or not can_be(decl.sender, sender.type):
+        is_other_kind = isinstance(message, x.Make) and message.case != case
+        if is_other_kind or not can_be(decl.sender, sender.type):
             return ()
         fields = (x.Field(message, case, n, of) for n, (_, of) in enumerate(decl.kind.fields))
         signs = assign(record, x.TRUE, narrowed(sender, decl.sender), *fields)
@@ -53,6 +58,7 @@ def _record(program: Program, record: Variable, case: int) -> Program:
                 has_receiver = x.negation(x.equal(to, default(to.type)))
                 return (s.If(has_receiver, signs), statement)
             case s.Forget(node, True) | s.Mark(faults.BYZANTINE, (node,), faults.FROM_START):
+                # The node turns Byzantine, in a step or from the start.
                 return (sign_everything(node), statement)
         return (statement,)
 

@@ -1,5 +1,8 @@
 """The assertion `time_passes`: the steps that time waits for cannot repeat forever.
 
+Example: the punctual `loop { sleep pause }` stops time if `pause` can be 0. Its second round then begins
+in the same state as its first, with no tick in between, and the assertion fails.
+
 Needs: all actions, with core statements only. A program is unchanged unless a punctual thread has a loop
 that may take no time, or deadlines may enable each other (see `deadline_cycles`).
 
@@ -93,7 +96,7 @@ def _add_memory(program: Program, steps: Sequence[Urgent]) -> tuple[Program, _Me
         body = action.body
         if urgent := repeating.get(action.name):
             body = memory.forget_at_faults(body)
-            if urgent.due != x.TRUE:
+            if urgent.due != x.TRUE:  # time does not wait for a step that is taken early
                 body = (s.If(x.negation(urgent.due), memory.forget), *body)
         elif not deciding.isdisjoint(s.assigned(body)):
             body = append_to_exits(body, memory.forget)
@@ -118,19 +121,20 @@ class _Dependencies:
 
     def __init__(self, program: Program) -> None:
         self._functions = {function.name: function for function in program.functions}
-        self._found: set[str] = set()
+        self._names: set[str] = set()
 
     def find(self, steps: Iterable[Urgent]) -> set[str]:
+        """Return what the guards read, and all that the bodies compute it from."""
         bodies = []
         for step in steps:
             self._add((step.due, *head_of(step.action)))
             bodies.append(step.action.body)
-        known = -1
-        while known != len(self._found):
-            known = len(self._found)
+        previous_size = -1
+        while previous_size != len(self._names):
+            previous_size = len(self._names)
             for body in bodies:
                 self._visit(body)
-        return self._found
+        return self._names
 
     def _visit(self, block: s.Block) -> bool:
         """Add what the statements that matter read. Return whether there is one."""
@@ -144,14 +148,14 @@ class _Dependencies:
 
     def _matters(self, statement: s.Statement) -> bool:
         if isinstance(statement, s.Let):
-            return statement.name in self._found
+            return statement.name in self._names
         if isinstance(statement, s.Require | s.Pick | s.Leave):
             return True
-        return not self._found.isdisjoint(s.assigned((statement,)))
+        return not self._names.isdisjoint(s.assigned((statement,)))
 
     def _add(self, expressions: Iterable[x.Expr]) -> None:
         for e in expressions:
-            self._found.update(looked_at((e,), self._functions), x.free_names(e))
+            self._names.update(looked_at((e,), self._functions), x.free_names(e))
 
 
 class _Memory:
@@ -163,11 +167,12 @@ class _Memory:
         #: Each variable, with the value that it gets when a run remembers the state.
         self._values: list[tuple[Variable, x.Expr]] = [(self._is_set, x.TRUE)]
         for number, original in enumerate(originals):
-            value, entry = read(original), original.type
+            value = read(original)
+            entry = original.type
             while isinstance(entry, t.Map):
                 entry = entry.value
             if needs_option(entry):
-                value = x.Make(t.Option(original.type), (value,), 1)
+                value = x.Make(t.Option(original.type), (value,), case=1)
             copy = _declare(unique(own(f"remembered{number}"), taken), value.type)
             self._values.append((copy, value))
         self.variables = tuple(variable for variable, _ in self._values)

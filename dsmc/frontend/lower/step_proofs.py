@@ -1,4 +1,8 @@
-"""Ask the solver what one step does to a condition, in any state. False means that nothing was proved."""
+"""Ask the solver what one step does to a condition, in any state. False means that nothing was proved.
+
+Example: `rest := 1` makes `rest == 0` false, and a step that does not assign `rest` keeps it false. The
+proofs assume only the types of the variables, so they hold in every reachable state too.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
 """Relative time: timers and message delays count down together, and deadlines hold time back.
 
+Example: with `timer lease` and `deadline step_down when leading and lease == 0`, the tick subtracts one
+from every running timer, and has the guard that no node can step down. One step changes all timers, so
+they agree on the time that has passed. Only the tick gets a guard, so every other step stays possible.
+
 Needs: all other actions, because time waits for exactly those that are enabled. Leaves: one tick for
 timers, delays and synchronised clocks, and the steps by which `drift` makes timers gain or lose a tick.
 """
@@ -28,20 +32,27 @@ from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Storage, V
 
 def timers(program: Program) -> Program:
     """Let timers and delays run down, and keep every tick from passing a deadline."""
-    timed = [c.variable for c in program.channels if any(m.delay for m in c.kinds)]
+    timed_channels = [c.variable for c in program.channels if any(m.delay for m in c.kinds)]
     has_punctual = any(action.origin.holds_time for action in program.actions)
     has_node_timer = any(v.owner for v in program.variables if v.name in program.timers)
     if not (has_node_timer or has_punctual):
         _check_drift(program)
-    if not (program.timers or timed or program.deadlines or program.timely_quorums or has_punctual):
+    if not (
+        program.timers
+        or timed_channels
+        or program.deadlines
+        or program.timely_quorums
+        or has_punctual
+    ):
         return program
     if has_punctual or any(may_need_fault(a) for a in program.actions if a.origin.kind.is_work):
         program = scratch(program)  # whether such a step can run may depend on its mutable locals
-    time = _Time(program, [v for v in program.variables if v.name in (*program.timers, *timed)])
-    actions = [
-        a for a in program.actions if a.origin.construct is not Construct.TICK
-    ] + time.ticks()
-    program = replace(program, actions=tuple(actions), watched=(*program.watched, *timed))
+
+    counting = [v for v in program.variables if v.name in (*program.timers, *timed_channels)]
+    time = _Time(program, counting)
+    actions = [a for a in program.actions if a.origin.construct is not Construct.TICK]
+    actions += time.build_ticks()
+    program = replace(program, actions=tuple(actions), watched=(*program.watched, *timed_channels))
     for fault in program.faults:
         if fault.name == DRIFT and program.timers:
             program = time.add_drift(program, fault)
@@ -49,7 +60,7 @@ def timers(program: Program) -> Program:
 
 
 def _check_drift(program: Program) -> None:
-    """The type checker accepts `drift` with any `sleep` or `timeout after`, even if none can run."""
+    """Reject `drift` if nothing can drift. The type checker counts even a `sleep` that cannot run."""
     has_clocks = any(action.origin.construct is Construct.TICK for action in program.actions)
     for fault in program.faults:
         if fault.name == DRIFT and not has_clocks:
@@ -59,13 +70,16 @@ def _check_drift(program: Program) -> None:
 
 
 class _Time:
+    """Builds the steps in which time passes. `counting` has the timers and the channels with delays."""
+
     def __init__(self, program: Program, counting: list[Variable]) -> None:
-        self._program, self._counting = program, counting
+        self._program = program
+        self._counting = counting
         self._urgent = list(find_urgent(program))
         for urgent in self._urgent:
             refuse_blocking(urgent.action)
 
-    def ticks(self) -> list[Action]:
+    def build_ticks(self) -> list[Action]:
         """The ticks of the clocks, extended to everything that counts down."""
         ticks = [a for a in self._program.actions if a.origin.construct is Construct.TICK]
         drifting = {tick.origin.role: tick for tick in ticks if tick.origin.role}
@@ -75,14 +89,26 @@ class _Time:
             help = "replace the clock with a `timer`; the fault `drift` applies to timers too"
             raise Mistakes((Diagnostic("D523", message, span, "", help),))
         if self._counting:
-            origin = Origin(Kind.RECOVERY, TICK, construct=Construct.TICK).at(self._locate_tick())
-            still = Action(own("tick"), (), (), x.FALSE, (), Fairness.WEAK, origin).at(origin.span)
-            tick = ticks[0] if ticks else still
-            guard = disj(tick.guard, *map(self._runs, self._counting))
+            tick = ticks[0] if ticks else self._build_empty_tick()
+            guard = disj(tick.guard, *map(self._is_running_anywhere, self._counting))
             ticks = [replace(tick, guard=guard, body=(*tick.body, *self._advance()))]
         if self._urgent:  # weak fairness would let an endless series of deadlines stop time
             ticks = [replace(tick, fairness=Fairness.STRONG) for tick in ticks]
         return [replace(a, guard=conj(a.guard, *self._list_waits(a, drifting))) for a in ticks]
+
+    def _build_empty_tick(self) -> Action:
+        """Return the tick of a program without clocks, which has nothing to advance yet."""
+        span = self._locate_tick()
+        origin = Origin(Kind.RECOVERY, TICK, construct=Construct.TICK).at(span)
+        return Action(
+            own("tick"),
+            params=(),
+            names=(),
+            guard=x.FALSE,
+            body=(),
+            fairness=Fairness.WEAK,
+            origin=origin,
+        ).at(span)
 
     def _locate_tick(self) -> Span:
         """Return the place of the first timer, or for a hidden `shared timer` that of its `use`."""
@@ -93,9 +119,12 @@ class _Time:
         return first.span
 
     def _list_waits(self, tick: Action, drifting: Container[str]) -> list[x.Expr]:
-        """A node with a drifting clock holds back only the ticks of its own clocks."""
-        if tick.params:
-            return self._waits_of(tick.origin.role, self._urgent)
+        """Return the conditions that no urgent step holds a tick back.
+
+        A node with a drifting clock holds back only the ticks of its own clocks.
+        """
+        if tick.params:  # it is the tick of one such node
+            return self._list_own_waits(tick.origin.role, self._urgent)
         clocks = s.assigned(tick.body)
         roles = {v.owner.name for v in self._program.variables if v.owner and v.name in clocks}
         held = (u for u in self._urgent if u.role in roles or u.role not in drifting)
@@ -103,58 +132,71 @@ class _Time:
 
     def add_drift(self, program: Program, fault: Fault) -> Program:
         """Add steps in which the timers of one node tick alone, or miss a tick."""
-        budget, taken = Budget(fault, names_of(program.variables)), names_of(program.actions)
-        waits = [x.negation(urgent.enabled()) for urgent in self._urgent]
-        deadlines = [
-            u
-            for u in self._urgent
-            if u.action.name in program.deadlines or u.action.origin.holds_time
-        ]
+        budget = Budget(fault, names_of(program.variables))
+        taken = names_of(program.actions)
         actions = list(program.actions)
         for role in program.roles:
-            node = me(role)
-            local = [v for v in self._counting if _is_timer_of(v, node)]
-            runs = disj(x.FALSE, *(self._runs_at(v, node) for v in local))
-            alone = tuple(self._advance_at(v, node) for v in local)
-            for title, allowed, body in (
-                ("timers gain a tick", self._waits_of(role.name, deadlines), alone),
-                (MISSED_TICK, waits, self._advance(node)),
-            ):
-                name = unique(f"{role.name}.{own(DRIFT)}", taken)
-                origin = Origin(Kind.FAULT, DRIFT, SELF, role.name, DRIFT).at(fault.span)
-                guard, body = (
-                    conj(budget.left, runs, *allowed),
-                    (*body, *budget.spend, caption(title)),
+            origin = Origin(Kind.FAULT, DRIFT, SELF, role.name, DRIFT).at(fault.span)
+            for title, guard, body in self._list_drifts(role):
+                action = Action(
+                    name=unique(f"{role.name}.{own(DRIFT)}", taken),
+                    params=(all_nodes(role),),
+                    names=(),
+                    guard=conj(budget.left, guard),
+                    body=(*body, *budget.spend, caption(title)),
+                    fairness=Fairness.NONE,
+                    origin=origin,
                 )
-                action = Action(name, (all_nodes(role),), (), guard, body, Fairness.NONE, origin)
-                actions += [action.at(fault.span)] if local else []
-        return replace(
-            program, actions=tuple(actions), variables=(*program.variables, *budget.variables)
-        )
+                actions.append(action.at(fault.span))
+        variables = (*program.variables, *budget.variables)
+        return replace(program, actions=tuple(actions), variables=variables)
 
-    def _waits_of(self, role: str, urgent: list[Urgent]) -> list[x.Expr]:
-        """None of these steps of the acting node is due."""
-        return [
-            x.negation(
-                u.enabled(at_self=True) if u.action.params[1:] else conj(u.due, u.action.guard)
-            )
-            for u in urgent
-            if u.role == role
+    def _list_drifts(self, role: t.Role) -> Iterator[tuple[str, x.Expr, s.Block]]:
+        """Yield the title, guard and body of each way in which the timers of a node can drift."""
+        node = me(role)
+        own_timers = [variable for variable in self._counting if _is_timer_of(variable, node)]
+        if not own_timers:
+            return
+        is_running = disj(x.FALSE, *(self._is_running_at(timer, node) for timer in own_timers))
+
+        # No real time passes in a gained tick, so only the node's own deadlines hold it back.
+        deadlines = [
+            urgent
+            for urgent in self._urgent
+            if urgent.action.name in self._program.deadlines or urgent.action.origin.holds_time
         ]
+        own_waits = self._list_own_waits(role.name, deadlines)
+        tick_alone = tuple(self._advance_at(timer, node) for timer in own_timers)
+        yield "timers gain a tick", conj(is_running, *own_waits), tick_alone
 
-    def _runs(self, variable: Variable) -> x.Expr:
+        waits = [x.negation(urgent.enabled()) for urgent in self._urgent]
+        yield MISSED_TICK, conj(is_running, *waits), self._advance(but=node)
+
+    def _list_own_waits(self, role: str, steps: list[Urgent]) -> list[x.Expr]:
+        """Return the conditions that none of these steps is due at the acting node."""
+        waits = []
+        for step in steps:
+            if step.role != role:
+                continue
+            has_arguments = len(step.action.params) > 1
+            is_due = (
+                step.enabled(at_self=True) if has_arguments else conj(step.due, step.action.guard)
+            )
+            waits.append(x.negation(is_due))
+        return waits
+
+    def _is_running_anywhere(self, variable: Variable) -> x.Expr:
         if variable.owner is None:
             return _is_running(read(variable))
         node = x.Local(own("node"), variable.owner)
-        return exists(node, x.whole(node.type), self._runs_at(variable, node))
+        return exists(node, x.whole(node.type), self._is_running_at(variable, node))
 
-    def _runs_at(self, variable: Variable, node: x.Expr) -> x.Expr:
+    def _is_running_at(self, variable: Variable, node: x.Expr) -> x.Expr:
         """A volatile timer stays at its initial value while its node is down."""
         assert variable.owner is not None
         up = up_of(variable.owner)
-        stops = variable.storage is Storage.VOLATILE and up.name in names_of(
-            self._program.variables
-        )
+        may_crash = up.name in names_of(self._program.variables)
+        stops = may_crash and variable.storage is Storage.VOLATILE
         return conj(read(up, node) if stops else x.TRUE, _is_running(read(variable, node)))
 
     def _advance(self, but: x.Expr | None = None) -> s.Block:
@@ -173,7 +215,7 @@ class _Time:
 
     def _advance_at(self, variable: Variable, node: x.Expr) -> s.Statement:
         place = s.Place(x.Global(variable.name, variable.type), (s.Key(node),))
-        return s.If(self._runs_at(variable, node), (_count_down(place),))
+        return s.If(self._is_running_at(variable, node), (_count_down(place),))
 
 
 def _is_timer_of(variable: Variable, node: x.Expr) -> bool:
@@ -181,16 +223,18 @@ def _is_timer_of(variable: Variable, node: x.Expr) -> bool:
     return variable.owner == node.type and variable.storage is not Storage.GHOST
 
 
-def _remaining(value: x.Expr) -> Iterator[x.Field]:
+def _list_time_fields(value: x.Expr) -> Iterator[x.Field]:
     """The fields of an option, a map entry or a message that hold a remaining time: the last of a case."""
     assert isinstance(value.type, t.Option | t.Record | t.Message)
+    is_timer = isinstance(value.type, t.Option) or t.is_entry(value.type)
     for case, (_, fields) in enumerate(t.cases(value.type)):
-        is_timer = isinstance(value.type, t.Option) or t.is_entry(value.type)
-        if fields and (is_timer or fields[-1][0] == DUE):
-            yield x.Field(value, case, len(fields) - 1, fields[-1][1])
+        if fields:
+            last_name, last_type = fields[-1]
+            if is_timer or last_name == DUE:
+                yield x.Field(value, case, len(fields) - 1, last_type)
 
 
-def _has(field: x.Field) -> x.Expr:
+def _has_field(field: x.Field) -> x.Expr:
     return x.TRUE if isinstance(field.of.type, t.Record) else x.IsCase(field.of, field.case)
 
 
@@ -202,12 +246,13 @@ def _is_running(value: x.Expr, depth: int = 0) -> x.Expr:
             return apply(Op.GT, value, x.number(0))
         case t.Map(keys, of):
             key = x.Local(name, keys)
-            return exists(
-                key, x.whole(keys), _is_running(apply(Op.GET, value, key, type=of), depth + 1)
-            )
+            entry = apply(Op.GET, value, key, type=of)
+            return exists(key, x.whole(keys), _is_running(entry, depth + 1))
         case t.Bag(of) | t.Seq(of):
             return exists(x.Local(name, of), value, _is_running(x.Local(name, of)))
-    return disj(*(conj(_has(field), _is_running(field)) for field in _remaining(value)))
+    return disj(
+        *(conj(_has_field(field), _is_running(field)) for field in _list_time_fields(value))
+    )
 
 
 def _count_down(place: s.Place) -> s.Statement:
@@ -219,6 +264,7 @@ def _count_down(place: s.Place) -> s.Statement:
 
 
 def _decrement(value: x.Expr) -> x.Expr:
+    """Return a timer, message or channel one tick later. No remaining time falls below 0."""
     of = value.type
     if isinstance(of, t.Int):
         less = apply(Op.SUB, value, x.number(1), type=t.Int(-1, of.high - 1))
@@ -229,8 +275,9 @@ def _decrement(value: x.Expr) -> x.Expr:
         return x.Fold(into, (each,), _decrement(x.Local(each.name, of.of)), of)
     assert isinstance(of, t.Option | t.Record | t.Message)
     result = value
-    for last in _remaining(value):
+    for last in _list_time_fields(value):
         types = t.field_types(of, last.case)[:-1]
         kept = (x.Field(value, last.case, n, field) for n, field in enumerate(types))
-        result = x.Cond(_has(last), x.Make(of, (*kept, _decrement(last)), last.case), result, of)
+        older = x.Make(of, (*kept, _decrement(last)), last.case)
+        result = x.Cond(_has_field(last), older, result, of)
     return result

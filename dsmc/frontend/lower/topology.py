@@ -1,4 +1,12 @@
-"""Infers from a typed program which roles are servers, which are clients, and which are bystanders."""
+"""Infers from a typed program which roles are servers, which are clients, and which are bystanders.
+
+Example: a `User` begins reads and waits for a `Replica`, which also reports to a `Logger`. The user is a
+client, since it invokes operations that others serve. No event depends on the logger, so it is a
+bystander. The remaining role is the server.
+
+These rules infer the author's intent, so reports list the result. A client that waits for answers may
+reach both sides of a partition only if `contacts.py` proves that it needs one server for each operation.
+"""
 
 from __future__ import annotations
 
@@ -122,7 +130,9 @@ class _Roles:
         only_whole_roles: bool,
     ) -> None:
         self._only_whole_roles = only_whole_roles
-        self._routines, self._relevant, self._histories = routines, relevant, histories
+        self._routines = routines
+        self._relevant = relevant
+        self._histories = histories
 
     def list_routines(self, role: t.Role) -> list[Routine]:
         return [routine for routine in self._relevant if routine.role == role]
@@ -131,8 +141,11 @@ class _Roles:
         """Return the roles that invoke operations for others to serve, and those that only drive others."""
         invoking = [r for r in involved if any(map(is_invocation, self._list_events(r)))]
         clients = [role for role in invoking if not self._serves(role)]
-        if len(list_nodes(role for role in involved if role not in clients)) < 2:
+        other_nodes = list_nodes(role for role in involved if role not in clients)
+        if len(other_nodes) < 2:
             clients = [role for role in clients if self._receives(role)]  # a primary is no client
+
+        # A driver records no events, and only makes other roles work.
         silent = [role for role in involved if not self._list_events(role)]
         drivers = [role for role in silent if self._drives(role)]
         if clients:
@@ -140,13 +153,15 @@ class _Roles:
         elif not invoking:  # the coordinator of a group is no client
             members = [role for role in involved if role not in silent]
             drivers = [role for role in drivers if not self._coordinates(role, members)]
-        found = [role for role in involved if role in (*clients, *drivers)]
-        return found if len(found) < len(involved) else []
+
+        candidates = [role for role in involved if role in (*clients, *drivers)]
+        leaves_a_server = len(candidates) < len(involved)
+        return candidates if leaves_a_server else []
 
     def addresses_all(self, client: t.Role, role: t.Role) -> bool:
         """Return whether a client may send a message to every node of a role without waiting in between."""
         blocks = [routine.body for routine in self.list_routines(client)]
-        for block in blocks:
+        for block in blocks:  # the list grows meanwhile
             if role.size > 1 and _sends_to_all(block, role, only_whole=self._only_whole_roles):
                 return True
             for statement in block:
@@ -216,7 +231,7 @@ class _Roles:
         routines = self.list_routines(role)
         unsolicited = [send for routine in self._relevant for send in _list_initiatives(routine)]
         for routine in routines:
-            senders = {x.Local(one.sender, one.sender_type) for one in routine.patterns}
+            senders = {x.Local(pattern.sender, pattern.sender_type) for pattern in routine.patterns}
             if any(send.to in senders for send in routine.sends):
                 return False
             if any(map(routine.accepts, (*unsolicited, *self._list_sends(role)))):
@@ -244,7 +259,9 @@ def _has_result(event: s.Event) -> bool:
 
 def _list_initiatives(routine: Routine) -> Iterator[Sending]:
     """Yield the messages that a routine sends before it has received any."""
-    for statement in () if routine.trigger else s.walk(routine.body):
+    if routine.trigger:
+        return
+    for statement in s.walk(routine.body):
         if isinstance(statement, s.Receive):
             return
         if isinstance(statement, Sending):

@@ -1,6 +1,9 @@
 """Tests whether some code can change the state, by running it and undoing its effects.
 
 Unlike a weakest precondition, this works for any code. It cannot be negated.
+
+Example: the trial of `x := y` is `let saved = x; x := y; require x != saved; x := saved`. Every assigned
+variable is restored, and marks and assertions are removed, so a trial that passes leaves no trace.
 """
 
 from __future__ import annotations
@@ -24,16 +27,17 @@ PASSED = internal(own("passed_mark"), t.BOOL, x.FALSE)
 
 def build_trial(block: s.Block, fresh: Fresh) -> s.Block:
     """Code without effect that blocks unless `block` can change a variable or merge a message."""
-    silent, suffix = fresh.apart(_silence(block)), fresh.suffix()
+    silent = fresh.apart(_silence(block))
+    suffix = fresh.suffix()
     written = dict.fromkeys(st.place.base for st in s.walk(silent) if isinstance(st, s.Assign))
     saved = {v: x.Local(f"saved{n}{suffix}", v.type) for n, v in enumerate(written)}
     scope = f"trial{suffix}"
-    return (
-        *(s.Let(old.name, variable) for variable, old in saved.items()),
-        s.Scoped(scope, redirect_exits(silent, scope)),
-        s.Require(disj(x.FALSE, *(apply(Op.NE, *pair) for pair in saved.items()))),
-        *(s.Assign(s.Place(variable), old) for variable, old in saved.items()),
-    )
+
+    save = (s.Let(old.name, variable) for variable, old in saved.items())
+    run = s.Scoped(scope, redirect_exits(silent, scope))
+    differences = (apply(Op.NE, variable, old) for variable, old in saved.items())
+    restore = (s.Assign(s.Place(variable), old) for variable, old in saved.items())
+    return (*save, run, s.Require(disj(x.FALSE, *differences)), *restore)
 
 
 def declare_passed(program: Program) -> Program:

@@ -1,5 +1,10 @@
 """`cascade R over n`: a node may crash while more than n messages are in flight to it.
 
+Example: under `cascade Server over 1`, the crash of a server is enabled while two requests wait for it.
+
+The load is right only if the channels count every copy. They therefore become `watched`, the type checker
+rejects unlimited duplication with this fault, and the checker does not cap copies.
+
 Needs: the crash step (see `crash.py`) and the channels. Leaves: the load in the guard of that step.
 """
 
@@ -10,7 +15,7 @@ from dsmc.frontend.lower.build import as_node, caption
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, conj, me, read
+from dsmc.ir.build import apply, conj, fields_of, me, read
 from dsmc.ir.faults import CASCADE
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -36,10 +41,9 @@ def _require_overload(program: Program, fault: Fault, role: t.Role) -> Program:
         load = apply(Op.ADD, load, _count_waiting(program, channel, me(role)), type=_COUNT)
 
     def restrict(action: Action) -> Action:
-        is_own = (
-            action.span == fault.span and action.origin.role == role.name
-        )  # imports share spans
-        if action.origin.fault != CASCADE or not is_own:
+        # Two imports of one file share their spans, so the role must match too.
+        is_of_line = action.span == fault.span and action.origin.role == role.name
+        if action.origin.fault != CASCADE or not is_of_line:
             return action
         guard = conj(action.guard, apply(Op.GT, load, fault.argument))
         return replace(action, guard=guard, body=(caption("crash from overload"), *action.body))
@@ -49,11 +53,14 @@ def _require_overload(program: Program, fault: Fault, role: t.Role) -> Program:
 
 
 def _count_waiting(program: Program, channel: Variable, node: x.Expr) -> x.Expr:
-    node, name = as_node(program, node), own("waiting")
+    """Return the number of messages to a node in a bag, or in the queues from all senders."""
+    node = as_node(program, node)
+    name = own("waiting")
     match channel.type:
         case t.Bag(t.Record() as record):
-            to = as_node(program, x.Field(x.Local(name, record), 0, 1, record.fields[1][1]))
-            messages = x.Binder(name, record, read(channel), x.equal(to, node))
+            _sender, receiver, *_ = fields_of(x.Local(name, record))
+            is_for_node = x.equal(as_node(program, receiver), node)
+            messages = x.Binder(name, record, read(channel), is_for_node)
             return x.Fold(x.Quantifier.SUM, (messages,), x.number(1), _COUNT)
     senders = x.Binder(name, node.type, x.whole(node.type), x.TRUE)
     length = apply(Op.LEN, read(channel, x.Local(name, node.type), node), type=_COUNT)

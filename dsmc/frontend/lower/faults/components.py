@@ -1,5 +1,9 @@
 """`lose` and `duplicate` of what a component holds, such as the items of a queue.
 
+Example: a queue says in `shared on lose { … }` how it loses an item. Under `lose at most 1`, that code
+becomes a fault step, and a run may lose one item or one message. The original action is removed, so the
+code runs only where some line allows it.
+
 Needs: an action for each `shared on` that may run; no faults of messages yet. Leaves: a copy of that action
 for each line that applies to it. A line without a target shares its budget with the messages.
 """
@@ -23,18 +27,21 @@ def component_faults(program: Program) -> Program:
     if not handlers:
         return program
     actions = [a for a in program.actions if a.name not in handlers]
-    variables, faults = program.variables, list(program.faults)
+    variables = program.variables
+    faults = list(program.faults)
     taken = names_of(actions)
     for number, line in enumerate(program.faults):
         names = _name_handlers(line, program.fault_handlers)
         struck = [handler for handler in handlers.values() if handler.name in names]
-        if not struck or x.free_names(line.when) & {FROM, TO}:
+        is_about_links = x.free_names(line.when) & {FROM, TO}
+        if not struck or is_about_links:
             continue
         if not line.message:
+            # By this number, the later passes for messages find the same budget.
             faults[number] = replace(line, shared=max(f.shared for f in faults) + 1)
         budget = Budget(faults[number], names_of(variables))
         variables += budget.variables
-        actions += [_limit(handler, line, budget, taken) for handler in struck]
+        actions += [_copy_for_line(handler, line, budget, taken) for handler in struck]
     return replace(program, actions=tuple(actions), variables=variables, faults=tuple(faults))
 
 
@@ -49,7 +56,7 @@ def _name_handlers(line: Fault, declared: Collection[tuple[str, str]]) -> set[st
     return names
 
 
-def _limit(handler: Action, line: Fault, budget: Budget, taken: set[str]) -> Action:
+def _copy_for_line(handler: Action, line: Fault, budget: Budget, taken: set[str]) -> Action:
     return replace(
         handler,
         name=unique(handler.name, taken),

@@ -1,5 +1,8 @@
 """Reports faults to the observers of guarantees that allow giving up after a failure.
 
+Example: `atomic_commit` forbids an abort if all have voted yes, unless something has failed. So the step
+that loses a vote also tells the observer. Only faults get the event, so a run without one has no excuse.
+
 Needs: the observers, and the steps of all faults. Leaves: a `fault` event in each of these steps.
 
 A crash has an event of its own. A duplicate excuses nothing, because an abstraction that merges identical
@@ -27,18 +30,20 @@ def excuses(program: Program) -> Program:
     event: list[s.Statement] = []
     for position, observer in enumerate(observers):
         if any(part.forbids_refusal for part in find_parts(program, observer.promise)):
-            variable, number = variables[observer.variable], len(observer.occasions)
-            update = x.Observe(variable.name, number, (read(variable),), variable.type)
+            variable = variables[observer.variable]
+            new_occasion = len(observer.occasions)
+            update = x.Observe(variable.name, new_occasion, (read(variable),), variable.type)
             event.append(assign(variable, update))
             occasions = (*observer.occasions, Occasion(FAULT, "", ()))
             observers[position] = replace(observer, occasions=occasions)
     if not event:
         return program
+
     block = (s.Mark(FAULT, ()), *event)
     init = _report_throws(program.init, block)
     actions = tuple(_report_faults(action, block) for action in program.actions)
     if init == program.init and actions == program.actions:
-        return program
+        return program  # no fault can occur
     return replace(program, init=init, actions=actions, observers=tuple(observers))
 
 

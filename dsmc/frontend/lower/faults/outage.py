@@ -1,5 +1,11 @@
 """An outage may interrupt a step of each node at once.
 
+Example: two nodes run `a := true; b := true`, and the power fails when both have written only `a`. The
+steps from `crash.py` cannot reach that state, because the first interruption already stops every node.
+
+So the new action runs the beginnings of several steps, and then the outage once. It chooses the nodes in
+any order, and each at most once, which covers every order in which those steps could have begun.
+
 Needs: the actions that an outage interrupts (see `crash.py`), with their channels. Leaves: for each
 outage one more action, in which two or more nodes each run such an action up to the interruption.
 """
@@ -25,25 +31,26 @@ _OUTAGE = "outage"
 
 def outages(program: Program) -> Program:
     """Let each outage interrupt several nodes."""
-    actions, taken = list(program.actions), names_of(program.actions)
+    actions = list(program.actions)
+    taken = names_of(actions)
     for fault in program.faults:
         role = fault.role
         if fault.name != _OUTAGE or role is None or role.size < 2 or "between steps" in fault.flags:
             continue
-        ours = [a for a in program.actions if a.origin.role == role.name]
-        cuts = [a for a in ours if a.origin.interrupted_by == _OUTAGE]
-        if not cuts:
+        of_role = [a for a in program.actions if a.origin.role == role.name]
+        interrupted = [a for a in of_role if a.origin.interrupted_by == _OUTAGE]
+        if not interrupted:
             continue
-        plain = next(a for a in ours if a.span == fault.span and not a.origin.node)
-        torn = _interrupt_nodes(role, cuts, Fresh(code_of(program)))
-        origin = plain.origin.vary(Variant.INTERRUPTED, _OUTAGE)
+        outage = next(a for a in of_role if a.span == fault.span and not a.origin.node)
+        beginnings = _interrupt_nodes(role, interrupted, Fresh(code_of(program)))
+        origin = outage.origin.vary(Variant.INTERRUPTED, _OUTAGE)
         actions.append(
             replace(
-                plain,
-                name=unique(f"{plain.name}_{CUT_BY}_{_OUTAGE}", taken),
+                outage,
+                name=unique(f"{outage.name}_{CUT_BY}_{_OUTAGE}", taken),
                 guard=x.TRUE,
-                body=(*torn, s.Require(plain.guard), *plain.body),
-                origin=replace(origin, interrupted_by=_OUTAGE, whole=plain.name),
+                body=(*beginnings, s.Require(outage.guard), *outage.body),
+                origin=replace(origin, interrupted_by=_OUTAGE, whole=outage.name),
             )
         )
     return replace(program, actions=tuple(actions))
@@ -51,12 +58,12 @@ def outages(program: Program) -> Program:
 
 def _interrupt_nodes(role: t.Role, cuts: list[Action], fresh: Fresh) -> s.Block:
     """Code in which two or more nodes, in any order, each begin one of the actions."""
-    nodes, turns = t.Set(role), t.Int(0, role.size - 1)
-    busy, turn = x.Local(own("interrupted"), nodes), x.Local(own("turn"), turns)
-    begins = (_begin(action, role, busy, fresh.suffix()) for action in cuts)
-    ends = (s.Require(apply(Op.GT, turn, x.number(1))),)
-    loop = s.For(turn.name, turns, x.whole(turns), (s.Choose((*begins, ends)),))
-    return s.SetLocal(busy.name, nodes, default(nodes)), loop
+    busy = x.Local(own("interrupted"), t.Set(role))
+    turn = x.Local(own("turn"), t.Int(0, role.size - 1))
+    beginnings = (_begin(action, role, busy, fresh.suffix()) for action in cuts)
+    skip_turn = (s.Require(apply(Op.GT, turn, x.number(1))),)  # but neither of the first two
+    loop = s.For(turn.name, turn.type, x.whole(turn.type), (s.Choose((*beginnings, skip_turn)),))
+    return s.SetLocal(busy.name, busy.type, default(busy.type)), loop
 
 
 def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
@@ -65,16 +72,20 @@ def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
     head = build_head(replace(action, guard=conj(is_free, action.guard)))
     scope = f"begun{suffix}"
     body = s.Scoped(scope, redirect_exits(_without_outage(action.body, role), scope))
-    node = x.Make(busy.type, (x.Local(SELF + suffix, role),))
-    joins = s.SetLocal(busy.name, busy.type, x.Apply(Op.UNION, (busy, node), busy.type))
-    return (*rename_locals((*head, body), suffix), joins)
+    this_node = x.Make(busy.type, (x.Local(SELF + suffix, role),))
+    becomes_busy = s.SetLocal(busy.name, busy.type, x.Apply(Op.UNION, (busy, this_node), busy.type))
+    return (*rename_locals((*head, body), suffix), becomes_busy)
 
 
 def _without_outage(block: s.Block, role: t.Role) -> s.Block:
-    """Of each outage only its mark stays. Its condition precedes that, and a loop over the nodes ends it."""
-    for place, statement in enumerate(block):
-        mark = (statement.kind, *statement.args) if isinstance(statement, s.Mark) else ()
-        if mark == (_OUTAGE, me(role)):
-            end = next(n for n in range(place, len(block)) if isinstance(block[n], s.For))
-            return (*block[: place - 1], statement, *block[end + 1 :])
+    """Return interrupted code in which only the mark of each outage is left.
+
+    An outage consists of its condition, its mark, and code up to the loop that stops all nodes.
+    """
+    for position, statement in enumerate(block):
+        match statement:
+            case s.Mark(kind, (node,)) if kind == _OUTAGE and node == me(role):
+                condition = position - 1
+                loop = next(n for n in range(position, len(block)) if isinstance(block[n], s.For))
+                return (*block[:condition], statement, *block[loop + 1 :])
     return tuple(map_blocks(st, lambda b: _without_outage(b, role)) for st in block)

@@ -1,5 +1,8 @@
 """`pause R`: a node takes no step until it resumes, so time passes its deadlines.
 
+Example: a paused leader does not run `deadline step_down`, and still leads when its lease has expired.
+Each of its steps gets the guard `not paused`. That is enough, because time waits only for enabled steps.
+
 Needs: steps, no crashes yet, because a crash ends a pause. Leaves: the variable `R.paused`.
 """
 
@@ -27,15 +30,23 @@ def pause(program: Program) -> Program:
 
 def _pause_role(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     paused = replace(status_of(role, "paused"), storage=Storage.CONTROL)
-    is_paused, nodes = read(paused, me(role)), (all_nodes(role),)
-    steps = tuple(
-        restrict(st, x.negation(is_paused), program)
-        if st.origin.role == role.name and st.origin.fault != MISCONFIGURE and not st.is_shared
-        else st
-        for st in program.steps
-    )
+    is_paused = read(paused, me(role))
+
+    def suspend(step: Step) -> Step:
+        if step.origin.role != role.name or step.origin.fault == MISCONFIGURE or step.is_shared:
+            return step
+        return restrict(step, x.negation(is_paused), program)
+
+    steps = tuple(map(suspend, program.steps))
     program = add_flag_faults(replace(program, steps=steps), paused, faults, PAUSE)
-    origin = Origin(Kind.RECOVERY, "resume", SELF, role.name).at(faults[0].span)
-    name, body = f"{role.name}.{own('resume')}", (assign(paused, x.FALSE, me(role)),)
-    resume = Step(name, nodes, None, is_paused, body, Fairness.WEAK, origin, key=(SELF,))
+    resume = Step(
+        name=f"{role.name}.{own('resume')}",
+        params=(all_nodes(role),),
+        receive=None,
+        guard=is_paused,
+        body=(assign(paused, x.FALSE, me(role)),),
+        fairness=Fairness.WEAK,
+        origin=Origin(Kind.RECOVERY, "resume", SELF, role.name).at(faults[0].span),
+        key=(SELF,),
+    )
     return replace(program, steps=(*program.steps, resume))

@@ -1,5 +1,9 @@
 """A fault inside a step, such as a throw or an `emit fault`, never has to occur.
 
+Example: under `fail knock`, `timeout enter { try { knock: require open } catch { … } }` can always run,
+because it may throw. It becomes a timeout with the guard `open`, and a fault step with `not open`.
+Together they have the same transitions, but a door that stays shut now leaves no work to do.
+
 Needs: actions with all their guards, and with core statements only. Leaves: where an action could
 only change the state with such a fault, a copy that counts as a fault step runs in its place.
 Otherwise fairness would force the fault, and the fault would hide a deadlock.
@@ -18,12 +22,12 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.build import make_unfair, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition, block_faults, is_fault
+from dsmc.frontend.lower.inspection import find_direction, list_assignments
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import PASSED, build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own, split_qualified
@@ -48,7 +52,8 @@ from dsmc.ir.traversal import map_blocks, rewrite_block
 def unforce_faults(program: Program) -> Program:
     """Split each action that a fault inside it can unblock."""
     for mark in filter(s.find_faulty_instance, s.walk(program.init)):
-        message, help = "no fault can occur in the initial state", "move this code into a step"
+        message = "no fault can occur in the initial state"
+        help = "move this code into a step"
         raise Mistakes((Diagnostic("D540", message, mark.span, help=help),))
     taken = names_of(program.actions)
     allowed = (_remove_reliable_faults(a, program.reliable_instances) for a in program.actions)
@@ -57,8 +62,8 @@ def unforce_faults(program: Program) -> Program:
     def add_copies(prop: Property) -> Property:
         if not isinstance(prop, Fires):
             return prop
-        more = (part.name for name in prop.actions for part in parts.get(name, ())[1:])
-        return replace(prop, actions=(*prop.actions, *more))
+        copies = (part.name for name in prop.actions for part in parts.get(name, ())[1:])
+        return replace(prop, actions=(*prop.actions, *copies))
 
     actions = tuple(part for group in parts.values() for part in group)
     properties = tuple(map(add_copies, program.properties))
@@ -77,8 +82,8 @@ def spends_budget(block: s.Block, budgets: Container[str]) -> bool:
 
 def find_budgets(system: Program | System) -> set[str]:
     """Return the variables that limit faults: those of fault lines, and hidden ones that only count up."""
-    writes = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.Assign))
-    others = {write.place.base.name for write in writes if not _counts_up(write)}
+    writes = (write for action in system.actions for write in list_assignments(action.body))
+    others = {write.place.base.name for write in writes if find_direction(write) is not Op.ADD}
     counters = {v.name for v in system.variables if v.is_hidden} - others
     return {*Purpose.BUDGET.select(system.variables), *counters}
 
@@ -89,20 +94,14 @@ def is_unlimited_emit(statement: s.Statement, block: s.Block, budgets: Container
     return bool(s.find_faulty_instance(statement)) and not spends_budget(tuple(before), budgets)
 
 
-def _counts_up(write: s.Assign) -> bool:
-    value = write.value.of if isinstance(write.value, x.Convert) else write.value
-    match value:
-        case x.Apply(Op.ADD, (old, x.Lit(int(step))), t.Int()):
-            return old == write.place.value and step > 0
-    return False
-
-
 def _map_emits(block: s.Block, rewrite: Callable[[s.Statement], s.Block]) -> s.Block:
     """Return the block with the mark of each `emit fault` replaced."""
     return rewrite_block(block, lambda st: rewrite(st) if s.find_faulty_instance(st) else (st,))
 
 
 def _remove_reliable_faults(action: Action, instances: frozenset[str]) -> Action:
+    """Block the paths on which one of these instances would emit a fault."""
+
     def block(mark: s.Statement) -> s.Block:
         return (s.Require(x.FALSE) if s.find_faulty_instance(mark) in instances else mark,)
 
@@ -149,33 +148,41 @@ def _make_fault(action: Action, taken: set[str]) -> Action:
 def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action]:
     """Yield the parts of an action. The first keeps its name."""
     kind = action.origin.kind
+    # These properties depend on whether the action can run without a fault.
     observers = (*AT_REST, Temporal) if kind.is_work else (NoDeadlock,)
     is_observed = kind.is_own and any(isinstance(prop, observers) for prop in program.properties)
-    matters = kind.is_work or is_observed
+    blocking_matters = kind.is_work or is_observed
+    may_be_forced = blocking_matters and any(map(is_fault, s.walk(action.body)))
     emits = kind.is_own and _emits_fault(action) and not _has_faults_turned_off(action, program)
-    if not (emits or (matters and any(map(is_fault, s.walk(action.body))))):
+    if not (emits or may_be_forced):
         yield action
         return
+
     body = _map_emits(block_faults(action.body), lambda _: (s.Require(x.FALSE),))
-    free = replace(action, body=simplify_block(body))
-    is_free = _find_fault_free_condition(action, free.body)
-    if emits and is_free == x.FALSE:
-        # Like the throw of a process, it can satisfy the fairness that it shares with other steps.
-        is_keyed = action.key == tuple(param.name for param in action.params)
-        owed = action.owed if is_keyed and action.fairness is Fairness.WEAK else ""
-        yield replace(_make_fault(action, taken), name=action.name, owed=owed)
-    elif not matters:
+    faultless = replace(action, body=simplify_block(body))
+    needs_no_fault = _find_fault_free_condition(action, faultless.body)
+    if emits and needs_no_fault == x.FALSE:
+        yield _turn_into_fault(action, taken)
+    elif not blocking_matters:
         yield action
-    elif is_observed and (is_free is None or not always_changes(free, program)):
-        yield from _split_by_path(action, free, program, taken)
-    elif is_free in (None, x.TRUE):
+    elif is_observed and (needs_no_fault is None or not always_changes(faultless, program)):
+        yield from _split_by_path(action, faultless, program, taken)
+    elif needs_no_fault is None or needs_no_fault == x.TRUE:
         yield action
     else:
         if emits:
-            is_free = _remove_places(is_free)
-        yield replace(action, guard=conj(action.guard, is_free))
-        blocked = replace(action, guard=conj(action.guard, x.negation(is_free)))
+            needs_no_fault = _remove_places(needs_no_fault)
+        yield replace(action, guard=conj(action.guard, needs_no_fault))
+        blocked = replace(action, guard=conj(action.guard, x.negation(needs_no_fault)))
         yield _make_fault(blocked, taken)
+
+
+def _turn_into_fault(action: Action, taken: set[str]) -> Action:
+    """Return the fault step that replaces an action with an `emit fault` on every path."""
+    # Like the throw of a process, it can satisfy the fairness that it shares with other steps.
+    is_keyed = action.key == tuple(param.name for param in action.params)
+    constraint = action.owed if is_keyed and action.fairness is Fairness.WEAK else ""
+    return replace(_make_fault(action, taken), name=action.name, owed=constraint)
 
 
 def _remove_places(e: x.Expr) -> x.Expr:
@@ -183,20 +190,18 @@ def _remove_places(e: x.Expr) -> x.Expr:
     return replace(x.map_children(_remove_places, e)).at(NOWHERE)
 
 
-def _find_fault_free_condition(action: Action, free: s.Block) -> x.Expr | None:
+def _find_fault_free_condition(action: Action, faultless: s.Block) -> x.Expr | None:
     """When can the body run without a fault? True if faults make no difference; None if unknown."""
     try:
-        without, with_faults = (
-            simplify(Precondition(action.span, count(1)).of_body(body))
-            for body in (free, action.body)
-        )
+        without_faults = simplify(Precondition(action.span, count(1)).of_body(faultless))
+        with_faults = simplify(Precondition(action.span, count(1)).of_body(action.body))
     except Mistakes:
         return None
-    return x.TRUE if without == with_faults else without
+    return x.TRUE if without_faults == with_faults else without_faults
 
 
 def _split_by_path(
-    action: Action, free: Action, program: Program, taken: set[str]
+    action: Action, faultless: Action, program: Program, taken: set[str]
 ) -> Iterator[Action]:
     """Separate the runs with a fault.
 
@@ -204,18 +209,19 @@ def _split_by_path(
     every attempt. If the program `counts_merges`, those attempts satisfy the action's fairness, but only
     where it is enabled anyway.
     """
-    last = (s.Require(read(PASSED)), assign(PASSED, x.FALSE))
+    require_fault = (s.Require(read(PASSED)), assign(PASSED, x.FALSE))
     recorded = _map_emits(_record_faults(action.body), lambda mark: (assign(PASSED, x.TRUE), mark))
-    faulty = replace(action, body=append_to_exits(recorded, last))
+    faulty = replace(action, body=append_to_exits(recorded, require_fault))
     is_fair = action.fairness is not Fairness.NONE
     budgets = find_budgets(program) if program.counts_merges else set()
     if program.counts_merges and is_fair and _has_unlimited_fault(action.body, budgets):
-        owed, name = action.owed or action.name, unique(f"{action.name}_{own('fair')}", taken)
-        trial = build_trial(free.body, Fresh([action.body]))
-        yield replace(free, owed=owed)
+        owed = action.owed or action.name
+        name = unique(f"{action.name}_{own('fair')}", taken)
+        trial = build_trial(faultless.body, Fresh([action.body]))
+        yield replace(faultless, owed=owed)
         yield replace(faulty, name=name, body=(*trial, *faulty.body), owed=owed)
     else:
-        yield free
+        yield faultless
     yield _make_fault(faulty, taken)
 
 

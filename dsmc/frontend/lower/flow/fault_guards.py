@@ -1,6 +1,9 @@
 """Removes the conditions on which the faults of components depend, because they hold the budgets.
 
 The result is only analysed, never run: it tells where a thread could get with any budget.
+
+Example: `if failures < MOST { emit fault …; sleep 1 }` becomes a free choice of that block. The thread
+then reaches its `sleep` even if `MOST` is 0, so raising a budget cannot make it punctual and remove runs.
 """
 
 from __future__ import annotations
@@ -32,6 +35,7 @@ def remove_fault_guards(program: Program) -> Program:
         return any(map(is_fault, block))
 
     def remove_test(statement: s.Statement) -> s.Statement:
+        """Turn a condition that leads to a fault into a free choice."""
         match map_blocks(statement, remove_guards):
             case s.If(_, then, orelse) if has_fault(then) or has_fault(orelse):
                 return s.Choose((then, orelse))
@@ -44,8 +48,11 @@ def remove_fault_guards(program: Program) -> Program:
                 return other
 
     def remove_guards(block: s.Block) -> s.Block:
-        last = max((n for n, statement in enumerate(block) if is_fault(statement)), default=0)
-        before = (st for st in block[:last] if not isinstance(st, s.Require | s.Await | s.Pick))
-        return tuple(map(remove_test, (*before, *block[last:])))
+        """Drop the statements that could block before the last fault of the block."""
+        last_fault = max((n for n, statement in enumerate(block) if is_fault(statement)), default=0)
+        before = (
+            st for st in block[:last_fault] if not isinstance(st, s.Require | s.Await | s.Pick)
+        )
+        return tuple(map(remove_test, (*before, *block[last_fault:])))
 
     return map_all(program, remove_guards)

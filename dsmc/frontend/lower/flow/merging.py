@@ -1,8 +1,10 @@
 """Which statements of a process take no step of their own. docs/design/semantics.md states the rules.
 
-A binding or a test without a place belongs to the step before it: they are parts of one statement of the
-spec. So does the end of an operation, which nobody in the system sees. Its beginning is a step: others
-may do something between two operations of a client.
+Example: `end h.read -> v` joins the step that has computed `v`. No node sees the end of an operation, and
+the earliest end is the strictest. A `begin` is a step, since others may act between two operations.
+
+A binding or a test without a source position also joins the step before it. The type checker has made
+both from one statement of the spec, and a statement is one step.
 """
 
 from __future__ import annotations
@@ -42,6 +44,8 @@ def continues_arm(first: s.Statement, arm: s.Arm | s.Collect, program: Program) 
         return not reads_state(first.value)
     if not isinstance(first, s.Atomic) or first.span != arm.span:
         return False
+
+    # The arm must stay possible while it is postponed, and the block must not hold it up.
     head = replace(arm, body=(), after=None) if isinstance(arm, s.Arm) else replace(arm, body=())
     if any(map(reads_state, s.exprs_of(s.Receive((head,))))) or may_block(first.body):
         return False
@@ -71,11 +75,12 @@ class Constants:
         return any(name == DECIDE or self._decides(self._functions[name].body) for name in called)
 
     def _can_fold(self, let: s.Let, rest: s.Block) -> bool:
-        return self.is_constant(let.value) and (
-            let.name in local_names(rest)
-            or total(simplify(let.value), self._functions)
-            or (self._evaluates and fold_constant(let.value, self._functions, {}) is not None)
-        )
+        """Return whether a `let` is a constant, and removing it hides no range error."""
+        if not self.is_constant(let.value):
+            return False
+        if let.name in local_names(rest) or total(simplify(let.value), self._functions):
+            return True
+        return self._evaluates and fold_constant(let.value, self._functions, {}) is not None
 
     def fold(self, block: s.Block) -> s.Block:
         """Replace each `let` of a constant by its value.
@@ -85,13 +90,16 @@ class Constants:
         """
         kept: list[s.Statement] = []
         known: dict[str, x.Expr] = {}
-        vacant = NOWHERE
-        for number, statement in enumerate(block, 1):
-            (made,) = s.substitute_in((statement,), known)
-            place = made.span if made.span.source.name else vacant
-            if isinstance(made, s.Let) and self._can_fold(made, block[number:]):
-                known[made.name], vacant = made.value, place
-            else:
-                kept.append(replace(made).at(place) if isinstance(made, s.Let) else made)
-                vacant = NOWHERE
+        removed_span = NOWHERE  # a statement begins a step if it has a span
+        for position, written in enumerate(block):
+            (statement,) = s.substitute_in((written,), known)
+            if isinstance(statement, s.Let):
+                span = statement.span if statement.span.source.name else removed_span
+                if self._can_fold(statement, block[position + 1 :]):
+                    known[statement.name] = statement.value
+                    removed_span = span
+                    continue
+                statement = replace(statement).at(span)
+            kept.append(statement)
+            removed_span = NOWHERE
         return tuple(kept)

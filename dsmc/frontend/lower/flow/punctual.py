@@ -1,5 +1,8 @@
 """Infers which threads are punctual, where the spec does not declare it.
 
+Example: `process { work(); if BACKOFF > 0 { sleep BACKOFF } }` is punctual unless `BACKOFF` is 0. No tick
+occurs while a punctual thread can take a step.
+
 Needs: a checked program, to which no fault has been applied. Leaves: `is_punctual` is set in every process.
 
 The result depends only on the text and the declared constants. If it depended on the reachable states, a
@@ -54,10 +57,10 @@ def infer_punctuality(program: Program) -> Program:
 
 def map_processes(program: Program, change: Callable[[t.Role, int, Process], Process]) -> Program:
     """Return the program with each process changed, given its role and its position."""
-    codes = (
-        replace(c, processes=tuple(change(c.role, n, p) for n, p in enumerate(c.processes)))
-        for c in program.codes
-    )
+    codes = []
+    for code in program.codes:
+        changed = (change(code.role, n, process) for n, process in enumerate(code.processes))
+        codes.append(replace(code, processes=tuple(changed)))
     return replace(program, codes=tuple(codes))
 
 
@@ -66,15 +69,17 @@ def list_punctual_threads(program: Program) -> tuple[PunctualThread, ...]:
     inlined = _inline_without_faults(program)
     return tuple(
         PunctualThread(code.role, position, process)
-        for code, inner in zip(program.codes, inlined.codes, strict=True)
+        for code, inlined_code in zip(program.codes, inlined.codes, strict=True)
         for position, process in enumerate(code.processes)
-        if is_punctual(inner.processes[position], code.role, inlined)
+        if is_punctual(inlined_code.processes[position], code.role, inlined)
     )
 
 
 def has_timed_thread(program: Program) -> bool:
     """Return whether the constants let some thread reach a timed wait, whatever it is declared to be."""
-    undeclared = map_processes(program, lambda _role, _n, one: replace(one, is_punctual=None))
+    undeclared = map_processes(
+        program, lambda _role, _n, process: replace(process, is_punctual=None)
+    )
     return bool(list_punctual_threads(undeclared))
 
 
@@ -83,9 +88,9 @@ def _inline_without_faults(program: Program) -> Program:
     bodies = [process.body for code in program.codes for process in code.processes]
     called = (st for proc in program.procs for st in s.walk(proc.body))
     arms = (arm for st in called if isinstance(st, s.Receive) for arm in st.arms if is_timed(arm))
-    is_off = all(is_switched_off(arm, decide_by_simplifying) for arm in arms)
-    if is_off and not any(map(has_duration, bodies)):
-        return program
+    procs_are_untimed = all(is_switched_off(arm, decide_by_simplifying) for arm in arms)
+    if procs_are_untimed and not any(map(has_duration, bodies)):
+        return program  # inlining is expensive, and could reveal no timed wait
     program = _undo_misconfiguration(program)
     if not program.folds_conditions:
         return procs(program)

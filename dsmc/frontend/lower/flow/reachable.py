@@ -1,6 +1,10 @@
 """Decides whether the constants let a thread reach a `sleep` or a `timeout after`.
 
 Variables, messages and the results of procedures may have any value, and any fault may happen.
+
+Example: in `for attempt in 0..RETRIES { if attempt > 0 { sleep 1 } }`, the search tries each attempt, and
+finds the `sleep` unless `RETRIES` is 0. It drops a path only if constants decide a condition against it,
+so it misses no wait that a run can reach.
 """
 
 from __future__ import annotations
@@ -69,6 +73,7 @@ class _WaitSearch(Flow[None]):
         return facts
 
     def visit(self, statement: s.Statement, facts: _Reached) -> _Reached:
+        """Follow one statement, and note whether it is a timed wait."""
         match statement:
             case s.Let(name, value):
                 self._known = {**self._known, **bind(name, value, self._functions, self._known)}
@@ -92,7 +97,8 @@ class _WaitSearch(Flow[None]):
 
     def _follow_cases(self, binder: s.For | s.Pick, follow: Callable[[], _Reached]) -> _Reached:
         """Call `follow` with each value of a new name, or once with that name unknown."""
-        known, cases = self._known, self._cases
+        known = self._known
+        cases = self._cases
         values = self._list_values(binder.domain, known, cases)
         if values is None:
             return follow()
@@ -102,7 +108,8 @@ class _WaitSearch(Flow[None]):
             self._known = {**known, binder.name: value}
             self._cases = cases // len(values)
             reached |= follow()
-        self._known, self._cases = known, cases
+        self._known = known
+        self._cases = cases
         return reached
 
     def _list_values(self, domain: x.Expr, known: Known, most: int) -> Sequence[t.Value] | None:

@@ -1,4 +1,9 @@
-"""Finds when a thread that loops on one step records history events there, and so is not deadlocked."""
+"""Finds when a thread that loops on one step records history events there, and so is not deadlocked.
+
+Example: `loop { atomic { begin h.read; end h.read -> value } }` may leave the state as it is, yet the
+client is being served. The test sets a flag in place of each event, and asks when the step can end with
+that flag set. Where it cannot tell, the answer is false, so it hides no deadlock.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +30,12 @@ def build_recording_test(body: s.Block) -> x.Expr:
 
     It is false if that depends on a loop which `Precondition` cannot analyse.
     """
-    writes = (one for one in s.walk(body) if isinstance(one, s.SetLocal))
+    writes = (st for st in s.walk(body) if isinstance(st, s.SetLocal))
     # `Precondition` follows the assignments of variables only, so these stand in for mutable locals.
-    stand_ins = {one.name: x.Global(own(f"local {one.name}"), one.type) for one in writes}
+    stand_ins = {write.name: x.Global(own(f"local {write.name}"), write.type) for write in writes}
 
     def translate(block: s.Block) -> s.Block:
-        return tuple(made for statement in block for made in translate_statement(statement))
+        return tuple(new for statement in block for new in translate_statement(statement))
 
     def translate_statement(statement: s.Statement) -> s.Block:
         match statement:

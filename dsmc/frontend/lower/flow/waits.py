@@ -1,4 +1,8 @@
-"""The timers of `sleep` and `timeout after`."""
+"""The timers of `sleep` and `timeout after`.
+
+Example: `sleep 3` becomes two steps. The first sets a hidden timer to 3, and the second waits until ticks
+have brought it to 0. So the wait is never too short, and in a punctual thread it is exact.
+"""
 
 from __future__ import annotations
 
@@ -28,29 +32,33 @@ def list_timers(statement: s.Receive, decide: Decider) -> dict[int, tuple[x.Loca
 
     A thread waits in one statement at a time, so statements share the timers of one type.
     """
-    found: dict[int, tuple[x.Local, x.Expr]] = {}
+    timers: dict[int, tuple[x.Local, x.Expr]] = {}
     for position, arm in enumerate(statement.arms):
         if isinstance(arm, s.Arm) and arm.after is not None and not is_switched_off(arm, decide):
-            known = simplify(arm.after)
-            assert isinstance(arm.after.type, t.Int)
-            high = known.value if isinstance(known, x.Lit) else arm.after.type.high
-            assert isinstance(high, int)
-            of = t.Int(0, max(high, 0))
-            ticks = (
-                x.Convert(arm.after, of).at(arm.after.span) if arm.after.type.low < 0 else arm.after
-            )
-            found[position] = x.Local(numbered(f"{own('timer')}{len(found)}", of.high), of), ticks
-    return found
+            timers[position] = _build_timer(len(timers), arm.after)
+    return timers
+
+
+def _build_timer(number: int, duration: x.Expr) -> tuple[x.Local, x.Expr]:
+    """Return a timer that is just large enough for a duration, and the value that starts it."""
+    assert isinstance(duration.type, t.Int)
+    simplified = simplify(duration)
+    longest = simplified.value if isinstance(simplified, x.Lit) else duration.type.high
+    assert isinstance(longest, int)
+    ticks = t.Int(0, max(longest, 0))
+    if duration.type.low < 0:  # a negative duration is a range error
+        duration = x.Convert(duration, ticks).at(duration.span)
+    return x.Local(numbered(f"{own('timer')}{number}", ticks.high), ticks), duration
 
 
 def build_start(statement: s.Receive, waiting: int, decide: Decider) -> Edge:
     """Return the step that sets the timers, and leads to the point at which the thread is `waiting`."""
     sets = tuple((timer.name, ticks) for timer, ticks in list_timers(statement, decide).values())
     if statement.is_sleep:
-        said = caption("sleeps {}", sets[0][1])
-        return Edge(waiting, body=(said,), sets=sets, construct=Construct.SLEEP)
-    title = "starts to wait"
-    return Edge(waiting, sets=sets, title=title, construct=Construct.WAIT)
+        _, duration = sets[0]
+        body = (caption("sleeps {}", duration),)
+        return Edge(waiting, body=body, sets=sets, construct=Construct.SLEEP)
+    return Edge(waiting, sets=sets, title="starts to wait", construct=Construct.WAIT)
 
 
 def build_expiry(statement: s.Receive, arm: s.Arm, timer: x.Local, target: int) -> Edge:

@@ -4,6 +4,10 @@ With `most_copies` = K, the K copies of a *full* entry stand for K or more. Mess
 remaining delays are equal too; in a queue, they must also be adjacent. Adding to a full entry changes
 nothing, and taking from one may leave it full. See `docs/design/periodic-traffic.md`.
 
+Example: with K = 2, five heartbeats in flight are stored as two, and a receipt leaves two or one.
+Whatever the real number, one of those outcomes matches it. So the capped system has every real run, and
+some more.
+
 Needs: the final actions, before they are simplified. Leaves: no entry above the cap, and the mark
 `TAKES_MERGED` wherever a step takes from a full entry.
 """
@@ -15,7 +19,7 @@ from collections.abc import Callable, Iterator
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.faults.copies import ends_with_copies, has_fewer_copies
-from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.lower.inspection import find_received_kind, list_assignments
 from dsmc.frontend.lower.stuttering import always_writes
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -49,12 +53,12 @@ def cap_copies(program: Program) -> Program:
     if not program.most_copies:
         return program
     capper = _Capper(program)
-    actions = tuple(made for action in program.actions for made in capper.cap_action(action))
+    actions = tuple(capped for action in program.actions for capped in capper.cap_action(action))
     return replace(
         program,
         variables=(*program.variables, *capper.variables),
         actions=actions,
-        init=capper.cap_block(program.init, _Step()),
+        init=capper.cap_block(program.init, _Accounting()),
         enough=program.most_copies,
         watched=tuple(dict.fromkeys((*program.watched, *capper.channels))),
     )
@@ -64,7 +68,8 @@ def limit_load(program: Program) -> Program:
     """Explore only the states in which no bag or queue has more than `most_in_flight` messages."""
     if not program.most_in_flight:
         return program
-    most, within = x.number(program.most_in_flight), program.within
+    most = x.number(program.most_in_flight)
+    within = program.within
     variables = {variable.name: variable for variable in program.variables}
     for channel in program.channels:
         variable = variables[channel.variable]
@@ -79,8 +84,8 @@ def limit_load(program: Program) -> Program:
     return replace(program, within=within)
 
 
-class _Step(Frozen):
-    """How the code of one action is capped."""
+class _Accounting(Frozen):
+    """What the code of one action must record for the sake of liveness."""
 
     #: Whether a merge must flip the parity.
     flips: bool = False
@@ -89,15 +94,19 @@ class _Step(Frozen):
 
 
 class _Capper:
+    """Rewrites the code that writes to channels."""
+
     def __init__(self, program: Program) -> None:
         self._most = program.most_copies
         self._fresh = Fresh(code_of(program))
         self._taken = names_of(program.actions)
-        self.channels: dict[str, Channel] = {one.variable: one for one in program.channels}
+        self.channels: dict[str, Channel] = {
+            channel.variable: channel for channel in program.channels
+        }
         #: Only for liveness. A merge sets the credit of its kind, and a fair step spends it.
         self._credits: dict[str, Variable] = {}
         if program.counts_merges:
-            for kind in (decl.kind.name for one in program.channels for decl in one.kinds):
+            for kind in (decl.kind.name for channel in program.channels for decl in channel.kinds):
                 self._credits[kind] = internal(own(f"credit.{kind}"), t.BOOL)
 
     @property
@@ -107,22 +116,23 @@ class _Capper:
 
     def cap_action(self, action: Action) -> Iterator[Action]:
         """Yield the capped action. If its fairness costs a credit, also yield an unfair one."""
-        if any(param.name == PLACE for param in action.params):
+        if any(param.name == PLACE for param in action.params):  # it chooses a position in a queue
             yield replace(action, body=self._cap_queue_fault(action))
             return
         if not self._credits or action.fairness is Fairness.NONE:
-            yield replace(action, body=self.cap_block(action.body, _Step()))
+            yield replace(action, body=self.cap_block(action.body, _Accounting()))
             return
-        kind = next(filter(None, (told_kind(st, "receive") for st in s.walk(action.body))), "")
+
+        kind = find_received_kind(s.walk(action.body))
         flips = not (action.origin.construct is Construct.TICK or always_writes(action))
-        body = self.cap_block(action.body, _Step(flips, self._credits.get(kind)))
+        body = self.cap_block(action.body, _Accounting(flips, self._credits.get(kind)))
         yield replace(action, body=(s.Let(_BEFORE.name, read(_PARITY)), *body))
         if kind in self._credits:
             name = unique(f"{action.name}_{own('again')}", self._taken)
-            body = self.cap_block(action.body, _Step())
+            body = self.cap_block(action.body, _Accounting())
             yield replace(action, name=name, body=body, fairness=Fairness.NONE, owed="")
 
-    def cap_block(self, block: s.Block, step: _Step) -> s.Block:
+    def cap_block(self, block: s.Block, accounting: _Accounting) -> s.Block:
         """Return the block with every write to a channel capped."""
         trials = self._find_trials(block)
         capped: list[s.Statement] = []
@@ -130,105 +140,103 @@ class _Capper:
             if position in trials:
                 capped.append(statement)
             elif isinstance(statement, s.Assign) and statement.place.base.name in self.channels:
-                capped += self._cap_write(statement, step)
+                capped += self._cap_write(statement, accounting)
             else:
-                inner = map_blocks(statement, lambda b: self.cap_block(b, step))
+                inner = map_blocks(statement, lambda b: self.cap_block(b, accounting))
                 capped.append(inner)
         return tuple(capped)
 
     def _find_trials(self, block: s.Block) -> set[int]:
         """Return the positions of code that `build_trial` undoes: its scope, and the restoring writes."""
-        found, scope = set[int](), -1
+        undone: set[int] = set()
+        scope = -1
         for position, statement in enumerate(block):
             match statement:
                 case s.Scoped():
                     scope = position
                 case s.Assign() if isinstance(classify_write(statement, self.channels), Restore):
-                    found |= {scope, position}
-        return found
+                    undone |= {scope, position}
+        return undone
 
-    def _cap_write(self, write: s.Assign, step: _Step) -> s.Block:
+    def _cap_write(self, write: s.Assign, accounting: _Accounting) -> s.Block:
         messages = write.place.value
         match classify_write(write, self.channels):
             case Send(_, message):
-                return (self._add(write.place, message, step),)
+                return (self._add(write.place, message, accounting),)
             case Take(_, message) as take if not is_queued(take):
                 is_full = x.negation(has_fewer_copies(message, messages, self._most))
-                return (_take(write, is_full, step),)
+                return (_take(write, is_full, accounting),)
             case Take(_, x.Lit(0)):
-                return (_take(write, self._is_full_from(messages, x.number(0)), step),)
+                return (_take(write, self._is_full_from(messages, x.number(0)), accounting),)
             case Clear():
                 return (write,)
             case Sweep() as sweep if sweep.only_discards and not is_queued(sweep):
                 return (write,)  # it drops whole entries
             case Sweep():  # a tick, after which messages of different ages may be identical
-                return self._refill(write.place, write.value, step)
+                return self._refill(write.place, write.value, accounting)
         raise AssertionError(f"cannot cap this write to {write.place.base.name}")
 
-    def _add(self, place: s.Place, message: x.Expr, step: _Step) -> s.Statement:
+    def _add(self, place: s.Place, message: x.Expr, accounting: _Accounting) -> s.Statement:
         """Return code that adds a message, or merges it if its entry is full."""
-        channel, old = self.channels[place.base.name], place.value
+        channel = self.channels[place.base.name]
+        old = place.value
         if channel.network is NetworkKind.FIFO:
             is_full = ends_with_copies(message, old, self._most)
         else:
             is_full = x.negation(has_fewer_copies(message, old, self._most))
-        merged = [assign(_PARITY, x.negation(_BEFORE))] if step.flips else []
-        for case, decl in enumerate(channel.kinds if self._credits else ()):
-            is_kind = x.IsCase(message, case) if channel.network is NetworkKind.FIFO else x.TRUE
-            merged.append(s.If(is_kind, (assign(self._credits[decl.kind.name], x.TRUE),)))
-        return s.If(is_full, tuple(merged), (build_send(place, message),))
 
-    def _refill(self, place: s.Place, messages: x.Expr, step: _Step) -> s.Block:
+        on_merge = []
+        if accounting.flips:
+            on_merge.append(assign(_PARITY, x.negation(_BEFORE)))
+        if self._credits:
+            for case, decl in enumerate(channel.kinds):
+                is_kind = x.IsCase(message, case) if channel.network is NetworkKind.FIFO else x.TRUE
+                on_merge.append(s.If(is_kind, (assign(self._credits[decl.kind.name], x.TRUE),)))
+        return s.If(is_full, tuple(on_merge), (build_send(place, message),))
+
+    def _refill(self, place: s.Place, messages: x.Expr, accounting: _Accounting) -> s.Block:
         """Return code that empties a bag or queue, and adds the messages one by one."""
         assert isinstance(messages.type, t.Bag | t.Seq)
-        kept, each = self._name("refilled", messages.type), self._name("each", messages.type.of)
+        kept = self._make_local("refilled", messages.type)
+        each = self._make_local("each", messages.type.of)
         return (
             s.Let(kept.name, messages),
             s.Assign(place, default(messages.type)),
-            s.For(each.name, each.type, kept, (self._add(place, each, step),)),
+            s.For(each.name, each.type, kept, (self._add(place, each, accounting),)),
         )
 
     def _cap_queue_fault(self, action: Action) -> s.Block:
-        """A fault may strike in the middle of a full entry, and leave up to K copies on either side.
+        """Return the body of a fault that strikes a chosen position of a queue.
 
-        So the entry first gets up to K + 1 more copies, and the queue is capped afterwards.
+        It may strike in the middle of a full entry, and leave up to K copies on either side. So the
+        entry first gets up to K + 1 `extra` copies, and the queue is capped afterwards. With `shift`,
+        the fault can also strike behind all K copies.
         """
-        place = next(
-            st.place
-            for st in s.walk(action.body)
-            if isinstance(st, s.Assign) and st.place.base.name in self.channels
-        )
-        queue, chosen = place.value, x.Local(PLACE, action.params[-1].type)
+        written = (assignment.place for assignment in list_assignments(action.body))
+        place = next(place for place in written if place.base.name in self.channels)
+        queue = place.value
+        chosen = x.Local(PLACE, action.params[-1].type)
         assert isinstance(queue.type, t.Seq)
         message = x.Apply(Op.AT, (queue, chosen), queue.type.of)
         lengthen = s.Assign(place, x.Apply(Op.INSERT, (queue, chosen, message), queue.type))
         is_full = self._for_some_offset(
             lambda back: self._is_full_from(queue, apply(Op.SUB, chosen, back, type=_POSITION))
         )
-        extra, shift = (
-            self._name("extra", t.Int(0, self._most + 1)),
-            self._name("shift", t.Int(0, 1)),
-        )
-        copy = self._name("copy", extra.type)
-        struck = self._name("struck", chosen.type)
+
+        extra = self._make_local("extra", t.Int(0, self._most + 1))
+        shift = self._make_local("shift", t.Int(0, 1))
+        copy = self._make_local("copy", extra.type)
+        struck = self._make_local("struck", chosen.type)
+        only_if_full = disj(x.equal(extra, x.number(0)), is_full)
+        add_copy = s.If(apply(Op.LT, copy, extra), (lengthen,))
         return (
             s.If(is_full, (s.Mark(s.TAKES_MERGED, ()),)),
-            s.Pick(
-                extra.name,
-                extra.type,
-                x.whole(extra.type),
-                disj(x.equal(extra, x.number(0)), is_full),
-            ),
+            s.Pick(extra.name, extra.type, x.whole(extra.type), only_if_full),
             s.Pick(shift.name, shift.type, x.whole(shift.type), apply(Op.LE, shift, extra)),
-            s.For(
-                copy.name,
-                copy.type,
-                x.whole(copy.type),
-                (s.If(apply(Op.LT, copy, extra), (lengthen,)),),
-            ),
+            s.For(copy.name, copy.type, x.whole(copy.type), (add_copy,)),
             s.Let(struck.name, apply(Op.ADD, chosen, shift, type=chosen.type)),
             *s.substitute_in(action.body, {PLACE: struck}),
-            *self._refill(place, queue, _Step()),
+            *self._refill(place, queue, _Accounting()),
         )
 
     def _is_full_from(self, queue: x.Expr, start: x.Expr) -> x.Expr:
@@ -245,18 +253,18 @@ class _Capper:
         return conj(fits, x.negation(self._for_some_offset(differs)))
 
     def _for_some_offset(self, condition: Callable[[x.Expr], x.Expr]) -> x.Expr:
-        offset = self._name("offset", t.Int(0, self._most - 1))
+        offset = self._make_local("offset", t.Int(0, self._most - 1))
         return exists(offset, x.whole(offset.type), condition(offset))
 
-    def _name(self, word: str, of: t.Type) -> x.Local:
+    def _make_local(self, word: str, of: t.Type) -> x.Local:
         return x.Local(own(f"{word}{self._fresh.suffix()}"), of)
 
 
-def _take(removal: s.Assign, is_full: x.Expr, step: _Step) -> s.Statement:
+def _take(removal: s.Assign, is_full: x.Expr, accounting: _Accounting) -> s.Statement:
     """Return code that removes a message, or may leave its entry full."""
     stays: s.Block = ()
-    if step.credit:
-        stays = (s.Require(read(step.credit)), assign(step.credit, x.FALSE))
+    if accounting.credit:
+        stays = (s.Require(read(accounting.credit)), assign(accounting.credit, x.FALSE))
     return s.If(is_full, (s.Mark(s.TAKES_MERGED, ()), s.Choose(((removal,), stays))), (removal,))
 
 

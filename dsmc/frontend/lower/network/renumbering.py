@@ -1,4 +1,10 @@
-"""`Renumber`: the messages and handlers of an earlier remote call give up its number."""
+"""`Renumber`: the messages and handlers of an earlier remote call give up its number.
+
+Example: a client reuses the number of a call that has timed out, while its reply is still in flight. That
+reply gets the default number, so the new call cannot mistake it for its own. The number is reset wherever
+it can be: in requests, in replies and in running handlers. Nothing is dropped, so the old request may
+still run.
+"""
 
 from __future__ import annotations
 
@@ -10,10 +16,8 @@ from dsmc.frontend.lower.network.wire import mark, record_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, default, read
-from dsmc.ir.channels import (
-    build_send,
-)
+from dsmc.ir.build import assign, conj, default, fields_of, read
+from dsmc.ir.channels import build_send
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
 from dsmc.ir.protocol import HandledMessage, Program
@@ -28,7 +32,9 @@ def renumber(
 ) -> s.Block:
     """Return the assignments to the bags of the requests and replies, and to the locals of handlers."""
     by_kind = {bag.subject: bag for bag in bags}
-    handlers = (one for one in program.handled_messages if one.kind == statement.request)
+    handlers = (
+        handled for handled in program.handled_messages if handled.kind == statement.request
+    )
     return (
         *_renumber_bag(program, statement, by_kind[statement.request], _SENDER, fresh),
         *_renumber_bag(program, statement, by_kind[statement.reply], _RECEIVER, fresh),
@@ -44,47 +50,49 @@ def _belongs_to_call(
 
 
 def _renumber_bag(
-    program: Program, statement: s.Renumber, bag: Variable, client: int, fresh: Fresh
+    program: Program, statement: s.Renumber, bag: Variable, client_field: int, fresh: Fresh
 ) -> s.Block:
     """Remove the call's messages and add them again one by one, so that they merge as sent ones do."""
     decl = program.message(bag.subject)
     record = record_of(decl)
     message = x.Local(own(f"earlier{fresh.suffix()}"), record)
-    old: tuple[x.Expr, ...] = tuple(
-        x.Field(message, 0, i, of) for i, (_, of) in enumerate(record.fields)
-    )
+    old = fields_of(message)
     new: tuple[x.Expr, ...] = (*old[:_NUMBER], default(old[_NUMBER].type), *old[_NUMBER + 1 :])
-    belongs = _belongs_to_call(program, statement, old[client], old[_NUMBER])
+    belongs = _belongs_to_call(program, statement, old[client_field], old[_NUMBER])
 
     def select(where: x.Expr) -> x.Expr:
         binder = x.Binder(message.name, record, read(bag), where)
         return x.Fold(x.Quantifier.BAG, (binder,), message, bag.type)
 
     fields = slice(_NUMBER, _NUMBER + len(decl.kind.fields))
-    before, after = (
-        mark(s.RENUMBER, decl, program, old[_SENDER], old[_RECEIVER], parts[fields])
-        for parts in (old, new)
-    )
+    before = mark(s.RENUMBER, decl, program, old[_SENDER], old[_RECEIVER], old[fields])
+    after = mark(s.RENUMBER, decl, program, old[_SENDER], old[_RECEIVER], new[fields])
+    *_, new_content = after.args
+    trace_mark = replace(before, args=(*before.args, new_content))
+
     add = build_send(s.Place(x.Global(bag.name, bag.type)), x.Make(record, new))
-    changed = replace(before, args=(*before.args, after.args[-1]))
     removed = x.Local(own(f"removed{fresh.suffix()}"), bag.type)
     return (
         s.Let(removed.name, select(belongs)),
         assign(bag, select(x.negation(belongs))),
-        s.For(message.name, record, removed, (add, changed)),
+        s.For(message.name, record, removed, (add, trace_mark)),
     )
 
 
 def _renumber_threads(
     program: Program, statement: s.Renumber, handled: HandledMessage, fresh: Fresh
 ) -> s.Statement:
-    """The variables are maps from the server, and from the thread if there are several."""
-    keys, of = [], handled.first_field.type
-    while isinstance(of, t.Map):
-        keys.append(x.Local(own(f"handler{fresh.suffix()}"), of.key))
-        of = of.value
-    client, number = read(handled.sender, *keys), read(handled.first_field, *keys)
-    reset = assign(handled.first_field, default(of), *keys)
+    """Return code that resets the number in each thread that is handling the call."""
+    # The variables are maps from the server, and from the thread if there are several.
+    keys = []
+    entry_type = handled.first_field.type
+    while isinstance(entry_type, t.Map):
+        keys.append(x.Local(own(f"handler{fresh.suffix()}"), entry_type.key))
+        entry_type = entry_type.value
+
+    client = read(handled.sender, *keys)
+    number = read(handled.first_field, *keys)
+    reset = assign(handled.first_field, default(entry_type), *keys)
     code: s.Statement = s.If(_belongs_to_call(program, statement, client, number), (reset,))
     for key in reversed(keys):
         code = s.For(key.name, key.type, x.whole(key.type), (code,))

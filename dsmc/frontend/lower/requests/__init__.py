@@ -1,5 +1,10 @@
 """Finds what `available` needs to know about the structure of the code, which later passes flatten.
 
+Example: in `either { tx.commit } or { tx.abort }`, the abort is the client's choice, and counts as a
+response. In `receive { … timeout { tx.abort } }`, a partition can force it, so it is a refusal. Both are
+the same event once they are steps, so the difference must be noted first. Only `available` reads these
+notes.
+
 Needs: no procedures. Leaves: the `majorities` of the program, `requests` on the sends that ask for an
 update of replicas, and `is_voluntary` on the aborts that no partition can force. Code for which
 that depends on the run is there twice, behind a test that takes no step.
@@ -42,8 +47,9 @@ class Inference(Frozen):
 def requests(program: Program) -> Program:
     """Annotate the program for each guarantee of availability."""
     for promise in filter(is_majority, program.promises):
-        found = Majority(promise.property, find_topology(program, [promise.history]).servers)
-        program = replace(program, majorities=(*program.majorities, found))
+        servers = find_topology(program, [promise.history]).servers
+        majority = Majority(promise.property, servers)
+        program = replace(program, majorities=(*program.majorities, majority))
     for history in _select_histories(program, program.promises):
         program = _MARKERS[find_subject(history)](program, history.name)
     return program
@@ -56,26 +62,30 @@ def is_majority(promise: Promise) -> bool:
 
 def list_inferences(program: Program, promises: Iterable[Promise]) -> tuple[Inference, ...]:
     """Return the requests and refusals that some guarantees make lowering infer in a typed program."""
-    found = []
+    inferences = []
     for history in _select_histories(program, promises):
-        inlined, subject = procs(fail(program)), find_subject(history)
+        inlined = procs(fail(program))
+        subject = find_subject(history)
         marked = _MARKERS[subject](inlined, history.name)
         gossip = list_gossip(inlined, history.name) if subject is Subject.REPLICAS else []
-        sends, aborts = [], []
-        for statement in (one for block in code_of(marked) for one in list_reached(block)):
+        sends = []
+        aborts = []
+        reached = (statement for block in code_of(marked) for statement in list_reached(block))
+        for statement in reached:
             if isinstance(statement, Sending) and history.name in statement.requests:
                 sends.append(statement.span)
             elif is_abort(statement, history.name) and not is_settled(statement):
                 aborts.append(statement.span)
         if sends or aborts or gossip:
-            found.append(Inference(history.name, _sort(sends), _sort(aborts), _sort(gossip)))
-    return tuple(found)
+            inferences.append(Inference(history.name, _sort(sends), _sort(aborts), _sort(gossip)))
+    return tuple(inferences)
 
 
 def _select_histories(program: Program, promises: Iterable[Promise]) -> list[History]:
     """Return the histories of transactions and of replicas whose availability is guaranteed."""
     names = {promise.history for promise in promises if promise.guarantee == "available"}
-    return [one for one in program.histories if one.name in names and find_subject(one) in _MARKERS]
+    guaranteed = (history for history in program.histories if history.name in names)
+    return [history for history in guaranteed if find_subject(history) in _MARKERS]
 
 
 def _sort(spans: Iterable[Span]) -> tuple[Span, ...]:

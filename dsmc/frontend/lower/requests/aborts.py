@@ -4,6 +4,9 @@ An abort is voluntary if a node has chosen it: the node took a branch of an `eit
 path aborts, while another branch could go on. The runs that take the other branch show whether it blocks
 later. In a program that cannot time out, the aborts of local transactions are voluntary too.
 Code that this analysis does not understand leaves an abort unmarked, and so a refusal.
+
+Example: the abort in `either { await granted; tx.commit } or { tx.abort }` is voluntary only in the
+states in which `granted` is true. In the others it is the only way on.
 """
 
 from __future__ import annotations
@@ -62,10 +65,11 @@ def mark_aborts(program: Program, history: str) -> Program:
         return replace(routine, body=mark_all(routine.body))
 
     def mark_role(code: RoleCode) -> RoleCode:
-        actions, processes = map(mark_local, code.actions), map(mark_local, code.processes)
-        return replace(code, actions=tuple(actions), processes=tuple(processes))
+        actions = tuple(map(mark_local, code.actions))
+        processes = tuple(map(mark_local, code.processes))
+        return replace(code, actions=actions, processes=processes)
 
-    if not _uses_messages(program):
+    if not _uses_messages(program):  # a partition then has no effect
         return map_all(program, mark_all)
     if not can_time_out(program):
         program = replace(program, codes=tuple(map(mark_role, program.codes)))
@@ -83,8 +87,8 @@ def list_unclear_aborts(program: Program, history: str) -> Iterator[tuple[s.Even
         if not is_local(routine, program, history):
             continue
         if test := find_test_of_unread(routine.body, program, history):
-            aborts = (one for one in list_reached(marked.body) if is_abort(one, history))
-            yield from ((one, test) for one in aborts if not is_settled(one))
+            aborts = (st for st in list_reached(marked.body) if is_abort(st, history))
+            yield from ((abort, test) for abort in aborts if not is_settled(abort))
 
 
 def is_settled(abort: s.Event) -> bool:
@@ -106,67 +110,77 @@ class _Choices:
     """Finds the `either` statements that offer a choice between aborting and going on."""
 
     def __init__(self, program: Program, history: str) -> None:
-        self._program, self._history = program, history
+        self._program = program
+        self._history = history
         self._readiness = Readiness(program, history)
 
     def mark_program(self) -> Program:
-        program = self._program
-        return replace(
-            program,
-            codes=tuple(map(self._mark_role, program.codes)),
-            actions=tuple(
-                self._mark_action(a, a.fairness is Fairness.NONE) for a in program.actions
-            ),
+        """Return the program with each chosen abort marked as voluntary."""
+        codes = tuple(map(self._mark_role, self._program.codes))
+        actions = tuple(
+            self._mark_action(action, is_free=action.fairness is Fairness.NONE)
+            for action in self._program.actions
         )
+        return replace(self._program, codes=codes, actions=actions)
 
     def _mark_role(self, code: RoleCode) -> RoleCode:
+        """Mark each kind of code of a role, in the context in which it starts."""
+
         def mark_handler(handler: _Handler) -> _Handler:
-            context = find_handler_context(
-                self._program.message(handler.pattern.kind), handler.body
-            )
+            message = self._program.message(handler.pattern.kind)
+            context = find_handler_context(message, handler.body)
             return replace(handler, body=self._mark(handler.body, context))
 
         def mark_process(process: Process) -> Process:
             context = Context(is_atomic=False, is_free=not process.is_task)
             return replace(process, body=self._mark(process.body, context))
 
+        def mark_hook(hook: Hook) -> Hook:
+            return self._mark_action(hook, is_free=True)
+
+        at_start = Context(is_atomic=True, is_free=True)
         return replace(
             code,
-            start=tuple(
-                self._mark(one, Context(is_atomic=True, is_free=True)) for one in code.start
-            ),
+            start=tuple(self._mark(block, at_start) for block in code.start),
             handlers=tuple(map(mark_handler, code.handlers)),
             quorum_handlers=tuple(map(mark_handler, code.quorum_handlers)),
-            actions=tuple(self._mark_action(one, not is_periodic(one)) for one in code.actions),
-            on_crash=tuple(self._mark_action(hook, True) for hook in code.on_crash),
-            on_restart=tuple(self._mark_action(hook, True) for hook in code.on_restart),
+            actions=tuple(self._mark_action(a, is_free=not is_periodic(a)) for a in code.actions),
+            on_crash=tuple(map(mark_hook, code.on_crash)),
+            on_restart=tuple(map(mark_hook, code.on_restart)),
             processes=tuple(map(mark_process, code.processes)),
         )
 
-    def _mark_action(self, action: _Action, is_free: bool) -> _Action:
+    def _mark_action(self, action: _Action, *, is_free: bool) -> _Action:
         context = Context(is_atomic=True, is_free=is_free)
         return replace(action, body=self._mark(action.body, context))
 
     def _mark(self, block: s.Block, context: Context) -> s.Block:
+        """Mark the chosen aborts in each `either` of a block, the innermost first."""
+
         def mark(position: int, statement: s.Statement) -> s.Statement:
-            if not any(is_abort(one, self._history) for one in s.walk((statement,))):
+            if not any(is_abort(inner, self._history) for inner in s.walk((statement,))):
                 return statement
             here = context.enter_statement(block, position)
-            made = map_blocks(statement, lambda b: self._mark(b, here.enter_block(statement, b)))
-            if isinstance(made, s.Choose) and not any(map(is_injected, made.branches)):
-                return replace(made, branches=tuple(self._mark_branches(made, here)))
-            return made
+            marked = map_blocks(statement, lambda b: self._mark(b, here.enter_block(statement, b)))
+            if isinstance(marked, s.Choose) and not any(map(is_injected, marked.branches)):
+                return replace(marked, branches=tuple(self._mark_branches(marked, here)))
+            return marked
 
         return tuple(starmap(mark, enumerate(block)))
 
     def _mark_branches(self, either: s.Choose, context: Context) -> Iterator[s.Block]:
+        """Yield the branches. One that aborts does so voluntarily wherever another could go on."""
         chosen = [self._choose_abort(branch) for branch in either.branches]
         if not any(chosen):
             yield from either.branches
             return
-        others = (one for one, made in zip(either.branches, chosen, strict=True) if not made)
-        ready = [self._readiness.of_branch(one, context) for one in others]
-        ready = [condition for condition in ready if condition != x.FALSE]
+        ready = []
+        for branch, voluntary in zip(either.branches, chosen, strict=True):
+            if not voluntary:
+                condition = self._readiness.of_branch(branch, context)
+                if condition != x.FALSE:
+                    ready.append(condition)
+
         for branch, voluntary in zip(either.branches, chosen, strict=True):
             if not voluntary or not ready or voluntary == branch:
                 yield branch
@@ -179,26 +193,29 @@ class _Choices:
     def _choose_abort(self, branch: s.Block) -> s.Block | None:
         """Return the branch with the first abort of each path voluntary, unless some path has none."""
 
-        def visit(one: s.Statement, facts: set[_Outcome]) -> tuple[s.Statement, set[_Outcome]]:
+        def visit(
+            statement: s.Statement, facts: set[_Outcome]
+        ) -> tuple[s.Statement, set[_Outcome]]:
             if _Outcome.PENDING not in facts:
-                return one, facts
-            if is_abort(one, self._history):
-                return _make_voluntary(one), facts - {_Outcome.PENDING} | {_Outcome.ABORTED}
-            if is_event(one, self._history, "commit"):
-                return one, facts - {_Outcome.PENDING} | {_Outcome.COMMITTED}
-            return one, facts
+                return statement, facts
+            if is_abort(statement, self._history):
+                return _make_voluntary(statement), facts - {_Outcome.PENDING} | {_Outcome.ABORTED}
+            if is_event(statement, self._history, "commit"):
+                return statement, facts - {_Outcome.PENDING} | {_Outcome.COMMITTED}
+            return statement, facts
 
-        made, outcomes = Paths(visit).run(branch, _Outcome.PENDING)
-        return made if outcomes == {_Outcome.ABORTED} else None
+        marked, outcomes = Paths(visit).run(branch, _Outcome.PENDING)
+        return marked if outcomes == {_Outcome.ABORTED} else None
 
 
 def _uses_messages(program: Program) -> bool:
     """Return whether some code sends or receives a message."""
     if any(code.handlers or code.quorum_handlers for code in program.codes):
         return True
-    return any(
-        isinstance(one, Sending)
-        or (isinstance(one, s.Receive) and any(a.pattern for a in one.arms))
-        for block in code_of(program)
-        for one in s.walk(block)
-    )
+    for block in code_of(program):
+        for statement in s.walk(block):
+            if isinstance(statement, Sending):
+                return True
+            if isinstance(statement, s.Receive) and any(arm.pattern for arm in statement.arms):
+                return True
+    return False

@@ -2,6 +2,9 @@
 
 Fairness counts only steps that change the state. If a branch of an `either` would change nothing, or
 its step would block later, then fairness forces another branch.
+
+Example: `timeout t { either { skip } or { tx.abort } }` must eventually abort, so that is no free choice.
+In a plain `action`, which has no fairness, it is one.
 """
 
 from __future__ import annotations
@@ -37,7 +40,8 @@ class Context(Frozen):
 
     def enter_statement(self, block: s.Block, position: int) -> Context:
         """Return the context of one statement of a block that has this context."""
-        earlier, later = block[:position], block[position + 1 :]
+        earlier = block[:position]
+        later = block[position + 1 :]
         here = replace(self, following=later)
         if self.is_atomic:
             return replace(here, before=(*self.before, *earlier), after=(*later, *self.after))
@@ -48,13 +52,13 @@ class Context(Frozen):
         match statement:
             case s.Atomic():
                 return replace(self, is_atomic=True)
-            case s.For() | s.While() if self.is_atomic:
+            case s.For() | s.While() if self.is_atomic:  # further iterations may follow
                 return replace(self, after=(statement, *self.after))
             case s.Try(body, handler) if self.is_atomic and block is handler:
                 return replace(self, before=(*self.before, *body))
             case s.Try(_, handler) if self.is_atomic:
                 return replace(self, after=(*handler, *self.after))
-            case s.Loop() | s.While():
+            case s.Loop() | s.While():  # an iteration may end where it began
                 return replace(self, is_free=is_step(statement))
             case s.Choose():  # a branch begins at the control point of the choice
                 return self
@@ -63,8 +67,9 @@ class Context(Frozen):
 
 def find_handler_context(message: MessageDecl, body: s.Block) -> Context:
     """Return the context of a handler. Taking a message in flight is a change, unless it is sent again."""
-    kind, is_in_flight = message.kind.name, message.network is not NetworkKind.SYNCHRONOUS
-    sends = (one for one in s.walk(body) if isinstance(one, Sending))
+    kind = message.kind.name
+    is_in_flight = message.network is not NetworkKind.SYNCHRONOUS
+    sends = (statement for statement in s.walk(body) if isinstance(statement, Sending))
     is_resent = any(kind in list_kinds(send.message) for send in sends)
     return Context(is_atomic=True, is_free=is_in_flight and not is_resent, received=kind)
 
@@ -87,6 +92,7 @@ def list_certain(block: s.Block) -> Iterator[s.Statement]:
             yield from list_certain(statement.body)
         else:
             yield statement
-        inner = {s.Leave(one.name) for one in s.walk((statement,)) if isinstance(one, s.Scoped)}
-        if any(isinstance(one, _JUMPS) and one not in inner for one in s.walk((statement,))):
+        parts = list(s.walk((statement,)))
+        inner_jumps = {s.Leave(part.name) for part in parts if isinstance(part, s.Scoped)}
+        if any(isinstance(part, _JUMPS) and part not in inner_jumps for part in parts):
             return

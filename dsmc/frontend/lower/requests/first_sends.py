@@ -1,4 +1,9 @@
-"""Lets a send be a request only in the runs in which its code has not yet applied or received anything."""
+"""Lets a send be a request only in the runs in which its code has not yet applied or received anything.
+
+Example: in `if is_leader { h.apply(u) }; send Update(u) to peer`, a follower asks for the update, whereas
+a leader passes it on. The text cannot tell which, so a flag records the path. Both outcomes of its test
+send the same message, and neither the flag nor the test takes a step.
+"""
 
 from __future__ import annotations
 
@@ -57,19 +62,23 @@ def restrict_requests(
     """Return code that sets a flag at each update and receipt, and whose sends then request nothing."""
 
     def rewrite(block: s.Block, is_atomic: bool) -> s.Block:
-        return tuple(made for one in block for made in rewrite_statement(one, is_atomic))
+        return tuple(new for statement in block for new in rewrite_statement(statement, is_atomic))
 
-    def rewrite_statement(one: s.Statement, is_atomic: bool) -> Iterator[s.Statement]:
-        note = flag.set(x.TRUE, is_atomic=is_atomic)
-        is_inside = is_atomic or isinstance(one, s.Atomic)
-        one = map_blocks(one, lambda block: rewrite(block, is_inside))
-        if isinstance(one, s.Receive):
-            yield replace(one, arms=tuple(replace(a, body=(note, *a.body)) for a in one.arms))
-        elif isinstance(one, Sending) and history in one.requests:
-            plain = replace(one, requests=one.requests - {history})
-            yield build_test(flag.value, (plain,), (one,), is_atomic=is_atomic).at(one.span)
+    def rewrite_statement(statement: s.Statement, is_atomic: bool) -> Iterator[s.Statement]:
+        set_flag = flag.set(x.TRUE, is_atomic=is_atomic)
+        is_inside = is_atomic or isinstance(statement, s.Atomic)
+        statement = map_blocks(statement, lambda block: rewrite(block, is_inside))
+        if isinstance(statement, s.Receive):
+            arms = tuple(replace(arm, body=(set_flag, *arm.body)) for arm in statement.arms)
+            yield replace(statement, arms=arms)
+        elif isinstance(statement, Sending) and history in statement.requests:
+            plain = replace(statement, requests=statement.requests - {history})
+            test = build_test(flag.value, (plain,), (statement,), is_atomic=is_atomic)
+            yield test.at(statement.span)
         else:
-            yield from (one, note) if applies(one) else (one,)
+            yield statement
+            if applies(statement):
+                yield set_flag
 
     is_step = isinstance(flag, LocalFlag)
     return (flag.set(x.FALSE, is_atomic=is_step), *rewrite(body, is_step))

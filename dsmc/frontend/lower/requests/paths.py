@@ -1,9 +1,14 @@
-"""Follows all paths through code without procedures, whatever blocks and jumps they pass."""
+"""Follows all paths through code without procedures, whatever blocks and jumps they pass.
+
+Example: in `loop { send Put to peer; receive { … } }`, the send comes before any receipt, and so it is a
+request. Each iteration is a new operation, so no facts flow back to the head of a loop. That is why this
+is not built on `ir.flow`, which computes a fixed point.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Generic, TypeVar
 
 from dsmc.base.frozen import replace
@@ -39,17 +44,31 @@ class Paths(Generic[Fact]):
 
     def run(self, block: s.Block, start: Fact) -> tuple[s.Block, set[Fact]]:
         """Return the rewritten block, and the facts of all paths that end it or jump out of it."""
-        made, facts = self._follow(block, {start})
-        return made, facts | self._land(lambda _: True)
+        rewritten, facts = self._follow(block, {start})
+        return rewritten, facts | self._take_jumps(lambda _: True)
 
     def _follow(self, block: s.Block, facts: set[Fact]) -> tuple[s.Block, set[Fact]]:
-        made = []
+        rewritten = []
         for statement in block:
-            rewritten, facts = self._enter(*self._visit(statement, facts))
-            made.append(rewritten)
-        return tuple(made), facts
+            visited, facts = self._visit(statement, facts)
+            entered, facts = self._enter(visited, facts)
+            rewritten.append(entered)
+        return tuple(rewritten), facts
+
+    def _follow_branches(
+        self, branches: Iterable[s.Block], facts: set[Fact]
+    ) -> tuple[list[s.Block], set[Fact]]:
+        """Return the rewritten branches, and the facts at the end of any of them."""
+        rewritten = []
+        after: set[Fact] = set()
+        for branch in branches:
+            block, at_end = self._follow(branch, facts)
+            rewritten.append(block)
+            after |= at_end
+        return rewritten, after
 
     def _enter(self, statement: s.Statement, facts: set[Fact]) -> tuple[s.Statement, set[Fact]]:
+        """Return a statement with its blocks rewritten, and the facts that reach the next one."""
         match statement:
             case s.Leave() | s.Throw() | s.Break() | s.Stop() | s.Return():
                 if not _is_injected_throw(statement):
@@ -61,13 +80,13 @@ class Paths(Generic[Fact]):
                 orelse, if_false = self._follow(orelse, set() if known == x.TRUE else facts)
                 return replace(statement, then=then, orelse=orelse), if_true | if_false
             case s.Choose(branches):
-                ends = [self._follow(branch, facts) for branch in branches]
-                made = replace(statement, branches=tuple(branch for branch, _ in ends))
-                return made, set().union(*(after for _, after in ends))
+                blocks, after = self._follow_branches(branches, facts)
+                return replace(statement, branches=tuple(blocks)), after
             case s.Receive(arms):
-                ends = [self._follow(arm.body, facts) for arm in arms]
-                arms = tuple(replace(a, body=b) for a, (b, _) in zip(arms, ends, strict=True))
-                return replace(statement, arms=arms), set().union(*(after for _, after in ends))
+                blocks, after = self._follow_branches((arm.body for arm in arms), facts)
+                pairs = zip(arms, blocks, strict=True)
+                arms = tuple(replace(arm, body=block) for arm, block in pairs)
+                return replace(statement, arms=arms), after
             case s.Loop() | s.While() | s.For():
                 return self._enter_loop(statement, facts)
             case s.Try():
@@ -83,24 +102,33 @@ class Paths(Generic[Fact]):
     def _enter_loop(
         self, loop: s.Loop | s.While | s.For, facts: set[Fact]
     ) -> tuple[s.Statement, set[Fact]]:
-        outer = self._jumps.pop(s.Break(), set())
+        outer_breaks = self._jumps.pop(s.Break(), set())
         test = simplify(loop.condition) if isinstance(loop, s.While) else None
         body, after = self._follow(loop.body, set() if test == x.FALSE else facts)
-        breaks, self._jumps[s.Break()] = self._jumps[s.Break()], outer
+        breaks = self._jumps[s.Break()]
+        self._jumps[s.Break()] = outer_breaks
+
         is_endless = isinstance(loop, s.Loop) or test == x.TRUE
-        return replace(loop, body=body), breaks if is_endless else facts | after | breaks
+        at_exit = breaks if is_endless else facts | after | breaks
+        return replace(loop, body=body), at_exit
 
     def _enter_try(self, statement: s.Try, facts: set[Fact]) -> tuple[s.Statement, set[Fact]]:
-        outer, self._jumps = self._jumps, defaultdict(set)
+        outer = self._jumps
+        self._jumps = defaultdict(set)
         body, after = self._follow(statement.body, facts)
-        thrown = self._land(lambda one: isinstance(one, s.Throw) and statement.catches(one.error))
+        thrown = self._take_jumps(
+            lambda jump: isinstance(jump, s.Throw) and statement.catches(jump.error)
+        )
         for jump, earlier in outer.items():
             self._jumps[jump] |= earlier
         # If only faults lead to the handler, it is visited, but its paths do not count.
         handler, caught = self._follow(statement.handler, thrown or facts)
-        return replace(statement, body=body, handler=handler), after | caught if thrown else after
+        if thrown:
+            after = after | caught
+        return replace(statement, body=body, handler=handler), after
 
-    def _land(self, is_wanted: Callable[[s.Statement], bool]) -> set[Fact]:
+    def _take_jumps(self, is_wanted: Callable[[s.Statement], bool]) -> set[Fact]:
+        """Remove some of the pending jumps, and return their facts."""
         wanted = [jump for jump in self._jumps if is_wanted(jump)]
         return set().union(*map(self._jumps.pop, wanted))
 

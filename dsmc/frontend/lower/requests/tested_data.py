@@ -1,4 +1,9 @@
-"""Finds the conditions of a transaction that test more than the values which it has read."""
+"""Finds the conditions of a transaction that test more than the values which it has read.
+
+Example: after `tx.read(1, rows[1])`, the test `rows[2] == 0` looks at the same variable, but at a value
+that the transaction has not read. It may stand for a message that has not arrived. The result only leads
+to a warning, and changes no verdict.
+"""
 
 from __future__ import annotations
 
@@ -19,10 +24,11 @@ _Reads: TypeAlias = frozenset[x.Expr]
 
 def find_test_of_unread(body: s.Block, program: Program, history: str) -> s.Statement | None:
     """Return the first condition of a routine that depends on an unread value which other code assigns."""
-    statements, foreign = list_reached(body), find_foreign(body, program)
+    statements = list_reached(body)
+    foreign = find_foreign(body, program)
     values = _Values(program.functions)
     names: dict[str, x.Expr] = {}
-    found: list[s.Statement] = []
+    suspect_tests: list[s.Statement] = []
 
     def visit(statement: s.Statement, paths: set[_Reads]) -> tuple[s.Statement, set[_Reads]]:
         if not paths:
@@ -34,16 +40,18 @@ def find_test_of_unread(body: s.Block, program: Program, history: str) -> s.Stat
             reads = frozenset(e for e in reads if not _changes(statement, values.list_terms([e])))
         elif isinstance(statement, DECISIONS):
             tested = (values.number(e, names) for e in s.exprs_of(statement))
-            if foreign & find_sources(values.list_terms(tested, reads), statements, program):
-                found.append(statement)
+            unread = values.list_terms(tested, known=reads)
+            if foreign & find_sources(unread, statements, program):
+                suspect_tests.append(statement)
         elif is_event(statement, history, "begin"):
             reads = frozenset()
         elif is_event(statement, history, "read") or is_event(statement, history, "read_where"):
-            reads = reads.union(values.list_shown(values.number(statement.args[1], names)))
+            result = values.number(statement.args[1], names)
+            reads = reads.union(values.list_shown(result))
         return statement, {reads}
 
     Paths(visit).run(body, frozenset())
-    return next(iter(found), None)
+    return next(iter(suspect_tests), None)
 
 
 class _Values:
@@ -70,6 +78,7 @@ class _Values:
         return self._numbers[term]
 
     def _number_term(self, term: x.Expr) -> x.Expr:
+        """Return the local for a new term. A call gets that of the function's body."""
         match term:
             case x.Call(name, args) if name in self._functions:
                 function = self._functions.pop(name)  # a recursive call stays a term
@@ -83,9 +92,11 @@ class _Values:
 
     def list_terms(self, values: Iterable[x.Expr], known: _Reads = frozenset()) -> Iterator[x.Expr]:
         """Yield the terms that compute some values from those that are `known`."""
-        waiting, seen = list(values), set(known)
+        waiting = list(values)
+        seen = set(known)
         while waiting:
-            if (value := waiting.pop()) not in seen:
+            value = waiting.pop()
+            if value not in seen:
                 seen.add(value)
                 yield self._terms[value]
                 waiting += x.children(self._terms[value])

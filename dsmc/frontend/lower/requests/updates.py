@@ -1,4 +1,12 @@
-"""Infers with which messages a node asks for an update of replicas, if the spec does not record it."""
+"""Infers with which messages a node asks for an update of replicas, if the spec does not record it.
+
+Example: `action write(v in V) { send Put(v) to Primary }` asks for an update, which `available` expects
+to be applied. `action sync { send State(value) to peer }` is *gossip*: it passes on what has been
+applied.
+
+This infers the author's intent, and proves nothing. The report therefore lists both kinds of sends, and a
+spec that records its requests is left alone.
+"""
 
 from __future__ import annotations
 
@@ -52,12 +60,12 @@ class _Sources:
 
     def trace(self, *values: x.Expr) -> set[str]:
         """Return the variables and the outer locals from which some values are computed."""
-        found = set()
+        sources = set()
         for name in self._routines.list_reads(values):
-            found |= {name} | self._of_name.get(name, set())
+            sources |= {name} | self._of_name.get(name, set())
         for name in set().union(*map(x.free_names, values)):
-            found |= self._of_name.get(name, {name})
-        return found
+            sources |= self._of_name.get(name, {name})
+        return sources
 
     def resolve(self, send: Sending) -> Sending:
         """Return a send whose message is written out, if a `let` names it."""
@@ -81,12 +89,15 @@ class _Updates:
     """Finds the messages with which a node asks for an update of one history of replicas."""
 
     def __init__(self, program: Program, history: str) -> None:
-        self._program, self._history = program, history
+        self._program = program
+        self._history = history
         self._routines = Routines(program)
-        applying = [one for one in self._routines.all if any(map(self._applies, one.events))]
+        applying = [
+            routine for routine in self._routines.all if any(map(self._applies, routine.events))
+        ]
         self._relevant = self._routines.find_influences(applying)
         #: The variables of the replicas.
-        self._state = frozenset[str]().union(*(s.assigned(one.body) for one in applying))
+        self._state = frozenset[str]().union(*(s.assigned(routine.body) for routine in applying))
         #: The roles that apply updates on their own initiative.
         self._autonomous = {routine.role for routine in applying if not routine.patterns}
         #: The sends that `mark_requests` has taken for gossip.
@@ -100,6 +111,7 @@ class _Updates:
         return self._mark_code(with_periodic=True)
 
     def _mark_code(self, *, with_periodic: bool) -> Program:
+        """Mark the requests of all roles, and add a flag to the code in which they depend on the path."""
         variables = list(self._program.variables)
         name = own(f"{self._history}.acted")
 
@@ -115,17 +127,18 @@ class _Updates:
 
         def mark_process(process: Process, role: t.Role) -> Process:
             threads = t.Int(0, process.count - 1)
-            full = unique(f"{role.name}.{name}", names_of(variables))
+            qualified = unique(f"{role.name}.{name}", names_of(variables))
             flags = t.Map(threads, t.BOOL)
-            variable = of_role(full, role, flags, Storage.CONTROL, default(flags))
+            variable = of_role(qualified, role, flags, Storage.CONTROL, default(flags))
             keys = me(role), x.Local(process.thread, threads)
             flag = ThreadFlag(replace(variable, purpose=Purpose.AUXILIARY), keys)
             return replace(process, body=mark(process.body, process.action, flag))
 
-        codes, local = [], LocalFlag(name)
+        codes = []
+        local = LocalFlag(name)
         for code in self._program.codes:
-            actions = tuple(replace(one, body=mark(one.body, one, local)) for one in code.actions)
-            threads = tuple(mark_process(one, code.role) for one in code.processes)
+            actions = tuple(replace(a, body=mark(a.body, a, local)) for a in code.actions)
+            threads = tuple(mark_process(process, code.role) for process in code.processes)
             start = tuple(mark(block, None, local) for block in code.start)
             codes.append(replace(code, start=start, actions=actions, processes=threads))
         return replace(self._program, codes=tuple(codes), variables=tuple(variables))
@@ -136,23 +149,29 @@ class _Updates:
         Also return whether another path reaches one of them afterwards. In code that applies an update
         only later or instead, a send takes the place of that update, whatever it carries.
         """
-        sources, updates = _Sources(self._routines), any(map(self._applies, s.walk(body)))
+        sources = _Sources(self._routines)
+        applies_somewhere = any(map(self._applies, s.walk(body)))
         depends_on_path = False
 
-        def visit(one: s.Statement, has_acted: set[bool]) -> tuple[s.Statement, set[bool]]:
+        def visit(statement: s.Statement, has_acted: set[bool]) -> tuple[s.Statement, set[bool]]:
+            """`has_acted` says for each path whether it has passed an update or a receipt."""
             nonlocal depends_on_path
-            sources.note(one)
-            if has_acted and (self._applies(one) or isinstance(one, s.Receive)):
-                return one, {True}
-            if isinstance(one, Sending) and False in has_acted:
-                send, is_instead = sources.resolve(one), updates and True not in has_acted
-                if not self._leads_to_update(send):
-                    return one, has_acted
-                if is_instead or not self._is_gossip(send, sources):
-                    depends_on_path |= True in has_acted
-                    return replace(one, requests=one.requests | {self._history}), has_acted
-                self.gossip.append(one.span)
-            return one, has_acted
+            sources.note(statement)
+            if has_acted and (self._applies(statement) or isinstance(statement, s.Receive)):
+                return statement, {True}
+            if not isinstance(statement, Sending) or False not in has_acted:
+                return statement, has_acted
+            send = sources.resolve(statement)
+            if not self._leads_to_update(send):
+                return statement, has_acted
+
+            may_have_acted = True in has_acted
+            replaces_update = applies_somewhere and not may_have_acted
+            if not replaces_update and self._is_gossip(send, sources):
+                self.gossip.append(statement.span)
+                return statement, has_acted
+            depends_on_path |= may_have_acted
+            return replace(statement, requests=statement.requests | {self._history}), has_acted
 
         marked, _ = Paths(visit).run(body, False)
         return marked, depends_on_path
@@ -161,19 +180,28 @@ class _Updates:
         """Does a message carry the replica's state, and at most get another replica's state back?"""
         if not self._is_state(sources, send.message):
             return False
-        fields = send.message.args if isinstance(send.message, x.Make) else None
-        for receiver in (one for one in self._relevant if one.accepts(send)):
-            carriers = set()
-            for pattern in receiver.patterns:
-                if pattern.kind in list_kinds(send.message):
-                    values = (send.message,) * len(pattern.bound)
-                    if fields:
-                        values = (*fields, *(fields[part.field] for part in pattern.nested))
-                    pairs = zip(pattern.bound, values, strict=True)
-                    carriers |= {b[0] for b, value in pairs if b and self._is_state(sources, value)}
-            if self._answers_with_update(receiver, send, carriers):
-                return False
+        for receiver in self._relevant:
+            if receiver.accepts(send):
+                carriers = self._find_carriers(receiver, send.message, sources)
+                if self._answers_with_update(receiver, send, carriers):
+                    return False
         return True
+
+    def _find_carriers(self, receiver: Routine, message: x.Expr, sources: _Sources) -> set[str]:
+        """Return the receiver's names for the parts of a message that hold the sender's state."""
+        carriers = set()
+        for pattern in receiver.patterns:
+            if pattern.kind not in list_kinds(message):
+                continue
+            if isinstance(message, x.Make) and message.args:
+                values = [*message.args, *(message.args[part.field] for part in pattern.nested)]
+            else:  # the fields are unknown, so each counts as the whole message
+                values = [message] * len(pattern.bound)
+            for binding, value in zip(pattern.bound, values, strict=True):
+                if binding and self._is_state(sources, value):
+                    name, _ = binding
+                    carriers.add(name)
+        return carriers
 
     def _answers_with_update(self, receiver: Routine, send: Sending, carriers: set[str]) -> bool:
         """Does a routine answer with something other than its state, or after it has issued an update?
@@ -181,17 +209,22 @@ class _Updates:
         An update is only merged if it comes from `carriers`, the fields that hold the sender's state,
         and the sender's role could have issued it alone.
         """
-        sources, answers, issues = _Sources(self._routines), [], False
+        sources = _Sources(self._routines)
+        answers = False
+        has_update = False
         for statement in s.walk(receiver.body):
             sources.note(statement)
             if isinstance(statement, s.Event) and self._applies(statement):
                 origins = sources.trace(*statement.args)
                 is_copy = not origins or not origins.isdisjoint(carriers)
-                issues |= not (is_copy and send.sender.type in self._autonomous)
+                is_merged = is_copy and send.sender.type in self._autonomous
+                has_update |= not is_merged
             elif isinstance(statement, Sending) and self._leads_to_update(statement):
                 is_forwarded = list_kinds(statement.message) == list_kinds(send.message)
-                answers += [] if is_forwarded else [self._is_state(sources, statement.message)]
-        return bool(answers) and (issues or not all(answers))
+                if not is_forwarded:
+                    answers = True
+                    has_update |= not self._is_state(sources, statement.message)
+        return answers and has_update
 
     def _is_state(self, sources: _Sources, value: x.Expr) -> bool:
         return not self._state.isdisjoint(sources.trace(value))

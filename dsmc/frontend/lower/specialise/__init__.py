@@ -108,13 +108,13 @@ def _reports_the_same(original: Action, folded: Action) -> bool:
 
 def _list_reported(action: Action) -> list[Hashable]:
     """Return the distinct assertions and marks of an action, except the marks that only traces read."""
-    found: list[Hashable] = []
+    reported: list[Hashable] = []
     for statement in s.walk(action.body):
         if isinstance(statement, s.Assert):
-            found.append((statement.span, statement.message, statement.component))
+            reported.append((statement.span, statement.message, statement.component))
         elif isinstance(statement, s.Mark) and not _serves_only_traces(statement):
-            found.append((statement.kind, statement.text))
-    return list(dict.fromkeys(found))
+            reported.append((statement.kind, statement.text))
+    return list(dict.fromkeys(reported))
 
 
 def _serves_only_traces(mark: s.Mark) -> bool:

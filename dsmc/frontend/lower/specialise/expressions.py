@@ -1,4 +1,9 @@
-"""Simplifies expressions, given the possible values of hidden variables. Range errors are preserved."""
+"""Simplifies expressions, given the possible values of hidden variables. Range errors are preserved.
+
+Example: if no entry of `level` is ever `serializable`, then `level[me] == serializable` becomes false. An
+expression is replaced by its predicted value only if it cannot fail. The folder records the values that
+it has relied on, so the caller folds again when they grow.
+"""
 
 from __future__ import annotations
 
@@ -96,8 +101,8 @@ class ExpressionFolder:
                 return self._predict(body, known)
             case x.Cond(_, x.Lit() as yes, no) if yes == no:
                 return yes.value
-            case x.IsCase(x.Local(name), case) if isinstance(made := known.get(name), x.Make):
-                return made.case == case
+            case x.IsCase(x.Local(name), case) if isinstance(option := known.get(name), x.Make):
+                return option.case == case
             case x.Call(_, args) if all(type(arg) is x.Lit for arg in args):
                 constant = fold_constant(e, self._functions, {})
                 return constant.value if constant else None
@@ -129,9 +134,9 @@ class ExpressionFolder:
 
     def _excludes(self, e: x.Expr, value: t.Value, known: Mapping[str, Binding]) -> bool:
         """Return whether an expression never has this value."""
-        if isinstance(e, x.Local) and isinstance(made := known.get(e.name), x.Make):
+        if isinstance(e, x.Local) and isinstance(option := known.get(e.name), x.Make):
             case, *_fields = value
-            return bool(case != made.case)
+            return bool(case != option.case)
         variable = self._values.find_variable(e)
         if variable is None or value in self._values.entries[variable]:
             return False

@@ -1,6 +1,10 @@
 """Removes the statements that cannot run or have no effect, given the values of hidden variables.
 
 Only the locals of components and of lowering are replaced or removed, since traces explain the user's own.
+
+Example: if `conflicts` is always empty, `for other in conflicts { … }` and `conflicts := {}` both
+disappear. What is known of a local is dropped wherever a branch or an earlier iteration may have assigned
+it, so it holds on every path.
 """
 
 from __future__ import annotations
@@ -31,6 +35,8 @@ class StatementFolder:
         return tuple(folded)
 
     def _fold_statement(self, statement: s.Statement, known: dict[str, Binding]) -> s.Block:
+        """Return the code that replaces one statement, and note what it stores."""
+
         def fold_expression(e: x.Expr) -> x.Expr:
             return self._expressions.fold(e, known)
 
@@ -57,7 +63,7 @@ class StatementFolder:
             case s.Assign(place, value) if place.base.name in self._values.entries:
                 before = fold_expression(place.value)
                 if type(before) is x.Lit and type(value) is x.Lit and before.value == value.value:
-                    return ()
+                    return ()  # it stores the value that is already there
                 self._values.record(folded)
             case s.Let() | s.SetLocal():
                 _bind(folded, known)
@@ -73,6 +79,7 @@ def _ends_path(statement: s.Statement) -> bool:
 
 
 def _bind(statement: s.Let | s.SetLocal, known: dict[str, Binding]) -> None:
+    """Note the value of a hidden local if it is a constant or a `some(…)`."""
     known.pop(statement.name, None)
     if was_own(statement.name) and _is_in_range(statement):
         match statement.value:

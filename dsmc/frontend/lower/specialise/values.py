@@ -1,4 +1,9 @@
-"""The values that the hidden variables of components may have."""
+"""The values that the hidden variables of components may have.
+
+Example: `level` starts as `read_committed`, and `level[me] := serializable` adds a second value. After an
+assignment of anything but a constant, or to a part of an entry, the variable may have any value. So the
+sets cover whatever the recorded assignments can store.
+"""
 
 from __future__ import annotations
 

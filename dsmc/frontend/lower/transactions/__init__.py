@@ -1,5 +1,9 @@
 """Gives the `transaction` statements of components their effect on the code of their callers.
 
+Example: in `db.begin(); on commit { paid += n }; db.commit()`, the block only stores the value of `n`.
+The commit adds it to `paid`, and a rollback discards it. The analysis finds where a transaction *may* be
+open, and the generated code tests whether one is, so an effect outside a transaction still runs at once.
+
 Needs: no procedures, faults of statements as choices. Leaves: no marks of transactions. An exception that
 aborts a transaction first runs its `undo`. An `on commit` block, an event or an unmarked ghost update inside
 one is appended to a log, with the values that it reads, and the commit replays the log. Code without such
@@ -44,27 +48,30 @@ class _Log:
         self, name: str, key: t.Type, entries: dict[int, Entry], bound: int | None
     ) -> None:
         self._entries = entries
-        fields = (zip(e.names, (v.type for v in e.values), strict=True) for e in entries.values())
-        kinds = (t.MessageKind(f"effect{case}", tuple(of)) for case, of in enumerate(fields))
+        kinds = []
+        for case, entry in enumerate(entries.values()):
+            types = (value.type for value in entry.values)
+            kinds.append(
+                t.MessageKind(f"effect{case}", tuple(zip(entry.names, types, strict=True)))
+            )
         self._type = t.Seq(t.Message(tuple(kinds), "effect"), bound)
         self.key = key
         self.variable = replace(internal(name, t.Map(key, self._type)), is_hidden=True)
 
     def append(self, key: x.Expr, effect: int) -> s.Statement:
-        case, bound = list(self._entries).index(effect), self._type.bound
-        last = x.Make(
-            t.Seq(self._type.of, 1), (x.Make(self._type.of, self._entries[effect].values, case),)
-        )
-        longer = apply(
-            Op.CONCAT,
-            read(self.variable, key),
-            last,
-            type=t.Seq(self._type.of, bound and bound + 1),
-        )
+        """Return code that logs an effect, given by its `id`, for the transaction with this key."""
+        case = list(self._entries).index(effect)
+        entry = x.Make(self._type.of, self._entries[effect].values, case)
+        suffix = x.Make(t.Seq(entry.type, 1), (entry,))
+        bound = self._type.bound
+        longer_type = t.Seq(entry.type, None if bound is None else bound + 1)
+        longer = apply(Op.CONCAT, read(self.variable, key), suffix, type=longer_type)
         return assign(self.variable, x.Convert(longer, self._type) if bound else longer, key)
 
     def replay(self, key: x.Expr, name: str, effects: list[int]) -> s.Statement:
-        stored, body = x.Local(name, self._type.of), []
+        """Return a loop that runs a transaction's log. `effects` lists what it may contain, if known."""
+        stored = x.Local(name, self._type.of)
+        body = []
         for case, (effect, entry) in enumerate(self._entries.items()):
             if effect in effects or not effects:
                 fields = (x.Field(stored, case, i, v.type) for i, v in enumerate(entry.values))
@@ -79,14 +86,18 @@ class _Log:
 class _Thread(Frozen):
     """What a process has for one instance. `current` holds the key of the open transaction."""
 
-    found: Transactions
+    analysis: Transactions
+    #: The `id` of each statement that waits for the commit.
     effects: list[int]
     current: s.Place
 
 
 class _Lowering:
+    """Rewrites one program, and collects the variables that it needs."""
+
     def __init__(self, program: Program) -> None:
-        self._program, self._fresh = program, Fresh(code_of(program))
+        self._program = program
+        self._fresh = Fresh(code_of(program))
         self._taken = names_of(program.variables)
         self._splitter = Splitter(program, self._fresh)
         self._analysed = {id(p): analyse(program, p) for c in program.codes for p in c.processes}
@@ -94,13 +105,13 @@ class _Lowering:
         self._variables: list[Variable] = [log.variable for log in self._logs.values()]
 
     def lower(self) -> Program:
-        codes = tuple(
-            replace(
-                code, processes=tuple(self._lower_process(code.role, p) for p in code.processes)
-            )
-            for code in self._program.codes
-        )
-        program = map_all(replace(self._program, codes=codes), lambda b: self._rewrite(b, {}))
+        """Rewrite the processes, and then the marks in other code, such as an abort at a crash."""
+        codes = []
+        for code in self._program.codes:
+            processes = tuple(self._lower_process(code.role, process) for process in code.processes)
+            codes.append(replace(code, processes=processes))
+        program = replace(self._program, codes=tuple(codes))
+        program = map_all(program, lambda block: self._rewrite(block, threads={}))
         return replace(
             program,
             variables=(*program.variables, *self._variables),
@@ -108,17 +119,26 @@ class _Lowering:
         )
 
     def _make_logs(self) -> Iterator[tuple[str, _Log]]:
-        every = [(body, one) for body, found in self._analysed.values() for one in found]
-        for instance in dict.fromkeys(one.instance for _, one in every if one.list_effects()):
-            users = [one for _, one in every if one.instance == instance]
-            marks = (m for body, _ in every for m in list_marks(body, Transact.BEGIN))
-            key = next(mark.args[0].type for mark in marks if mark.text == instance)
-            entries = {id(e): self._splitter.split(e) for one in users for e in one.list_effects()}
-            most = max(len(one.list_effects()) for one in users)
-            repeats = any(one.repeats for one in users) or self._survives_restart(instance)
-            bound = None if repeats else most
+        """Yield each instance that has deferred effects, with its log."""
+        analyses = [
+            analysis for _, of_process in self._analysed.values() for analysis in of_process
+        ]
+        deferring = (analysis.instance for analysis in analyses if analysis.list_effects())
+        for instance in dict.fromkeys(deferring):
+            users = [analysis for analysis in analyses if analysis.instance == instance]
+            effects = (effect for user in users for effect in user.list_effects())
+            entries = {id(effect): self._splitter.split(effect) for effect in effects}
+
+            repeats = any(user.repeats for user in users) or self._survives_restart(instance)
+            bound = None if repeats else max(len(user.list_effects()) for user in users)
             name = unique(f"{instance}.{own('deferred')}", self._taken)
-            yield instance, _Log(name, key, entries, bound)
+            yield instance, _Log(name, self._find_key_type(instance), entries, bound)
+
+    def _find_key_type(self, instance: str) -> t.Type:
+        """Return the type of the values by which an instance identifies its transactions."""
+        bodies = (body for body, _ in self._analysed.values())
+        begins = (mark for body in bodies for mark in list_marks(body, Transact.BEGIN))
+        return next(mark.args[0].type for mark in begins if mark.text == instance)
 
     def _survives_restart(self, instance: str) -> bool:
         """May a restarted thread add to its old log, because the component does not abort at a crash?"""
@@ -126,47 +146,54 @@ class _Lowering:
         def mentions(parts: Iterable[Process | Hook], kind: Transact) -> bool:
             return any(m.text == instance for part in parts for m in list_marks(part.body, kind))
 
-        return any(fault.name in ("restart", "outage") for fault in self._program.faults) and any(
+        if not any(fault.name in ("restart", "outage") for fault in self._program.faults):
+            return False
+        return any(
             mentions(code.processes, Transact.BEGIN) and not mentions(code.on_crash, Transact.ABORT)
             for code in self._program.codes
         )
 
     def _lower_process(self, role: t.Role, process: Process) -> Process:
+        """Rewrite a process. Each of its threads remembers its open transaction, if it defers effects."""
         body, analyses = self._analysed[id(process)]
         number = x.Local(process.thread, t.Int(0, process.count - 1))
         threads = {}
-        for found in analyses:
-            log = self._logs.get(found.instance)
-            of = t.Map(number.type, t.Option(log.key if log else t.BOOL))
-            name = unique(f"{role.name}.{found.instance}.{own('current')}", self._taken)
-            variable = of_role(name, role, of, Storage.CONTROL, default(of))
-            effects = [id(effect) for effect in found.list_effects()]
-            self._variables += [replace(variable, purpose=Purpose.AUXILIARY)] * bool(effects)
+        for analysis in analyses:
+            log = self._logs.get(analysis.instance)
+            key_by_thread = t.Map(number.type, t.Option(log.key if log else t.BOOL))
+            name = unique(f"{role.name}.{analysis.instance}.{own('current')}", self._taken)
+            variable = of_role(name, role, key_by_thread, Storage.CONTROL, default(key_by_thread))
+            effects = [id(effect) for effect in analysis.list_effects()]
+            if effects:
+                self._variables.append(replace(variable, purpose=Purpose.AUXILIARY))
             place = s.Place(x.Global(name, variable.type), (s.Key(me(role)), s.Key(number)))
-            threads[found.instance] = _Thread(found, effects, place)
+            threads[analysis.instance] = _Thread(analysis, effects, place)
         return replace(process, body=self._rewrite(body, threads)) if threads else process
 
     def _rewrite(self, block: s.Block, threads: dict[str, _Thread]) -> s.Block:
-        return tuple(made for one in block for made in self._rewrite_statement(one, threads))
+        return tuple(new for st in block for new in self._rewrite_statement(st, threads))
 
     def _rewrite_statement(self, st: s.Statement, threads: dict[str, _Thread]) -> s.Block:
         match st:
-            case s.Try((s.Mark(Transact.BEGIN) as mark,)) | (s.Mark() as mark) if (
-                mark.kind in tuple(Transact)
-            ):
+            case s.Mark() if st.kind in tuple(Transact):
+                return tuple(self._lower_mark(st, threads.get(st.text)))
+            case s.Try((s.Mark(Transact.BEGIN) as mark,)):  # its handler only carries the `undo`
                 return tuple(self._lower_mark(mark, threads.get(mark.text)))
             case s.Throw():
-                undos = (one.found.undo for one in threads.values() if id(st) in one.found.aborting)
-                undo = tuple(made for code in undos for made in self._fresh.apart(code))
+                undo: s.Block = ()
+                for thread in threads.values():
+                    if id(st) in thread.analysis.aborting:
+                        undo += self._fresh.apart(thread.analysis.undo)
                 return (replace(st, undo=self._rewrite(undo, threads)) if undo else st,)
             case s.Mark(s.ON_COMMIT):
                 return ()
             case s.Assign() | s.Event() | s.Atomic():
-                if deferring := [one for one in threads.values() if id(st) in one.effects]:
+                if deferring := [thread for thread in threads.values() if id(st) in thread.effects]:
                     return (self._defer(st, deferring),)
         return (map_blocks(st, lambda inner: self._rewrite(inner, threads)),)
 
     def _lower_mark(self, mark: s.Mark, thread: _Thread | None) -> Iterator[s.Statement]:
+        """Yield the code that begins or ends a transaction. The mark's argument is its key."""
         log = self._logs.get(mark.text)
         if log is None or mark.kind == Transact.EXPECT or (thread and not thread.effects):
             return
@@ -176,21 +203,25 @@ class _Lowering:
         if mark.kind in (Transact.COMMIT, Transact.ABORT):
             yield log.clear(mark.args[0])
         if thread:
-            of, begins = thread.current.type, mark.kind == Transact.BEGIN
-            yield s.Assign(thread.current, x.Make(of, mark.args, 1) if begins else default(of))
+            option = thread.current.type
+            if mark.kind == Transact.BEGIN:
+                yield s.Assign(thread.current, x.Make(option, mark.args, case=1))
+            else:
+                yield s.Assign(thread.current, default(option))
 
     def _defer(self, effect: Effect, threads: list[_Thread]) -> s.Statement:
         """Append the effect to the log of the first transaction that is open, or else run it."""
-        made = list_statements(effect)
-        text = f"defer {_describe(made)} until the commit".replace("{", "{{").replace("}", "}}")
-        for one in reversed(threads):
-            instance, current = one.found.instance, one.current.value
+        code = list_statements(effect)
+        text = f"defer {_describe(code)} until the commit".replace("{", "{{").replace("}", "}}")
+        for thread in reversed(threads):
+            instance = thread.analysis.instance
             log = self._logs[instance]
-            named = x.Lit(0, t.Enum(instance, (instance,)))
-            shown = s.Mark(s.DESCRIBE, (named,), text, Description(sense=Sense.DEFERRAL))
-            appended = log.append(x.Field(current, 1, 0, log.key), id(effect))
-            made = (s.If(x.IsCase(current, 1), (appended, shown), made),)
-        return s.Atomic(made).at(effect.span)
+            speaker = x.Lit(0, t.Enum(instance, (instance,)))
+            description = s.Mark(s.DESCRIBE, (speaker,), text, Description(sense=Sense.DEFERRAL))
+            is_open = x.IsCase(thread.current.value, 1)
+            key = x.Field(thread.current.value, case=1, index=0, type=log.key)
+            code = (s.If(is_open, (log.append(key, id(effect)), description), code),)
+        return s.Atomic(code).at(effect.span)
 
 
 def _describe(code: s.Block) -> str:

@@ -1,0 +1,50 @@
+"""Questions about the text of some code that several passes ask.
+
+Example: `if ok { tries += 1 }` has one assignment, whose direction is `Op.ADD`. The answers say nothing
+about whether a statement runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import NetworkKind, Program
+
+
+def list_assignments(block: s.Block) -> list[s.Assign]:
+    """Return the assignments to variables at any depth of a block."""
+    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
+
+
+def find_direction(assignment: s.Assign) -> Op | None:
+    """Return the operator of `n += c` or `n -= c` with a positive constant, and otherwise None."""
+    value = assignment.value
+    if isinstance(value, x.Convert):
+        value = value.of
+    match value:
+        case x.Apply(Op.ADD | Op.SUB as operator, (counter, x.Lit(int(amount)))):
+            if counter == assignment.place.value and amount > 0:
+                return operator
+    return None
+
+
+def are_monotonic(assignments: Iterable[s.Assign]) -> bool:
+    """Return whether the assignments all count up, or all count down."""
+    return set(map(find_direction, assignments)) in ({Op.ADD}, {Op.SUB})
+
+
+def find_received_kind(statements: Iterable[s.Statement]) -> str:
+    """Return the kind of the first message that lowered code receives, or "" if there is none."""
+    for statement in statements:
+        if kind := told_kind(statement, "receive"):
+            return kind
+    return ""
+
+
+def find_synchronous_kinds(program: Program) -> set[str]:
+    """Return the kinds of messages that are handled within the step of their sender."""
+    return {decl.kind.name for decl in program.messages if decl.network is NetworkKind.SYNCHRONOUS}
