@@ -27,6 +27,8 @@ faults { partition servers at most 1 }
 WAIT = "receive { Stored {} }"
 BEGIN = "action go(r in Replica) when not busy { busy := true; begin h.write(1); send Put to r; home := r }"
 END = "on Stored when busy { busy := false; end h.write }"
+MOVE = "\naction move { home := Replica.2 }"
+TWICE = "send Put to home; send Put to home"
 
 
 def write_process(operation):
@@ -42,13 +44,21 @@ SEVERAL = {
     "a new home": write_process("ask(home); home := Replica.2; ask(home)"),
     "a counter": write_process("var i: 0..2 = 0; while i < 2 { ask(Replica[i]); i += 1 }"),
     "a catch": write_process("try { ask(Replica.1); throw } catch { ask(Replica.2) }"),
-    "a rival": write_process("ask(home); ask(home)") + "\naction move { home := Replica.2 }",
+    "a rival": write_process("ask(home); ask(home)") + MOVE,
+    "a rival between sends": write_process(f"{TWICE}; {WAIT}; {WAIT}") + MOVE,
+    "a rival in a loop": write_process(f"for i in 0..1 {{ send Put to home }}; {WAIT}; {WAIT}")
+    + MOVE,
+    "a stale retry": write_process(
+        f"send Put to Replica.2; busy := true; home := Replica.2; {WAIT}; {WAIT}"
+    )
+    + "\ntimeout again when busy { busy := false; send Put to home }",
     "before begin": f"process {{ send Put to Replica.2; begin h.write(1); ask(home); {WAIT}; end h.write }}",
     "handlers": """on start { begin h.write(1); send Put to Replica.1 }
         on Stored { if busy { end h.write } else { busy := true; send Put to Replica.2 } }""",
 }
 ONE = {
     "two rounds": write_process("ask(home); ask(home)"),
+    "one step": write_process(f"atomic {{ {TWICE} }}; {WAIT}; {WAIT}") + MOVE,
     "a choice": write_process("pick r in Replica; ask(r); ask(r)"),
     "branches": write_process("either { ask(Replica.1) } or { ask(Replica.2) }"),
     "a set of one": write_process(f"broadcast Put to {{home}}; {WAIT}"),

@@ -7,7 +7,8 @@ Example: after `target := r; begin h.read; send Get to r`, both `r` and `target`
 operation. A timeout may resend to `target`, unless some code has changed that variable in the meantime.
 
 The proof follows every path through the client's code, and ignores conditions. A handler or timeout may
-run wherever another routine waits or ends, so it starts with what is known at all of those places.
+run wherever another routine waits or ends, and between any two steps of a thread. So it starts with what
+is known at all of those places.
 """
 
 from __future__ import annotations
@@ -16,6 +17,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.clients import is_completion, is_invocation
+from dsmc.frontend.lower.flow.merging import continues_step
+from dsmc.frontend.lower.inspection import list_assignments
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_wait
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -77,12 +80,16 @@ class ContactProof:
         self._routines = routines
         self._requests = requests
         self._histories = histories
-        #: What is known wherever a routine waits or ends.
+        #: What is known wherever a step ends.
         self._between_steps = _Knowledge()
         #: The variables that other code may assign while the current routine waits.
         self._unstable: set[str] = set()
+        #: The nodes inside those of them that other code only sets to `none`.
+        self._only_cleared: set[x.Expr] = set()
         #: The jumps of the current routine whose target has not been reached yet.
         self._jumps: dict[s.Statement, _Knowledge | None] = {}
+        #: Whether the current statement is inside one step.
+        self._is_atomic = True
         self._has_failed = False
 
     def uses_one_server(self) -> bool:
@@ -104,9 +111,23 @@ class ContactProof:
     def _follow_routine(self, routine: Routine, known: _Knowledge) -> None:
         rivals = [other for other in self._routines if other is not routine or other.threads > 1]
         self._unstable = {name for rival in rivals for name in s.assigned(rival.body)}
+        self._only_cleared = self._find_only_cleared(rivals)
         self._jumps = {}
+        self._is_atomic = routine.is_atomic
         at_end = self._follow(routine.body, _note_sender(routine.trigger, known))
         self._let_others_run(at_end, *self._jumps.values())
+
+    def _find_only_cleared(self, rivals: Iterable[Routine]) -> set[x.Expr]:
+        """Return the nodes that the rivals can make undefined, but cannot turn into other nodes."""
+        writes = [write for rival in rivals for write in list_assignments(rival.body)]
+        overwritten = {write.place.base.name for write in writes if not _is_none(write.value)}
+        nodes: set[x.Expr] = set()
+        for write in writes:
+            variable = write.place.base.name
+            has_fixed_keys = self._code.list_reads([write.place.value]) == (variable,)
+            if variable not in overwritten and has_fixed_keys:
+                nodes.update(_list_nodes(write.place.value))
+        return nodes
 
     def _let_others_run(self, *paths: _Knowledge | None) -> None:
         known = _join((self._between_steps, *paths))
@@ -114,8 +135,15 @@ class ContactProof:
         self._between_steps = known.forget(lambda name: bool(x.free_names(name) - {SELF}))
 
     def _wait(self, known: _Knowledge) -> _Knowledge:
+        """Return what is still known after other code has run."""
+
+        def may_change(name: x.Expr) -> bool:
+            if name in self._only_cleared:
+                return False
+            return not self._unstable.isdisjoint(self._code.list_reads([name]))
+
         self._let_others_run(known)
-        return self._forget_variables(self._unstable, known)
+        return known.forget(may_change)
 
     def _follow(self, block: s.Block, known: _Knowledge | None) -> _Knowledge | None:
         for statement in self._advance_invocations(block):
@@ -123,10 +151,17 @@ class ContactProof:
                 known = self._execute(statement, known)
         return known
 
+    def _follow_atomically(self, block: s.Block, known: _Knowledge) -> _Knowledge | None:
+        was_atomic = self._is_atomic
+        self._is_atomic = True
+        at_end = self._follow(block, known)
+        self._is_atomic = was_atomic
+        return at_end
+
     def _execute(self, statement: s.Statement, known: _Knowledge) -> _Knowledge | None:
         """Return what is known after a statement, or None if no path goes on from it."""
         known = _forget_locals(statement, known)
-        if is_wait(statement):
+        if is_wait(statement) or not (self._is_atomic or continues_step(statement)):
             known = self._wait(known)
 
         match statement:
@@ -160,7 +195,9 @@ class ContactProof:
                 return _join((self._follow(then, known), self._follow(orelse, known)))
             case s.Choose(branches):
                 return _join(self._follow(branch, known) for branch in branches)
-            case s.Labelled() | s.Atomic() | s.Lock():
+            case s.Atomic(body):
+                return self._follow_atomically(body, known)
+            case s.Labelled() | s.Lock():
                 return self._follow(statement.body, known)
         return known
 
@@ -181,10 +218,10 @@ class ContactProof:
     def _assign(self, assignment: s.Assign, known: _Knowledge) -> _Knowledge:
         place = assignment.place
         value = assignment.value
-        known = self._forget_variables({place.base.name}, known)
+        known = known.forget(lambda name: place.base.name in self._code.list_reads([name]))
         if place.base.name in self._code.list_reads([value]):
             return known
-        if isinstance(value.type, t.Option) and value == x.Lit(t.default(value.type), value.type):
+        if _is_none(value):
             # No request can go to the content of `none`, so that names no other server.
             if known.server is not None:
                 return replace(known, server=known.server.union(_list_nodes(place.value)))
@@ -230,8 +267,9 @@ class ContactProof:
             return False
         return is_invocation(statement) or is_completion(statement)
 
-    def _forget_variables(self, variables: set[str], known: _Knowledge) -> _Knowledge:
-        return known.forget(lambda name: not variables.isdisjoint(self._code.list_reads([name])))
+
+def _is_none(value: x.Expr) -> bool:
+    return isinstance(value.type, t.Option) and value == x.Lit(t.default(value.type), value.type)
 
 
 def _forget_locals(statement: s.Statement, known: _Knowledge) -> _Knowledge:

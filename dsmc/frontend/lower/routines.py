@@ -40,6 +40,8 @@ class Routine(Frozen):
     threads: int = 1
     #: From how many nodes it needs the `trigger`.
     quorum: x.Expr = _ONE
+    #: Whether it is one step, so that no other code runs between its statements.
+    is_atomic: bool = True
 
     @cached_property
     def sends(self) -> list[Sending]:
@@ -199,4 +201,6 @@ def _list_routines(code: RoleCode) -> Iterator[Routine]:
         yield Routine(role, hook.body, (hook.when,))
     for process in code.processes:
         is_initiative = not is_periodic(process.action) if process.action else not process.is_task
-        yield Routine(role, process.body, is_initiative=is_initiative, threads=process.count)
+        yield Routine(
+            role, process.body, is_initiative=is_initiative, threads=process.count, is_atomic=False
+        )
