@@ -134,7 +134,8 @@ def _find_later_sends(block: s.Block, history: str) -> set[s.Send | s.Broadcast]
             later.add(statement)
         return recent | {statement}
 
-    at_end = follow_paths(block, {None}, note)
+    at_start: set[s.Statement | None] = {None}
+    at_end = follow_paths(block, at_start, note)
     return {send for send in later | at_end if isinstance(send, s.Send | s.Broadcast)}
 
 
