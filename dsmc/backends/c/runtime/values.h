@@ -300,12 +300,24 @@ UNUSED static u32 bag_place(const box *b, const u64 *item, const shape *s)
 
 UNUSED static int bag_at(const box *b, u32 i, const u64 *item, const shape *s)
 {
+	/*begin shortcut*/
+	if (IS_FLAT(s))
+		return i < b->count && b->item[i] == *item;
+	/*end shortcut*/
 	u32 words = words_of(s->bits);
 	return i < b->count && !item_compare(b->item + i * words, item, s->bits, s->of);
 }
 
 UNUSED static int bag_has(const box *b, const u64 *item, const shape *s)
 {
+	/*begin shortcut*/
+	if (IS_FLAT(s)) { /* narrow down to the last element that is not greater */
+		const u64 *at = b->item, wanted = *item;
+		for (u32 left = b->count; left > 1; left -= left / 2)
+			at += (at[left / 2] <= wanted) * (left / 2);
+		return b->count && *at == wanted;
+	}
+	/*end shortcut*/
 	return bag_at(b, bag_place(b, item, s), item, s);
 }
 
