@@ -7,15 +7,12 @@ the assertions of a mutant are matched with the original's.
 
 from __future__ import annotations
 
-import operator
-from typing import Any
-
 from dsmc.analyses.mutation.rules import SWAPPED, Edit, Mutation
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import replace_nodes
 
 _STATEMENTS = (ast.Assign, ast.CallStatement, ast.Send, ast.Broadcast, ast.Reply, ast.Sync)
 _ONE = ast.Number(1)
@@ -23,7 +20,7 @@ _ONE = ast.Number(1)
 
 def apply_mutation(job: Job, mutation: Mutation) -> Job:
     """Return the job with the mutation in its spec."""
-    return replace(job, files=_edit_tree(job.files, mutation))
+    return replace(job, files=replace_nodes(job.files, lambda node: edit_node(node, mutation)))
 
 
 def edit_node(node: Node, mutation: Mutation) -> Node | None:
@@ -64,20 +61,3 @@ def _remove_bound(node: Node, site: Span) -> Node | None:
             if site == high.span:
                 return ast.Binary(low, "<=", value).at(node.span)
     return None
-
-
-def _edit_tree(value: Any, mutation: Mutation) -> Any:
-    """Return files or nodes with the mutation, sharing the parts that it does not change."""
-    if isinstance(value, tuple):
-        parts = tuple(_edit_tree(part, mutation) for part in value)
-        return value if all(map(operator.is_, parts, value)) else parts
-    if isinstance(value, Parsed):
-        file, refined = _edit_tree((value.file, value.refined), mutation)
-        return replace(value, file=file, refined=refined)
-    if not isinstance(value, Node):
-        return value
-    if changed := edit_node(value, mutation):
-        return changed
-    fields = tuple(getattr(value, field) for field in value._fields)
-    edited = _edit_tree(fields, mutation)
-    return value if edited is fields else type(value)(*edited).at(value.span)

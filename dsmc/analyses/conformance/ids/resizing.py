@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import operator
-from collections.abc import Callable, Iterable, Iterator
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from dsmc.base.frozen import Node, replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import replace_nodes
 from dsmc.frontend.typecheck.traffic import children, inside
 from dsmc.ir import types as t
 from dsmc.ir.protocol import Program
@@ -148,7 +148,7 @@ def resize(job: Job, id_type: IdType, size: int) -> Job:
     files = [
         parsed
         if is_prelude(parsed.source)
-        else replace(parsed, file=_rewrite(parsed.file, find_replacement))
+        else replace(parsed, file=replace_nodes(parsed.file, find_replacement))
         for parsed in job.files
     ]
     if id_type.name == _UNNAMED:
@@ -157,17 +157,3 @@ def resize(job: Job, id_type: IdType, size: int) -> Job:
     # A size that `-D` gave the role would override the new one.
     given = tuple((key, value) for key, value in job.instance.constants if key.text != id_type.name)
     return replace(job, files=tuple(files), instance=replace(job.instance, constants=given))
-
-
-def _rewrite(tree: Any, find_replacement: Callable[[Node], Node | None]) -> Any:
-    """Replace nodes in a syntax tree. Unchanged parts stay the same objects, and keep their caches."""
-    if isinstance(tree, tuple):
-        parts = tuple(_rewrite(part, find_replacement) for part in tree)
-        return tree if all(map(operator.is_, parts, tree)) else parts
-    if not isinstance(tree, Node):
-        return tree
-    if replacement := find_replacement(tree):
-        return replacement
-    fields = tree._key(tree)
-    new_fields = _rewrite(fields, find_replacement)
-    return tree if new_fields is fields else type(tree)(*new_fields).at(tree.span)
