@@ -43,7 +43,7 @@ def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInp
         """Read the body until nothing more is needed, since each iteration feeds the next."""
         while True:
             size = len(needed)
-            kept = s.map_parts(loop, lambda e: e, restrict_block)
+            kept = map_blocks(loop, restrict_block)
             if not is_needed(kept):
                 return None
             needed.update(*map(list_inputs, s.exprs_of(loop)))

@@ -473,9 +473,8 @@ class _Check:
         """Return the report on a run that emits the lines of all ids."""
         ends = list(self._split.whole.ends)
         if self._split.own_node >= 0:
-            ends[self._split.own_node] = (
-                1  # it is not silent: its lines are in the lanes of the ids
-            )
+            # The node is not silent: its lines are in the lanes of the ids.
+            ends[self._split.own_node] = 1
         report = self._single.describe_steps(self._report, steps, tuple(ends))
         assumptions = (*self._list_assumptions(), *report.assumptions)
         return replace(report, violations=self._find_violations(), assumptions=assumptions)

@@ -36,13 +36,11 @@ class IdType(NamedTuple):
 
     def find(self, program: Program | System) -> t.Role | t.Symbols | None:
         """Return the type in a resized program, unless no event can name its values."""
-        fields = (id_type for event in program.events for _, id_type in event.fields)
-        named = (
-            id_type
-            for id_type in (*program.roles, *fields)
-            if isinstance(id_type, t.Role | t.Symbols)
-        )
-        return next((id_type for id_type in named if id_type.name == self.name), None)
+        field_types = [field_type for event in program.events for _, field_type in event.fields]
+        for candidate in (*program.roles, *field_types):
+            if isinstance(candidate, t.Role | t.Symbols) and candidate.name == self.name:
+                return candidate
+        return None
 
 
 def list_id_types(job: Job) -> Iterator[IdType]:

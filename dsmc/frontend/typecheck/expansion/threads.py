@@ -211,9 +211,8 @@ class _RoleConverter:
 
     def _split_hook(self, hook: ast.Hook) -> Iterator[Node]:
         """Yield a flag, a hook that only sets it, and a task that awaits it. A crash clears the flag."""
-        span = hook.span._replace(
-            end=max(hook.span.start, hook.body.span.start)
-        )  # without the body
+        header_end = max(hook.span.start, hook.body.span.start)
+        span = hook.span._replace(end=header_end)
         flag = _name_task(self._number_trigger(f"{hook.event}.is_due"), span)
         flag_type = ast.TypeName(ast.Ident("bool"))
         yield ast.Variable("volatile", flag, flag_type, start=None, is_hidden=True).at(span)
