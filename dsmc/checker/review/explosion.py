@@ -14,6 +14,7 @@ from dsmc.checker.options import Explosion, Options, Report
 from dsmc.checker.review.advice.next_steps import is_symbolic, list_next_steps
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.machine import State
+from dsmc.engine.stop import Cause
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
 from dsmc.ir.width import has_wide_integer
@@ -21,7 +22,7 @@ from dsmc.reduce.delays.leaping import add_leaps
 
 #: A search that stopped with fewer states did not suffer from state explosion.
 LEAST_STATES = 10_000
-#: It still gets advice if its attempts took this long.
+#: It still gets advice if its attempts took this long, unless the user has asked for so few states.
 _LEAST_SECONDS = 5.0
 #: The sample ends at this many states or calls of an action.
 _SAMPLE_STATES, _SAMPLE_CALLS = 1_500, 30_000
@@ -34,7 +35,8 @@ __getattr__ = forward(__name__, "dsmc.checker.review.advice.next_steps", "advise
 def explain_explosion(report: Report, options: Options = Options()) -> Explosion | None:  # noqa: B008
     """Explain a large or slow search that a limit or Ctrl-C left undecided, as far as time allows."""
     is_large = report.most_states >= LEAST_STATES or report.smaller
-    is_slow = sum(entry.seconds for entry in report.attempts) >= _LEAST_SECONDS
+    seconds = sum(entry.seconds for entry in report.attempts)
+    is_slow = seconds >= _LEAST_SECONDS and report.statistics.cause is not Cause.STATE_LIMIT
     if not (report.is_limited and report.is_compiled and (is_large or is_slow)):
         return None
     faults = {one.fault: round(one.factor, 1) for one in reversed(report.growth) if one.fault}

@@ -29,8 +29,10 @@ from dsmc.reduce.symmetry.detect import explain_asymmetry
 _MOST_HINTS = 3
 #: Work that took this share of the time is worth avoiding.
 _LARGE_SHARE = 1 / 3
-#: A smaller factor is not worth advice, and the gain of a symmetry of more names is not worth stating.
-_LEAST_GAIN, _MOST_NAMES = 1.2, 8
+#: A smaller factor is not worth advice.
+_LEAST_GAIN = 1.2
+#: The gain of a symmetry of more names is not worth stating.
+_MOST_NAMES = 8
 
 
 def list_next_steps(report: Report, options: Options) -> tuple[str, ...]:
