@@ -122,6 +122,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.wide
 	$(BIN)/python -m bench.waits
 	$(BIN)/python -m bench.growth
+	$(BIN)/python -m bench.growth bench/growth/untuned/*.dsm
 	$(BIN)/python -m bench.growth.reach
 	$(BIN)/python -m bench.side_work
 	$(BIN)/python -m bench.baseline
