@@ -212,12 +212,12 @@ def test_a_deadlock_names_the_head_of_the_queue(tmp_path, receiver, reason):
 
 
 def test_mermaid_stays_within_its_limit_and_marks_faults():
-    trace = make_random_trace(3, 1400, seed=1)
+    trace = make_random_trace(3, 1700, seed=1)
     steps = (*trace.steps[:-1], replace(trace.steps[-1], fault="crash", title="crash"))
     source = mermaid.render(replace(trace, steps=steps, loop=10))
     assert mermaid.LIMIT - 500 < len(source) <= mermaid.LIMIT
     assert "are omitted to fit" in source
-    assert "1400. crash" in source
+    assert "1700. crash" in source
     assert source.count("\n  end") == source.count("\n  rect") + source.count("\n  loop") == 2
 
 

@@ -37,7 +37,6 @@ role Relay[5] {
 invariant p { exists r in Relay: r.forwarded_stamp_of == none }
 """
 COUNTER = """spec counter
-message Unused
 role A {
   var noise: bool
   var n: 0..1
@@ -124,12 +123,22 @@ def test_an_unknown_level_is_rejected(spec):
 def test_quiet_prints_only_headlines_verdicts_and_warnings(spec):
     path = spec(COUNTER + "model m { expect p holds }")
     result = run(path, "--quiet")
-    headline, title, verdict, unmet = result.stdout.strip().splitlines()
+    headline, title, verdict, _, unmet = result.stdout.strip().splitlines()
     assert (headline, title) == ("p is violated: A.n is 1, not 0", "counter: m")
     assert re.fullmatch(r"  p +violated in 2 steps", verdict)
     assert unmet.startswith("  expected: ")
     assert result.exit_code == 1
-    assert re.findall("warning.*", result.stderr) == re.findall("warning.*", run(path).stderr)
+
+    idle = "message Put\nrole A { var n: 0..1; on Put { n := 1 } }\ninvariant p { A.n == 0 }"
+    assert re.search("handler never ran|warning", run(spec(idle), "--quiet").output)
+
+
+@pytest.mark.slow
+def test_the_effect_of_a_synchronous_message_is_labelled_where_it_arrives():
+    (job,) = (job for job in load(ROOT / "models/guide/quorum_reads.dsm") if job.name == "bug")
+    trace = check(job, Options(("linearizable",), engine="python")).result("linearizable").shown
+    source = trace.render("mermaid")
+    assert source.index("n0->>n1: 2. Write(1)") < source.index("Note over n1: 2. stored = 1")
 
 
 def test_a_long_line_hangs_below_its_last_column():

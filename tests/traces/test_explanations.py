@@ -147,9 +147,10 @@ invariant p { counter == count(w for w in Worker if w.phase == 2) }
 
 def test_a_lost_update_shows_its_reads_and_the_write_of_an_equal_value(explain):
     trace = explain(LOST_UPDATE)
-    assert " ".join(list_texts(trace, "step")).count("reads counter = 0") == 2
+    assert " ".join(list_texts(trace, "step")).count("counter = 0") == 2
     assert "counter := 1 (unchanged)" in list_texts(trace, "step")
     assert "counter := 1 (unchanged)" in trace.render()
+    assert trace.render("text", "brief").count("counter = 1") == 2
 
 
 TICKS = """

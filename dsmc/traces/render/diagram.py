@@ -133,7 +133,7 @@ def _stack_tags(layout: Layout) -> list[Stack]:
     stacks: dict[tuple[float, float], list[Label]] = {}
     for label in layout.lanes.labels:
         tag = label.tag
-        y = layout.epilogue.y if tag.step is None else layout.ys[tag.step]
+        y = layout.locate_tag(tag)
         if tag.lane is not None or not layout.story.has_nodes:
             stacks.setdefault((layout.xs[tag.lane or 0], y), []).append(label)
         elif not layout.story.has_column:

@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.traces.record.data import Tag
 from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, indent_text
 from dsmc.traces.render.lanes import Lanes
 from dsmc.traces.render.shapes import LINE, Point, Text
@@ -61,6 +62,7 @@ class Layout:
         longest = max(len(story.name_row(row)) for row in story.rows)
         self._text_x = self.actors_x + (longest + 2) * CHAR if story.has_column else MARGIN
 
+        self._deliveries = list(map(story.find_delivery, story.tags))
         self.bottom = TOP
         self.arrivals: dict[int, float] = {}
         self.ys: dict[int, float] = {0: TOP}
@@ -100,13 +102,25 @@ class Layout:
         )
         return max((self.arrivals[m.number] for m in calls), default=self.ys[step])
 
-    def measure_labels(self, steps: Collection[int | None]) -> float:
-        """Return the height of the highest stack of labels beside some steps."""
+    def measure_labels(
+        self, steps: Collection[int | None], messages: Collection[int] = ()
+    ) -> float:
+        """Return the height of the highest stack of labels beside some steps and ends of arrows."""
         heights: dict[int | None, float] = defaultdict(float)
-        for label in self.lanes.labels:
-            if label.tag.step in steps:
+        for label, delivery in zip(self.lanes.labels, self._deliveries, strict=True):
+            is_here = label.tag.step in steps if delivery is None else delivery in messages
+            if is_here:
                 heights[label.tag.lane] += label.height
         return max(heights.values(), default=0)
+
+    def locate_tag(self, tag: Tag) -> float:
+        """Return the y of a tag's stack. An effect of a message is level with its arrival."""
+        if tag.step is None:
+            return self.epilogue.y
+        delivery = self.story.find_delivery(tag)
+        if delivery is not None and delivery in self.arrivals:
+            return self.arrivals[delivery]
+        return self.ys[tag.step]
 
     def _add_band(self, lines: Sequence[Caption], labels: float = 0, padding: float = 0) -> Band:
         """Add a band below the others. Its text and its level arrows each run down at their own pace."""
@@ -122,7 +136,7 @@ class Layout:
                     level = max(y if caption.text else top, below_drawing) + gap
                 self.ys |= dict.fromkeys(caption.steps, level)
                 self.arrivals |= dict.fromkeys(caption.messages, level)
-                height = max(LINE, self.measure_labels(caption.steps))
+                height = max(LINE, self.measure_labels(caption.steps, caption.messages))
                 below_drawing = max(below_drawing, level + height)
                 if caption.text:
                     y = level

@@ -8,7 +8,7 @@ from itertools import chain
 
 from dsmc.base.escaping import escape_mermaid
 from dsmc.traces.formats import Detail
-from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.data import Tag, TraceData
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.model import Row, Story
 from dsmc.traces.wording.values import abbreviate
@@ -66,10 +66,12 @@ def _write_block(story: Story, row: Row) -> list[str]:
     """Return the lines of a row. A fault and the decisive step have a coloured background."""
     title, *details = row.captions
     lines = list(_write_arrows(story, title.messages))
-    for step in row.steps:
-        lines += _write_labels(story, step.number)
+    tags = [tag for tag in story.tags if tag.step in title.steps]
+    later = {number for detail in details for number in detail.messages}
+    lines += _write_labels(story, [tag for tag in tags if story.find_delivery(tag) not in later])
     for detail in details:
-        lines += _write_arrows(story, detail.messages)
+        effects = [tag for tag in tags if story.find_delivery(tag) in detail.messages]
+        lines += [*_write_arrows(story, detail.messages), *_write_labels(story, effects)]
 
     first = row.steps[0]
     if lines and (first.is_faulty or first.mark == "decisive"):
@@ -84,7 +86,7 @@ def _write_end(story: Story) -> Iterator[str]:
     placed.update(n for caption in story.late for n in caption.messages)
     stubs = (arrow.number for arrow in story.arrows if arrow.forms and arrow.number not in placed)
     yield from _write_arrows(story, stubs)
-    yield from _write_labels(story, None)
+    yield from _write_labels(story, [tag for tag in story.tags if tag.step is None])
     texts = [edge.because for edge in story.edges]
     texts += [caption.text for caption in story.end]
     texts += story.reasons
@@ -92,13 +94,12 @@ def _write_end(story: Story) -> Iterator[str]:
         yield _write_note(story, None, texts)
 
 
-def _write_labels(story: Story, step: int | None) -> Iterator[str]:
-    """Yield a note for each lane that has labels in a step, or with None, after the last step."""
-    labels: dict[int | None, list[str]] = {}
-    for tag in story.tags:
-        if tag.step == step:
-            labels.setdefault(tag.lane, []).append(tag.text)
-    for lane, texts in labels.items():
+def _write_labels(story: Story, tags: Iterable[Tag]) -> Iterator[str]:
+    """Yield a note for each step and lane that has some of the tags."""
+    labels: dict[tuple[int | None, int | None], list[str]] = {}
+    for tag in sorted(tags, key=lambda tag: tag.step or 0):
+        labels.setdefault((tag.step, tag.lane), []).append(tag.text)
+    for (step, lane), texts in labels.items():
         if step is not None:
             texts[0] = f"{step}. {texts[0]}"
             texts.append(story.steps[step].time)
@@ -115,7 +116,9 @@ def _write_arrows(story: Story, numbers: Iterable[int]) -> Iterator[str]:
             remarks.append("duplicate")
         if arrow.forgery:
             remarks.append(arrow.forgery)
-        if arrow.ended is None or arrow.ended > arrow.sent + 1:
+        meanwhile = story.steps[arrow.sent + 1 : arrow.ended]
+        is_delayed = arrow.ended is None or arrow.emphasis in ("late", "missed")
+        if is_delayed or any(step.actor == arrow.source for step in meanwhile):
             remarks.append(f"sent in step {arrow.sent}")
 
         label = abbreviate(arrow.label)

@@ -7,12 +7,13 @@ something, and the changes of state that are nearest to the violation.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import takewhile
 
 from dsmc.base.frozen import replace
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
-from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, select
+from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, list_parts, select
 from dsmc.traces.selection.picture import CLOSE, REMOTE
 from dsmc.traces.story import captions
 from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, Arrow, Caption, Row, Story
@@ -77,7 +78,7 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
     """Return what a step is, or nothing if its arrows and other labels show that."""
     title = abbreviate(texts.relabel(step.plain_title))
     if crash := captions.describe_crash(step):
-        return crash
+        return Phrase(*takewhile(lambda part: part != " (", list_parts(crash)))  # without its line
     if step.is_interrupted:
         return "crash"
     if failures := [operation for operation in step.operations if operation.is_failure]:
@@ -100,7 +101,7 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
 def _label_state(trace: TraceData, texts: Texts, step: Step, lane: int | None) -> Iterator[Tag]:
     """Yield labels for what a step reads of the shared state, changes and emits."""
     for read in step.reads:
-        if step.thread and read.owner is None and not captions.has_event_label(trace, step):
+        if not step.received and read.owner is None and not captions.has_event_label(trace, step):
             text = Phrase("reads ", equate(read.name, abbreviate(read.now)))
             yield Tag(step.number, lane, text, STATE)
 
@@ -120,7 +121,9 @@ def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     tagged = find_tagged(trace, texts, step)
     distances = {}
     for change in captions.list_changes(texts, step):
-        if change.place and change.was != change.now and change not in tagged:
+        may_lose_update = change in step.cited or step.thread is not None
+        is_news = change.was != change.now or may_lose_update
+        if change.place and is_news and change not in tagged:
             distances[change] = captions.rank_change(trace, step, change)
 
     horizon = CLOSE if captions.has_event_label(trace, step) else REMOTE

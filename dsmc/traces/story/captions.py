@@ -141,11 +141,21 @@ def _caption_title(trace: TraceData, texts: Texts, step: Step, title: str) -> Ca
     is_crash_explained = texts.is_picture and describe_crash(step)
     if is_crash_explained and step.interrupted_in and not step.operations:
         title = texts.relabel(step.interrupted_in)
+    elif texts.is_picture and (label := _find_statement_label(trace, step)):
+        title = label
     suspended = _find_suspended(trace, step)
     if suspended and suspended.number not in texts.repeated:
         title = fill("{} (continuing {})", title, StepRef(suspended.number))
     colour = ORANGE if words.is_faulty(trace, step) else INK
     return Caption(title, Style(colour, bold=not is_statement(step)), arrows, (step.number,))
+
+
+def _find_statement_label(trace: TraceData, step: Step) -> str:
+    """Return the label of a statement, if its title adds only events that the lane shows too."""
+    if trace.execution is None or not step.number or not has_event_label(trace, step):
+        return ""
+    label = join(": ", trace.execution.steps[step.number - 1].action.origin.labels)
+    return label if step.plain_title == join(": ", [label, join("; ", step.said)]) else ""
 
 
 def _list_reversals(trace: TraceData, step: Step) -> list[Reversal]:

@@ -249,6 +249,17 @@ class Story(Frozen):
         """Is there text beside the lanes?"""
         return self.detail is not Detail.BRIEF
 
+    def find_delivery(self, tag: Tag) -> int | None:
+        """Return the synchronous message that leads to a tag on another lane than that of its step."""
+        if tag.step is None or tag.lane == self.steps[tag.step].lane:
+            return None
+        for number in reversed(self.steps[tag.step].sent):
+            arrow = self.arrows[number]
+            arrives_at_once = arrow.fate == "received" and arrow.ended == tag.step
+            if arrives_at_once and arrow.receiver == tag.lane and not arrow.is_hidden:
+                return number
+        return None
+
     def find_place(self, lane: int) -> int:
         """Return the index of a lane in `order`. The first thread stands in for a node without a lane."""
         if lane in self.order:

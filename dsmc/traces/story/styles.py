@@ -8,7 +8,7 @@ from dsmc.base.frozen import Frozen
 
 INK, GREY, PALE, WHITE = "#1f2937", "#6b7280", "#c4c9d1", "#ffffff"
 #: Red marks the violation, and orange a trigger or a race. Blue is for evidence, and never for text.
-RED, ORANGE, BLUE = "#b91c1c", "#b45309", "#1d4ed8"
+RED, ORANGE, BLUE = "#b91c1c", "#c26500", "#1d4ed8"
 #: A goal that is reached, and the lanes with their steps.
 GREEN, SLATE = "#15803d", "#475569"
 FONT = 11.0
