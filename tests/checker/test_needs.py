@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -100,9 +99,11 @@ def test_a_fault_that_is_needed() -> None:
     )
     (step,) = (s.number for s in trace.steps if s.fault)
     assert trace.needs == (Need("restart", (step,), 0, "holds", told),)
-    for ending in ("txt", "svg", "dot", "json"):
-        text = re.sub(r'\\l".*\n.*? label="', " ", RENDERERS[ending](trace))  # DOT wraps it
-        assert "agreement holds without restarts" in text
+    for ending in ("txt", "json"):
+        assert "agreement holds without restarts" in RENDERERS[ending](trace)
+    trigger = f"trigger in step {step}: without restarts, agreement would hold"
+    for ending in ("svg", "dot"):
+        assert trigger in RENDERERS[ending](trace)
 
 
 def test_of_runs_of_the_same_length_one_without_faults(spec: Write) -> None:

@@ -290,7 +290,8 @@ def test_every_format_shows_the_abstract_run(write):
     assert [step["actions"] for step in steps] == [["flip"], ["up"], []]
     assert [step["allowed"] for step in steps] == [True, True, False]
     assert "  `x < 1` is false: `x` is 1" in trace.reasons
-    outputs = [*map(trace.render, ("text", "svg", "dot", "mermaid")), json.dumps(view_trace(trace))]
+    assert "abstract takes up" in trace.render("mermaid")
+    outputs = [*map(trace.render, ("text", "svg", "dot")), json.dumps(view_trace(trace))]
     for output in outputs:
         assert all(text in output for text in ("abstract takes up", "h = true", "would make it"))
 

@@ -156,7 +156,7 @@ def test_closed_output_is_not_an_error(spec):
 
 
 def test_output_beyond_the_memory_limit_is_left_out(spec, tmp_path, monkeypatch):
-    def exhaust(_):
+    def exhaust(*_):
         raise MemoryError
 
     monkeypatch.setattr("dsmc.traces.render.svg.draw", exhaust)

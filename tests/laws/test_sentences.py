@@ -269,7 +269,7 @@ def test_code_that_means_nothing_in_its_place_is_not_quoted(explain, name, text)
 
 def test_a_late_message_names_the_thread_that_sent_it(explain):
     _, trace = explain("late from a thread")
-    assert "M from A (thread 0) to B is still in flight" in trace.render("svg")
+    assert "M from A (thread 0) to B is still in flight" in trace.render("svg", "full")
 
 
 def test_the_test_of_a_receiver_is_not_accepted_as_the_senders(monkeypatch, tmp_path):

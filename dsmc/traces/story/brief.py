@@ -12,7 +12,7 @@ from itertools import takewhile
 from dsmc.base.frozen import replace
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.components import describe_operations
-from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
+from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, list_parts, select
 from dsmc.traces.selection.picture import CLOSE, REMOTE
 from dsmc.traces.story import captions
@@ -99,14 +99,14 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
 
 
 def _label_state(trace: TraceData, texts: Texts, step: Step, lane: int | None) -> Iterator[Tag]:
-    """Yield labels for what a step reads of the shared state, changes and emits."""
+    """Yield labels for what a step reads of the shared state, changes, emits and refines."""
     for read in step.reads:
         if not step.received and read.owner is None and not captions.has_event_label(trace, step):
-            text = Phrase("reads ", equate(read.name, abbreviate(read.now)))
-            yield Tag(step.number, lane, text, STATE)
+            value = equate(read.name, abbreviate(read.now))
+            yield Tag(step.number, lane, Phrase("reads ", value), STATE)
 
     for change in _select_changes(trace, texts, step):
-        text = equate(change.name, abbreviate(change.now))
+        text: str = equate(change.name, abbreviate(change.now))
         if len(text) > LONGEST:
             text = min(text, abbreviate(words.brief(trace, change, change.owner)), key=len)
         owner = lane if change.owner in (None, step.lane) else change.owner
@@ -114,6 +114,9 @@ def _label_state(trace: TraceData, texts: Texts, step: Step, lane: int | None) -
 
     for event in step.emits:
         yield Tag(step.number, lane, event)
+    if step.abstract and (step.abstract.actions or not step.abstract.allowed):
+        action, *_ = words.describe_abstract(step)
+        yield Tag(step.number, lane, action, "" if step.abstract.allowed else CULPRIT)
 
 
 def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:

@@ -95,7 +95,7 @@ class _Merger:
             return [], []
 
         handlers = [first]
-        collecting = []
+        collecting: list[Row] = []
         for row in rows[1:]:
             if not self._is_same_period(first, row):
                 break
