@@ -67,7 +67,7 @@ def test_two_specs_keep_their_traces_without_json():
 def test_mermaid():
     lines = write("mermaid")["s/i.mmd"].decode().split("\n  ")
     assert lines[:3] == ["sequenceDiagram", "participant n0 as A", "participant n1 as B"]
-    assert "n0->>n1: Fetch(class: 1, class_: 0)<br/>(sent in step 0)" in lines
+    assert "n0->>n1: 1. Fetch(1, 0)" in lines
     assert escape_mermaid("a; <b> #1 %%\n") == "a#59; #60;b#62; #35;1 #37;#37;#10;"
 
 

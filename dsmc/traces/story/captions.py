@@ -179,6 +179,8 @@ def _describe_code(trace: TraceData, texts: Texts, step: Step, title: str) -> It
             yield Caption(text, DETAIL, topic=Topic.SOURCE, distance=distance)
         elif line in step.branches:
             opening, *rest = list_parts(line)
+            if opening == "when ":  # that the step happens shows already that its guard holds
+                distance += CLOSE
             follows_nothing = opening == "then " and line == lines[0]
             text = Phrase("after an assignment, ", *rest) if follows_nothing else line
             topic = Topic.REPEAT if _is_restated(texts, step, line) else test_topic
